@@ -98,8 +98,8 @@ internal sealed class PassedOnRequests(INodeContext node)
 
     private void OnAnswered(PassedOn passed, object answer)
     {
-        // An earlier copy may be in the log all the same.
-        var isOpen = answer is RaftFailure { Outcome: Outcome.NotDone } && passed.Copies > 1
+        // An earlier copy may be in the log all the same. A client that sent one copy takes SessionExpired for "not done".
+        var isOpen = answer is RaftFailure { Outcome: Outcome.NotDone } or SessionExpired && passed.Copies > 1
             && !RetryRule.ChangesNothing(passed.Request);
         if (isOpen)
         {
