@@ -62,6 +62,8 @@ internal sealed class ClientCall(long number, IRaftRequest request, CallWay way,
     /// <summary>The request as it is sent now.</summary>
     public IRaftRequest Request => Session is null ? request : (Apply)request with { Session = Session };
 
+    private bool MayBeDone => (_isOpen || _unanswered > 0) && !RetryRule.ChangesNothing(request);
+
     /// <summary>A copy was sent.</summary>
     public void OnSent(string address)
     {
@@ -100,14 +102,22 @@ internal sealed class ClientCall(long number, IRaftRequest request, CallWay way,
         (Sent, _unanswered) = (0, 0);
     }
 
+    /// <summary>
+    /// The answer after the last copy has failed. A server speaks of the copy that it got, and another one may have been applied.
+    /// Only a session knows that a command was skipped with all its copies.
+    /// </summary>
+    public RaftFailure OnLastFailure(RaftFailure failure) =>
+        failure.Outcome == Outcome.NotDone && MayBeDone && !(failure is CommandSkipped && Request is Apply { Session: not null })
+            ? failure with { Outcome = Outcome.Unknown }
+            : failure;
+
     /// <summary>What is answered when the time is over.</summary>
     public DeadlinePassed OnDeadline()
     {
-        var isOpen = (_isOpen || _unanswered > 0) && !RetryRule.ChangesNothing(request);
         var reason = _lastFailure?.Message ?? (Sent > 0 ? "no server answered"
             : way == CallWay.InSession ? "there was no session to send it in, or no room in it"
             : "too many requests were under way before it");
-        return new DeadlinePassed(isOpen ? Outcome.Unknown : Outcome.NotDone, Sent, reason);
+        return new DeadlinePassed(MayBeDone ? Outcome.Unknown : Outcome.NotDone, Sent, reason);
     }
 }
 

@@ -294,7 +294,7 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
 
         if (call.OnFailure(failure, _settings, _random) is not { } pause)
         {
-            Finish(call, failure);
+            Finish(call, call.OnLastFailure(failure));
         }
         else if (pause > TimeSpan.Zero)
         {

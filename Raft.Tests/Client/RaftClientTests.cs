@@ -193,6 +193,25 @@ public sealed class RaftClientTests : Akka.TestKit.Xunit2.TestKit
         Assert.Equal(Outcome.Unknown, (await _user.ExpectMsgAsync<SessionExpired>()).Outcome);
     }
 
+    /// <summary>The next leader may be of another release, or have other limits.</summary>
+    [Theory]
+    [InlineData("refused", Outcome.NotDone)]
+    [InlineData("unknown", Outcome.Unknown)]
+    [InlineData("silent", Outcome.Unknown)]
+    public async Task The_refusal_of_a_second_copy_says_nothing_about_the_first(string first, Outcome expected)
+    {
+        var client = Start(exactlyOnce: true, attemptTimeout: first == "silent" ? null : TimeSpan.FromMinutes(1));
+        client.Tell(new ClientRequest(Command("a") with { Session = new CommandSession(40, 1, 1) }), _user);
+        var asked = await Asked();
+        if (first != "silent")
+        {
+            asked.Answer(first == "refused" ? new NotLeader(default, null) : new LeadershipLost(41, 1));
+        }
+
+        (await Asked()).Answer(new InvalidRequest("a type that is not listed"));
+        Assert.Equal(expected, (await _user.ExpectMsgAsync<InvalidRequest>()).Outcome);
+    }
+
     [Fact]
     public async Task A_session_is_kept_alive()
     {
@@ -398,14 +417,14 @@ public sealed class RaftClientTests : Akka.TestKit.Xunit2.TestKit
 
     private static Apply Command(string text) => new(System.Text.Encoding.UTF8.GetBytes(text));
 
-    private IActorRef Start(bool exactlyOnce)
+    private IActorRef Start(bool exactlyOnce, TimeSpan? attemptTimeout = null)
     {
         var settings = new RaftClientSettings
         {
             Group = "test",
             Contacts = Addresses,
             ExactlyOnce = exactlyOnce,
-            AttemptTimeout = TimeSpan.FromMilliseconds(250),
+            AttemptTimeout = attemptTimeout ?? TimeSpan.FromMilliseconds(250),
             MinBackoff = TimeSpan.FromMilliseconds(5),
             MaxBackoff = TimeSpan.FromMilliseconds(50),
             MaxRequests = 8,
