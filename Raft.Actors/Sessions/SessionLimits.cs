@@ -16,7 +16,9 @@ namespace Raft.Actors.Sessions;
 internal readonly record struct SessionLimits(
     long Timeout, int MaxSessions, int MaxAnswers, int MaxAnswerBytes, long MaxKeptBytes)
 {
-    private const byte Version = 1;
+    // Both have the same fields. A build that numbers sessions by index refuses the second, and so cannot go its own way.
+    private const byte VersionOfIdsByIndex = 1;
+    private const byte Version = 2;
 
     public static SessionLimits Of(SessionSettings settings) => new(
         (long)settings.Timeout.TotalMilliseconds,
@@ -39,11 +41,14 @@ internal readonly record struct SessionLimits(
     public static SessionLimits Decode(EncodedPayload data)
     {
         var reader = new WireReader(data.Bytes);
-        JournalFormat.CheckVersion(reader.Byte(), Version, "the limits of sessions");
+        JournalFormat.CheckVersion(reader.Byte(), HasIdByIndex(data) ? VersionOfIdsByIndex : Version, "the limits of sessions");
         var limits = Read(ref reader);
         reader.End();
         return limits;
     }
+
+    /// <summary>Whether the session that an entry with these data registers has the entry's index as its id.</summary>
+    public static bool HasIdByIndex(EncodedPayload data) => data.Bytes.Span is [VersionOfIdsByIndex, ..];
 
     public void Write(ref WireWriter writer)
     {

@@ -183,7 +183,7 @@ internal sealed class SessionTable(PayloadCodec codec)
                 + "close some or wait until they expire"));
         }
 
-        var session = new ClientSession(NewId(entry), _limits.Timeout);
+        var session = new ClientSession(SessionLimits.HasIdByIndex(entry.Data) ? entry.Index : NewId(entry), _limits.Timeout);
         _sessions.Add(session.Id, session);
         session.ExpiresAt = _time + session.Timeout;
         _expiry.Add((session.ExpiresAt, session.Id));

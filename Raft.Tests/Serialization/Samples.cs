@@ -4,7 +4,6 @@ using Raft.Actors.Log;
 using Raft.Actors.Model;
 using Raft.Actors.Protocol;
 using Raft.Actors.Serialization;
-using Raft.Actors.Sessions;
 using ApplyBarrier = Raft.Actors.Protocol.ApplyBarrier;
 
 namespace Raft.Tests.Serialization;
@@ -49,9 +48,13 @@ internal static class Samples
         new(131, 300, EntryKind.Barrier, EncodedPayload.None, default, long.MaxValue),
     ];
 
+    /// <summary>The default limits of sessions, in format 1.</summary>
+    public static readonly EncodedPayload FirstSessionLimits =
+        new(PayloadFormat.Bytes, Convert.FromHexString("01C0CF24904E800280800480808020"));
+
     private static readonly ImmutableArray<LogEntry> SessionEntries =
     [
-        new(127, 5, EntryKind.RegisterSession, new SessionLimits(600_000, 10_000, 256, 65_536, 67_108_864).Encode(), default, 1),
+        new(127, 5, EntryKind.RegisterSession, FirstSessionLimits, default, 1),
         new(128, 5, EntryKind.Command, new EncodedPayload(PayloadFormat.Bytes, Bytes("set x")), default, 2)
         {
             Session = new CommandSession(127, 70_000, 69_999),

@@ -2,6 +2,7 @@ using Raft.Actors.Model;
 using Raft.Actors.Protocol;
 using Raft.Actors.Serialization;
 using Raft.Actors.Sessions;
+using Raft.Tests.Serialization;
 using Xunit;
 
 namespace Raft.Tests.Sessions;
@@ -34,6 +35,14 @@ public sealed class SessionTableTests
         Assert.NotEqual(lost, _world.Register());
         Assert.Equal(new SessionExpired(lost), _world.Send(lost, 1));
         Assert.Empty(_world.Applied);
+    }
+
+    /// <summary>Under another id, a server that reads its log again would leave out all commands of the session.</summary>
+    [Fact]
+    public void A_session_that_an_earlier_build_registered_keeps_its_id()
+    {
+        var entry = new LogEntry(127, 5, EntryKind.RegisterSession, Samples.FirstSessionLimits, default, _world.Now);
+        Assert.Equal(127, Assert.IsType<SessionRegistered>(_world.Table.Decide(entry).Answer).SessionId);
     }
 
     [Fact]
