@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using System.Diagnostics;
-using System.Globalization;
 using System.Runtime.InteropServices;
 
 namespace Raft.Host.CommandLine;
@@ -13,7 +12,12 @@ internal sealed class GuardedProcess : IDisposable
 {
     private const string Shell = "/bin/sh";
 
-    /// <summary>It stops each process before it asks for its children, so that nobody starts more of them.</summary>
+    private const string MarkVariable = "RAFT_LOCK_GUARDIAN";
+
+    /// <summary>
+    /// It stops each process before it asks for its children, so that nobody starts more of them. If this process is killed
+    /// before it has named the other one, the shell finds that by a mark in its environment.
+    /// </summary>
     private const string Watch = """
         trap '' HUP INT QUIT TERM
         end() {
@@ -22,9 +26,9 @@ internal sealed class GuardedProcess : IDisposable
             kill -KILL "$1"
         }
         echo ready
-        read -r command || exit
-        read -r end
-        end "$command" 2>/dev/null
+        read -r guarded || guarded=$(grep -ls "$1" /proc/[0-9]*/environ | cut -d/ -f3)
+        while read -r line; do guarded=$line; done
+        for process in $guarded; do end "$process" 2>/dev/null; done
         """;
 
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
@@ -57,7 +61,8 @@ internal sealed class GuardedProcess : IDisposable
         {
             if (File.Exists(Shell))
             {
-                _watcher = Process.Start(new ProcessStartInfo(Shell, ["-c", Watch])
+                var mark = _process.StartInfo.Environment[MarkVariable] = Guid.NewGuid().ToString("N");
+                _watcher = Process.Start(new ProcessStartInfo(Shell, ["-c", Watch, "watcher", mark])
                 {
                     RedirectStandardInput = true,
                     RedirectStandardOutput = true,
@@ -69,8 +74,7 @@ internal sealed class GuardedProcess : IDisposable
 
             _process.Start();
             _isStarted = true;
-            _watcher?.StandardInput.WriteLine(_process.Id.ToString(CultureInfo.InvariantCulture));
-            _watcher?.StandardInput.Flush();
+            TellWatcher([_process.Id]);
         }
     }
 
@@ -79,7 +83,7 @@ internal sealed class GuardedProcess : IDisposable
     public async Task<int> ExitAsync()
     {
         await _process.WaitForExitAsync(CancellationToken.None);
-        while (!ProcessTree.Running(Signalled()).IsEmpty)
+        while (IsAnyLeft())
         {
             await Task.Delay(Pause);
         }
@@ -106,6 +110,33 @@ internal sealed class GuardedProcess : IDisposable
         _process.Dispose();
     }
 
+    private bool IsAnyLeft()
+    {
+        lock (_lock)
+        {
+            // The id of a process that has ended may become another one's.
+            Guard(ProcessTree.Running(_signalled));
+            return !_signalled.IsEmpty;
+        }
+    }
+
+    /// <summary>A signal may end the process by which the watcher would find the others.</summary>
+    private void Guard(ImmutableArray<ProcessTree.Member> signalled)
+    {
+        _signalled = signalled;
+        TellWatcher(signalled.Select(static member => member.Id));
+    }
+
+    /// <summary>The last line says whom it kills.</summary>
+    private void TellWatcher(IEnumerable<int> processes)
+    {
+        if (_watcher is { HasExited: false })
+        {
+            _watcher.StandardInput.WriteLine(string.Join(' ', processes));
+            _watcher.StandardInput.Flush();
+        }
+    }
+
     private ImmutableArray<ProcessTree.Member> Signalled()
     {
         lock (_lock)
@@ -130,7 +161,7 @@ internal sealed class GuardedProcess : IDisposable
             }
             else
             {
-                _signalled = _signalled.AddRange(ProcessTree.Signal(_process.Id, signal));
+                ProcessTree.Signal(_process.Id, signal, members => Guard([.. _signalled.Union(members)]));
             }
         }
     }

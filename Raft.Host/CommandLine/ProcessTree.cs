@@ -15,13 +15,15 @@ internal static class ProcessTree
     /// Sends a signal to a process and to all that it has started; <c>/proc</c> tells who that is, so elsewhere than on Linux
     /// only the process itself gets it.
     /// </summary>
-    /// <returns>Who got it.</returns>
-    public static ImmutableArray<Member> Signal(int root, int signal)
+    /// <param name="root">The process.</param>
+    /// <param name="signal">The signal's number.</param>
+    /// <param name="before">On Linux it is told who gets the signal, before they do.</param>
+    public static void Signal(int root, int signal, Action<IEnumerable<Member>> before)
     {
         if (!OperatingSystem.IsLinux())
         {
             _ = Send(root, signal);
-            return [];
+            return;
         }
 
         // Who is stopped starts nobody else meanwhile.
@@ -37,6 +39,7 @@ internal static class ProcessTree
             found = [.. Read().Where(member => members.ContainsKey(member.Parent) && !members.ContainsKey(member.Id))];
         }
 
+        before(members.Values);
         foreach (var member in members.Keys)
         {
             _ = Send(member, signal);
@@ -46,8 +49,6 @@ internal static class ProcessTree
         {
             _ = Send(member, Continue);
         }
-
-        return [.. members.Values];
     }
 
     /// <summary>Those of the members that still run.</summary>

@@ -12,6 +12,10 @@ namespace Raft.Tests.Host;
 /// <summary><c>lock … -- COMMAND</c> as a process that is told to end, or is killed: what it runs ends with it.</summary>
 public sealed class GuardedCommandTests : IAsyncLifetime
 {
+    // The outer shell ends at once, and what it runs goes on until the test lets it end. It starts nothing when the signal
+    // comes: a shell that has just forked may obey its trap twice.
+    private const string Worker = "trap 'kill \\$!; echo cleans; read line; exit' TERM HUP QUIT; sleep 600 & echo works; wait";
+
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
 
     private long _logTime;
@@ -38,9 +42,6 @@ public sealed class GuardedCommandTests : IAsyncLifetime
     [InlineData("Raft.Tool/bin/Release/net10.0/raftctl.dll", Signal.Terminate)]
     internal async Task The_lock_is_held_until_all_that_the_command_started_has_ended(string program, Signal signal)
     {
-        // The outer shell ends at once, and what it runs goes on until the test lets it end. It starts nothing when the signal
-        // comes: a shell that has just forked may obey its trap twice.
-        const string Worker = "trap 'kill \\$!; echo cleans; read line; exit' TERM HUP QUIT; sleep 600 & echo works; wait";
         using var guardian = Start(program, $"sh -c \"{Worker}\"; true");
         Assert.Equal("works", await LineAsync(guardian));
 
@@ -68,6 +69,29 @@ public sealed class GuardedCommandTests : IAsyncLifetime
         // Whoever still ran would keep the output open.
         Assert.Null(await LineAsync(guardian));
         Assert.Equal(1, await HoldersAsync());
+    }
+
+    [Fact]
+    public async Task A_guardian_that_is_killed_as_the_command_begins_takes_it_with_it()
+    {
+        using var guardian = Start("Raft.Host/bin/Release/net10.0/Raft.Host.dll", "echo works; kill -KILL $PPID; sleep 60");
+        Assert.Equal("works", await LineAsync(guardian));
+        Assert.Null(await LineAsync(guardian));
+    }
+
+    /// <summary>As systemd and Docker do. The first signal has ended the process that the others descend from.</summary>
+    [Fact]
+    public async Task A_guardian_that_is_killed_while_the_command_cleans_up_takes_it_with_it()
+    {
+        var slow = Worker.Replace("read line", "sleep 60", StringComparison.Ordinal);
+        using var guardian = Start("Raft.Host/bin/Release/net10.0/Raft.Host.dll", $"sh -c \"{slow}\"; true");
+        Assert.Equal("works", await LineAsync(guardian));
+        Spawner.Send(guardian.Id, Signal.Terminate);
+        Assert.Equal("cleans", await LineAsync(guardian));
+
+        guardian.Kill();
+
+        Assert.Null(await LineAsync(guardian));
     }
 
     /// <summary>It might ask again through another server, so it keeps its place for as long as anybody does.</summary>
