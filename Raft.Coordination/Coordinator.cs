@@ -131,6 +131,11 @@ public sealed class Coordinator(CoordinationLimits? limits = null) : IStateMachi
 
         if (_owners.Count >= _limits.Owners)
         {
+            _owners.MakeRoom();
+        }
+
+        if (_owners.Count >= _limits.Owners)
+        {
             return new Refused($"{_limits.Owners} owners live already: have some leave");
         }
 
@@ -175,7 +180,7 @@ public sealed class Coordinator(CoordinationLimits? limits = null) : IStateMachi
 
         // Whatever the answer is: the same message may come once more, later than the claim's end.
         var isNew = acquire.Ticket == 0 || acquire.Ticket > owner.LastTicket;
-        owner = owner.Use(acquire.Ticket);
+        owner = acquire.Ticket == 0 ? owner.Remember(_now) : owner.Use(acquire.Ticket);
         _owners.Set(acquire.Owner, owner);
         if (acquire.Permits <= 0 || acquire.Permits > _limits.PermitsPerResource)
         {
@@ -272,15 +277,16 @@ public sealed class Coordinator(CoordinationLimits? limits = null) : IStateMachi
             return new Done();
         }
 
-        if (release is { Ticket: 0, Token: 0 } && owner.Tokens > 1)
+        var ended = new Claim(release.Owner, release.Ticket);
+        var resource = _resources.GetValueOrDefault(release.Name);
+        if (release is { Ticket: 0, Token: 0 } && owner.Tokens > 1 && resource?.HeldBy(ended) is not null)
         {
-            return new Refused("this owner was given several tokens: name the one that you mean");
+            return new Refused("this owner has asked more than once: name the token that you mean");
         }
 
         _owners.Set(release.Owner, release.Ticket == 0 ? owner.Remember(_now) : owner);
-        if (_resources.TryGetValue(release.Name, out var resource))
+        if (resource is not null)
         {
-            var ended = new Claim(release.Owner, release.Ticket);
             var left = resource.Without(claim => claim == ended, () => NextToken(index));
             Set(release.Name, left);
             Forget(release.Owner, release.Name, left);

@@ -70,8 +70,8 @@ internal sealed record Acquire(
 /// <param name="Name">The resource's name.</param>
 /// <param name="Owner">Whose claim it is.</param>
 /// <param name="Ticket">The claim's ticket.</param>
-/// <param name="Token">The grant that is given back, if the ticket is 0. 0: the only one that the owner ever got; if there were
-/// more, the command is <see cref="Refused"/>, as it may be late.</param>
+/// <param name="Token">The grant that is given back, if the ticket is 0. 0: a place in line, or the grant of an owner that has
+/// asked only once; for another grant the command is <see cref="Refused"/>, as it may be late.</param>
 internal sealed record Release(string Name, string Owner, long Ticket, long Token = 0) : CoordinationCommand;
 
 /// <summary>Sets the text beside a grant, such as the address of an elected leader. Answered by <see cref="Done"/>.</summary>

@@ -21,7 +21,7 @@ internal sealed record Owner(
     int Tokens,
     long RememberedUntil)
 {
-    /// <summary>How long an owner is remembered after a release, in milliseconds: no request is under way for longer.</summary>
+    /// <summary>How long an owner is remembered after a request, in milliseconds.</summary>
     private const long Remembered = 60_000;
 
     public static Owner Begin(long now, long timeToLive, long index, string? address) => new(
@@ -37,10 +37,15 @@ internal sealed record Owner(
     /// <summary>Whether this one took another's place at its address, so that the other is dead.</summary>
     public bool Succeeds(Owner other) => Address is not null && Address == other.Address && BegunAt > other.BegunAt;
 
-    /// <summary>It asks again. While it has anything, its time becomes no shorter; else it begins with the new one.</summary>
-    public Owner Enter(long now, long timeToLive) => Resources.IsEmpty
-        ? this with { TimeToLive = timeToLive, ExpiresAt = now + timeToLive }
-        : Renew(now);
+    /// <summary>
+    /// It asks again. While it has anything, its time becomes no shorter; else it begins with the new one. Its earlier request
+    /// counts as a token: a departure that meant that request may still be under way.
+    /// </summary>
+    public Owner Enter(long now, long timeToLive)
+    {
+        var owner = this with { Tokens = Math.Max(Tokens, 1) };
+        return Resources.IsEmpty ? owner with { TimeToLive = timeToLive, ExpiresAt = now + timeToLive } : owner.Renew(now);
+    }
 
     public Owner Renew(long now) => this with { ExpiresAt = Math.Max(ExpiresAt, now + TimeToLive) };
 
@@ -51,7 +56,7 @@ internal sealed record Owner(
         Tokens = Tokens + 1,
     }).Renew(now);
 
-    /// <summary>It has given something back, and another request to do so may still be under way.</summary>
+    /// <summary>It has asked for something or given it back, and a release without a token may come late.</summary>
     public Owner Remember(long now) => this with { RememberedUntil = now + Remembered };
 
     /// <summary>Its life is over; null: so is the time for which it is remembered.</summary>

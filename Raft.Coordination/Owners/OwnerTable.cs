@@ -47,6 +47,19 @@ internal sealed class OwnerTable
         }
     }
 
+    /// <summary>Forgets the older half of the owners that have nothing and are only remembered.</summary>
+    public void MakeRoom()
+    {
+        var remembered = _owners
+            .Where(static owner => owner.Value is { RememberedUntil: > 0, Resources.IsEmpty: true })
+            .OrderBy(static owner => owner.Value.RememberedUntil)
+            .ToArray();
+        foreach (var owner in remembered.Take((remembered.Length + 1) / 2))
+        {
+            Remove(owner.Key);
+        }
+    }
+
     /// <summary>When the next owner's time is over; null if there is none.</summary>
     public long? NextExpiry => _byExpiry.Count > 0 ? _byExpiry.Min.ExpiresAt : null;
 

@@ -124,7 +124,7 @@ internal sealed class LockEndpoints(RaftGateway gateway, HttpFrontSettings setti
             {
                 case Granted granted:
                     if (wanted.Value is { } value
-                        && await group.ApplyAsync(new Proclaim(name, granted.Token, value), settings.RequestTimeout, aborted)
+                        && await ProclaimAsync(group, new Proclaim(name, granted.Token, value), aborted)
                             is var proclaimed and not Done)
                     {
                         await RefusedAsync(context, proclaimed);
@@ -154,6 +154,22 @@ internal sealed class LockEndpoints(RaftGateway gateway, HttpFrontSettings setti
 
         static Task HeldAsync(HttpContext context, string reason) =>
             JsonAnswer.ErrorAsync(context, StatusCodes.Status409Conflict, reason, Outcome.NotDone);
+    }
+
+    /// <summary>The lock is taken by now, so a refusal of this command must not tell the client that nothing was done.</summary>
+    private async Task<CoordinationAnswer> ProclaimAsync(LockGroup group, Proclaim proclaim, CancellationToken aborted)
+    {
+        try
+        {
+            return await group.ApplyAsync(proclaim, settings.RequestTimeout, aborted);
+        }
+        catch (GatewayFailureException failure)
+        {
+            throw new GatewayFailureException(new GatewayAnswer.Silent(
+                $"the lock was taken, but its value may not be set; send the request again ({failure.Message})",
+                Outcome.Unknown,
+                TimedOut: false));
+        }
     }
 
     /// <summary>
@@ -189,8 +205,8 @@ internal sealed class LockEndpoints(RaftGateway gateway, HttpFrontSettings setti
     }
 
     /// <summary>
-    /// Gives the lock back that has this token, or leaves the line. The token may only be missing where the owner never had
-    /// another one: a request that comes late must not end a later hold.
+    /// Gives the lock back that has this token, or leaves the line. A holder may leave the token out only if it has asked
+    /// once: a request that comes late must not end a later hold.
     /// </summary>
     private async Task ReleaseAsync(HttpContext context, LockGroup group)
     {

@@ -66,6 +66,23 @@ public sealed class CoordinatorTests
         Assert.IsType<Refused>(Send(new Release("door", "worker", 0)));
     }
 
+    /// <summary>Over HTTP each hold may have an owner of its own, hundreds in a second.</summary>
+    [Fact]
+    public void Owners_that_are_only_remembered_make_room_for_new_ones()
+    {
+        _coordinator = new Coordinator(new CoordinationLimits { Owners = 20 });
+        Begin("idle", "holder");
+        var held = Token(new Acquire("window", "holder", 0));
+        for (var number = 0; number < 100; number++, _now++)
+        {
+            Begin($"{number}");
+            Send(new Release("door", $"{number}", 0, Token(new Acquire("door", $"{number}", 0))));
+        }
+
+        Assert.IsType<KeptAlive>(Send(new KeepAlive("idle")));
+        Assert.IsType<KeptAlive>(Send(new KeepAlive("holder", Token: held)));
+    }
+
     /// <summary>The holder knows nothing of the import, and goes on.</summary>
     [Fact]
     public void A_lock_stays_with_its_holder_when_an_older_state_is_imported()

@@ -1,6 +1,8 @@
 using System.Net;
+using System.Text;
 using System.Text.Json;
 using Akka.Actor;
+using Raft.Actors.Protocol;
 using Raft.Coordination;
 using Raft.Host.CommandLine;
 using Raft.Host.Http;
@@ -11,6 +13,9 @@ namespace Raft.Tests.Host;
 /// <summary>Locks over HTTP and by the command line, before a real coordinator whose log time the test sets.</summary>
 public sealed class HttpLockTests : IAsyncLifetime
 {
+    // The group has no room for a command with this text.
+    private const string Unwelcome = "unwelcome";
+
     private long _logTime;
     private HttpFrontFixture _host = null!;
 
@@ -83,6 +88,41 @@ public sealed class HttpLockTests : IAsyncLifetime
         Assert.Equal(HttpStatusCode.OK, (await SendAsync(HttpMethod.Put, $"/locks/l?owner=a&token={second}")).Status);
     }
 
+    [Theory]
+    [InlineData(0)]
+    [InlineData(30_000)]
+    public async Task A_late_departure_from_the_line_ends_no_hold_that_was_asked_for_after_it(long later)
+    {
+        var held = (await SendAsync(HttpMethod.Post, "/locks/l?owner=b")).Number("token");
+        Assert.Equal(HttpStatusCode.Conflict, (await SendAsync(HttpMethod.Post, "/locks/l?owner=a&wait-ms=1")).Status);
+        await SendAsync(HttpMethod.Delete, $"/locks/l?owner=b&token={held}");
+        Volatile.Write(ref _logTime, later);
+        Assert.Equal(HttpStatusCode.OK, (await SendAsync(HttpMethod.Post, "/locks/l?owner=a")).Status);
+
+        Assert.Equal(HttpStatusCode.BadRequest, (await SendAsync(HttpMethod.Delete, "/locks/l?owner=a")).Status);
+        Assert.Equal(HttpStatusCode.Conflict, (await SendAsync(HttpMethod.Post, "/locks/l?owner=c")).Status);
+    }
+
+    [Fact]
+    public async Task An_owner_that_had_several_tokens_can_leave_the_line()
+    {
+        await SendAsync(HttpMethod.Post, "/locks/l?owner=a");
+        var token = (await SendAsync(HttpMethod.Post, "/locks/l?owner=a")).Number("token");
+        await SendAsync(HttpMethod.Delete, $"/locks/l?owner=a&token={token}");
+        await SendAsync(HttpMethod.Post, "/locks/l?owner=b");
+        await SendAsync(HttpMethod.Post, "/locks/l?owner=a&wait-ms=1");
+
+        Assert.Equal(HttpStatusCode.OK, (await SendAsync(HttpMethod.Delete, "/locks/l?owner=a")).Status);
+        Assert.Equal(0, (await SendAsync(HttpMethod.Get, "/locks/l")).Body.GetProperty("waiting").GetArrayLength());
+    }
+
+    [Fact]
+    public async Task A_request_that_fails_after_the_grant_does_not_say_that_nothing_was_done()
+    {
+        var answer = await SendAsync(HttpMethod.Post, $"/locks/l?owner=a&value={Unwelcome}");
+        Assert.Equal("unknown", answer.Text("outcome"));
+    }
+
     [Fact]
     public async Task Whoever_stops_waiting_does_not_get_the_lock()
     {
@@ -90,6 +130,10 @@ public sealed class HttpLockTests : IAsyncLifetime
 
         // One waits in vain, and another one hangs up. Neither has a name under which it could ask again.
         Assert.Equal(HttpStatusCode.Conflict, (await SendAsync(HttpMethod.Post, "/locks/l?wait-ms=1")).Status);
+        while (await WaitingAsync() > 0)
+        {
+        }
+
         using (var hangsUp = new CancellationTokenSource())
         {
             var waiting = _host.Client.PostAsync("/locks/l?wait-ms=30000&ttl-ms=600000", null, hangsUp.Token);
@@ -184,8 +228,14 @@ public sealed class HttpLockTests : IAsyncLifetime
     private static bool WaitedInLine((int Exit, string Error) expected, (int Exit, string Error) actual) =>
         expected.Exit == actual.Exit && actual.Error.Contains("0 ahead of", StringComparison.Ordinal);
 
-    private Func<Actors.Protocol.IRaftRequest, object?> Locks() =>
-        HttpFrontFixture.StateMachineAlone(new Coordinator(), () => Volatile.Read(ref _logTime));
+    private Func<IRaftRequest, object?> Locks()
+    {
+        var answer = HttpFrontFixture.StateMachineAlone(new Coordinator(), () => Volatile.Read(ref _logTime));
+        return request =>
+            request is Apply { Command: byte[] bytes } && bytes.AsSpan().IndexOf(Encoding.UTF8.GetBytes(Unwelcome)) >= 0
+                ? new Overloaded(1, TimeSpan.FromSeconds(1))
+                : answer(request);
+    }
 
     private async Task<(int Exit, string Error)> RunAsync(params string[] arguments)
     {

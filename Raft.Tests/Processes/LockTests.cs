@@ -14,10 +14,7 @@ public sealed class LockTests(ITestOutputHelper output)
     [Fact]
     public async Task It_outlives_its_leader_and_a_group_that_is_gone_for_longer_than_its_time()
     {
-        using var cluster = new HostCluster(output, static options => options with
-        {
-            Configuration = options.Configuration + "raft.groups.kv {}\nraft.groups.locks {}\nhost.lock-groups = [locks]\n",
-        });
+        using var cluster = NewCluster();
         await cluster.StartAsync();
         var held = await TakeAsync(cluster, "a");
 
@@ -36,10 +33,41 @@ public sealed class LockTests(ITestOutputHelper output)
         Assert.True(next > held);
     }
 
-    /// <returns>The token.</returns>
-    private static async Task<long> TakeAsync(HostCluster cluster, string owner)
+    [Fact]
+    public async Task A_waiter_that_has_left_gets_nothing_and_a_late_release_ends_no_later_hold()
     {
-        var path = $"/locks/l?owner={owner}&ttl-ms={TimeToLive}&wait-ms={TimeToLive}";
+        using var cluster = NewCluster();
+        await cluster.StartAsync();
+        var first = await TakeAsync(cluster, "a", timeToLive: 600_000);
+        var other = cluster.Hosts[^1];
+        await cluster.EventuallyAsync(async () =>
+            Assert.Equal(409, (await other.Client.AdministerAsync(HttpMethod.Post, "/locks/l?wait-ms=1&ttl-ms=600000")).Status));
+        await cluster.EventuallyAsync(async () => Assert.Contains(
+            "\"waiting\": []", (await AskAsync(cluster, HttpMethod.Get, "/locks/l")).Text, StringComparison.Ordinal));
+
+        // The release lies in a server that stands still. Its owner hears nothing, and takes the lock again through another.
+        other.Send(Signal.Stop);
+        var release = $"/locks/l?owner=a&token={first}";
+        var late = other.Client.AdministerAsync(HttpMethod.Delete, release);
+        var second = await TakeAsync(cluster, "a");
+        other.Send(Signal.Continue);
+        await late;
+
+        // That server may have lost the request with its leader.
+        await cluster.EventuallyAsync(async () =>
+            Assert.Equal(200, (await other.Client.AdministerAsync(HttpMethod.Delete, release)).Status));
+        await RenewAsync(cluster, second);
+    }
+
+    private HostCluster NewCluster() => new(output, static options => options with
+    {
+        Configuration = options.Configuration + "raft.groups.kv {}\nraft.groups.locks {}\nhost.lock-groups = [locks]\n",
+    });
+
+    /// <returns>The token.</returns>
+    private static async Task<long> TakeAsync(HostCluster cluster, string owner, int timeToLive = TimeToLive)
+    {
+        var path = $"/locks/l?owner={owner}&ttl-ms={timeToLive}&wait-ms={TimeToLive}";
         var token = 0L;
         await cluster.EventuallyAsync(async () =>
         {
