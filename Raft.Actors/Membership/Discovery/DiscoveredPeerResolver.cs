@@ -24,8 +24,7 @@ internal sealed class DiscoveredPeerResolver(IPeerResolver inner) : IPeerResolve
     /// <param name="known">The configuration in force.</param>
     public void Update(ImmutableArray<SeenServer> seen, Configuration known) =>
         _moved = seen
-            .Where(server => !server.IsEmpty && seen.Count(other => other.Id == server.Id) == 1
-                && known.Find(server.Id) is { } member && member.Address != server.Address)
+            .Where(server => server.HasMovedIn(known) && seen.Count(other => other.Id == server.Id) == 1)
             .ToImmutableDictionary(server => (server.Id, known.Find(server.Id)!.Address), static server => server.Address);
 
     private Route RouteTo(Server server)

@@ -28,6 +28,14 @@ internal sealed record SeenServer(ServerId Id, string Address, TimeSpan SeenFor,
 
     /// <summary>Of an empty server: the coordinator that has its pledge; none if it has not pledged itself.</summary>
     public ServerId PledgedTo { get; init; }
+
+    /// <summary>
+    /// Whether it is a member, with its state, at another address than a configuration has. Another group may have the same name
+    /// and the same ids.
+    /// </summary>
+    public bool HasMovedIn(Configuration known) =>
+        !IsEmpty && known.Find(Id) is { } member && member.Address != Address
+        && (known.Identity.IsNone || Configuration.Identity.IsNone || known.Identity == Configuration.Identity);
 }
 
 /// <summary>What a leader knows of a member by Raft's own messages.</summary>
@@ -93,9 +101,7 @@ internal static class DiscoveryPlanner
     /// one has lost its disk: an operator decides whether it may take the old one's place.
     /// </summary>
     private static AddNonvoter? Move(Configuration configuration, List<SeenServer> seen) =>
-        seen.Where(server => configuration.Find(server.Id) is { } member
-                && member.Address != server.Address
-                && !server.IsEmpty
+        seen.Where(server => server.HasMovedIn(configuration)
                 && configuration.Servers.All(other => other.Address != server.Address))
             .Select(static server => new AddNonvoter(server.Id, server.Address))
             .FirstOrDefault();

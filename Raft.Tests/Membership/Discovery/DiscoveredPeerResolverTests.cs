@@ -3,6 +3,8 @@ using Akka.TestKit;
 using Raft.Actors.Membership.Discovery;
 using Raft.Actors.Model;
 using Raft.Actors.Node;
+using Raft.Actors.Protocol;
+using Raft.Actors.Settings;
 using Xunit;
 
 namespace Raft.Tests.Membership.Discovery;
@@ -39,6 +41,26 @@ public sealed class DiscoveredPeerResolverTests : Akka.TestKit.Xunit2.TestKit
     {
         _resolver.Update([Seen(Before)], new Configuration([Before]));
         await ArrivesAsync(_resolver.Resolve(After), After);
+    }
+
+    [Fact]
+    public async Task A_namesake_of_another_group_is_not_a_member_that_has_moved()
+    {
+        var own = new Configuration([Before], new GroupIdentity(1));
+        var stranger = Seen(After) with { Configuration = new Configuration([After], new GroupIdentity(2)) };
+        _resolver.Update([stranger], own);
+        await ArrivesAsync(_resolver.Resolve(Before), Before);
+
+        Assert.Null(Plan(stranger));
+        Assert.NotNull(Plan(stranger with { Configuration = own }));
+
+        MembershipRequest? Plan(SeenServer seen) => DiscoveryPlanner.Next(
+            new DiscoveryPolicy(JoinPolicy.None, TimeSpan.Zero, null, 1),
+            new ServerId("n2"),
+            new ConfigurationInfo(1, own, IsCommitted: true),
+            [seen],
+            [],
+            TimeSpan.Zero);
     }
 
     private static SeenServer Seen(Server server) =>
