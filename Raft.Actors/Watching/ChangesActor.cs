@@ -48,7 +48,7 @@ internal sealed class ChangesActor(ChangeFeed feed, WatchSettings settings) : Un
                 break;
             case ChangesRead end:
                 _asksForEnd = false;
-                RefuseBeyond(end.Next);
+                RefuseBeyond(Math.Max(end.Next, feed.Last + 1));
                 break;
             case RaftFailure:
                 // Nobody knows now where the log ends. The next reader asks again.
@@ -97,10 +97,21 @@ internal sealed class ChangesActor(ChangeFeed feed, WatchSettings settings) : Un
             Arm(more);
             if (waiting.From > feed.Last + 1 && !_asksForEnd)
             {
-                _asksForEnd = true;
-                Context.Parent.Tell(new ReadChanges(0, default));
+                AskForEnd();
             }
         }
+    }
+
+    /// <summary>The answer says nothing about a reader that comes later: the log may have grown by then.</summary>
+    private void AskForEnd()
+    {
+        _asksForEnd = true;
+        foreach (var waiting in _waiting)
+        {
+            waiting.CameBeforeQuestion = true;
+        }
+
+        Context.Parent.Tell(new ReadChanges(0, default));
     }
 
     /// <summary>
@@ -112,7 +123,7 @@ internal sealed class ChangesActor(ChangeFeed feed, WatchSettings settings) : Un
         for (var place = _waiting.First; place is not null;)
         {
             var next = place.Next;
-            if (place.Value.From > end)
+            if (place.Value.CameBeforeQuestion && place.Value.From > end)
             {
                 Timers.Cancel(place.Value);
                 _waiting.Remove(place);
@@ -120,6 +131,11 @@ internal sealed class ChangesActor(ChangeFeed feed, WatchSettings settings) : Un
             }
 
             place = next;
+        }
+
+        if (_waiting.Any(waiting => waiting.From > end))
+        {
+            AskForEnd();
         }
     }
 
@@ -185,6 +201,8 @@ internal sealed class ChangesActor(ChangeFeed feed, WatchSettings settings) : Un
         public ReadOnlyMemory<byte> Prefix => prefix;
 
         public long From { get; set; }
+
+        public bool CameBeforeQuestion { get; set; }
     }
 
     private sealed record MoreChanges

@@ -96,6 +96,19 @@ public sealed class ChangesActorTests : Akka.TestKit.Xunit2.TestKit
     }
 
     [Fact]
+    public async Task A_reader_is_not_judged_by_an_end_that_was_asked_for_before_it_came()
+    {
+        var changes = ActorOfAsTestActorRef<ChangesActor>(ChangesActor.Props(_feed, new WatchSettings()), TestActor);
+        Put(7, "a", "x");
+        var later = CreateTestProbe();
+        changes.Tell(new ReadChanges(9, default) { Wait = Long }, CreateTestProbe());
+        changes.Tell(new ReadChanges(25, default) { Wait = Long }, later);
+        changes.Tell(new ChangesRead(20, []));
+        Put(25, "a", "y");
+        Assert.Equal(25, Assert.Single((await later.ExpectMsgAsync<ChangesRead>()).Changes).Index);
+    }
+
+    [Fact]
     public async Task Waiting_readers_are_limited_and_all_answered_at_the_stop()
     {
         Tell(1, "", Long);
