@@ -34,7 +34,10 @@ internal sealed class JsonContract
 
     private readonly JsonSerializerOptions _options = new()
     {
-        TypeInfoResolver = new DefaultJsonTypeInfoResolver { Modifiers = { Tolerate } },
+        TypeInfoResolver = new DefaultJsonTypeInfoResolver
+        {
+            Modifiers = { Tolerate, JsonRules.RefuseUnnamedDerivedTypes, JsonRules.SortTextsByOrdinal },
+        },
         Converters = { new UniversalTimeConverter(), new OffsetTimeConverter(), new EnumerationConverters() },
         IncludeFields = true,
         NumberHandling = JsonNumberHandling.AllowReadingFromString | JsonNumberHandling.AllowNamedFloatingPointLiterals,
@@ -44,8 +47,8 @@ internal sealed class JsonContract
         MaxDepth = 64,
     };
 
-    // Each type that was looked at, with the derived types that objects of it may name.
-    private readonly Dictionary<Type, HashSet<string>> _discriminators = [];
+    // Each type that was looked at, with the types that derive from it and those that it is made of.
+    private readonly Dictionary<Type, Type[]> _parts = [];
 
     public JsonContract() => _options.MakeReadOnly();
 
@@ -58,7 +61,7 @@ internal sealed class JsonContract
     ];
 
     /// <summary>The types that were found fit, with all that they are made of.</summary>
-    public IReadOnlyCollection<Type> Types => _discriminators.Keys;
+    public IReadOnlyCollection<Type> Types => _parts.Keys;
 
     /// <summary>The derived types that a type names (<c>JsonDerivedType</c>).</summary>
     public static IEnumerable<Type> DerivedTypes(Type type) =>
@@ -75,17 +78,33 @@ internal sealed class JsonContract
     public static JsonTypeInfo InfoOf<T>() => OfType<T>.Info.Value;
 
     /// <summary>The derived types that objects of a type may name, themselves or within.</summary>
-    public IReadOnlyCollection<string> DiscriminatorsIn(Type type) => _discriminators[type];
+    public IReadOnlyCollection<string> DiscriminatorsIn(Type type)
+    {
+        // Types may hold one another in a circle.
+        var (reached, open) = (new HashSet<Type> { type }, new Queue<Type>([type]));
+        while (open.TryDequeue(out var next))
+        {
+            foreach (var part in _parts[next].Where(reached.Add))
+            {
+                open.Enqueue(part);
+            }
+        }
+
+        return reached
+            .SelectMany(part => InfoOf(part).PolymorphismOptions?.DerivedTypes ?? [])
+            .Select(static derived => Convert.ToString(derived.TypeDiscriminator, CultureInfo.InvariantCulture)!)
+            .ToHashSet(StringComparer.Ordinal);
+    }
 
     /// <summary>Makes sure that a type arrives as it was sent, with all that it is made of.</summary>
     /// <exception cref="NotSupportedException">It does not; the message says what is in the way.</exception>
     public void Require(Type type) => Look(type, type.ToString());
 
-    private HashSet<string> Look(Type type, string place)
+    private void Look(Type type, string place)
     {
-        if (_discriminators.TryGetValue(type, out var known))
+        if (_parts.ContainsKey(type))
         {
-            return known;
+            return;
         }
 
         if (WhyNot(type) is { } reason)
@@ -93,27 +112,24 @@ internal sealed class JsonContract
             throw new NotSupportedException($"'{place}' cannot be carried: {reason}");
         }
 
-        var found = _discriminators[type] = new HashSet<string>(StringComparer.Ordinal);
         var info = InfoOf(type);
-        foreach (var derived in info.PolymorphismOptions?.DerivedTypes ?? [])
+        (Type Type, string Place)[] parts =
+        [
+            .. (info.PolymorphismOptions?.DerivedTypes ?? []).Select(static one => (one.DerivedType, one.DerivedType.ToString())),
+            .. info.Properties.Select(property => (property.PropertyType, $"{type}.{property.Name}")),
+            .. new[] { info.KeyType, info.ElementType, Nullable.GetUnderlyingType(type) }.OfType<Type>()
+                .Select(part => (part, place)),
+        ];
+        _parts[type] = [.. parts.Select(static part => part.Type)];
+        foreach (var part in parts)
         {
-            found.Add(Convert.ToString(derived.TypeDiscriminator, CultureInfo.InvariantCulture)!);
-            found.UnionWith(Look(derived.DerivedType, derived.DerivedType.ToString()));
+            Look(part.Type, part.Place);
         }
 
-        foreach (var property in info.Properties)
+        if (info.Kind is JsonTypeInfoKind.Enumerable or JsonTypeInfoKind.Dictionary && WhyNotFilled(info) is { } flaw)
         {
-            found.UnionWith(Look(property.PropertyType, $"{type}.{property.Name}"));
+            throw new NotSupportedException($"'{place}' cannot be carried: {flaw}");
         }
-
-        foreach (var part in new[] { info.KeyType, info.ElementType, Nullable.GetUnderlyingType(type) }.OfType<Type>())
-        {
-            found.UnionWith(Look(part, place));
-        }
-
-        return info.Kind is JsonTypeInfoKind.Enumerable or JsonTypeInfoKind.Dictionary && WhyNotFilled(info) is { } flaw
-            ? throw new NotSupportedException($"'{place}' cannot be carried: {flaw}")
-            : found;
     }
 
     private string? WhyNot(Type type)

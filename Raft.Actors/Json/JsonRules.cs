@@ -1,0 +1,42 @@
+using System.Text.Json.Serialization.Metadata;
+
+namespace Raft.Actors.Json;
+
+/// <summary>Rules for objects that .NET's JSON would change without a word, although their declared types are fit.</summary>
+internal static class JsonRules
+{
+    private static readonly HashSet<Type> Sorted = [typeof(SortedDictionary<,>), typeof(SortedList<,>), typeof(SortedSet<>)];
+
+    /// <summary>.NET writes only the properties of the declared type.</summary>
+    public static void RefuseUnnamedDerivedTypes(JsonTypeInfo info)
+    {
+        if (info is not { Kind: JsonTypeInfoKind.Object, Type.IsSealed: false })
+        {
+            return;
+        }
+
+        var then = info.OnSerializing;
+        info.OnSerializing = value =>
+        {
+            if (value.GetType() != info.Type)
+            {
+                throw new NotSupportedException(
+                    $"a '{value.GetType()}' would arrive as a '{info.Type}'; "
+                    + $"name it there by [JsonDerivedType(typeof({value.GetType().Name}), \"name\")]");
+            }
+
+            then?.Invoke(value);
+        };
+    }
+
+    /// <summary>JSON has no comparer. .NET would sort by each server's culture.</summary>
+    public static void SortTextsByOrdinal(JsonTypeInfo info)
+    {
+        if (info.Type.IsGenericType && Sorted.Contains(info.Type.GetGenericTypeDefinition())
+            && info.Type.GenericTypeArguments[0] == typeof(string))
+        {
+            var constructor = info.Type.GetConstructor([typeof(IComparer<string>)])!;
+            info.CreateObject = () => constructor.Invoke([StringComparer.Ordinal]);
+        }
+    }
+}

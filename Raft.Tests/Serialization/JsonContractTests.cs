@@ -1,0 +1,55 @@
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using Raft.Actors.Json;
+using Raft.Actors.Serialization;
+using Xunit;
+
+namespace Raft.Tests.Serialization;
+
+/// <summary>Objects that plain JSON would change on their way.</summary>
+public sealed class JsonContractTests
+{
+    [Fact]
+    public void An_object_of_a_derived_type_without_a_name_is_refused_and_not_cut_down()
+    {
+        var codec = new PayloadCodec([typeof(Order)]);
+        Assert.Equal(new Order(new Payment(5)), codec.Decode(codec.Encode(new Order(new Payment(5)))));
+        var refused = Assert.Throws<PayloadException>(() => codec.Encode(new Order(new CardPayment(5, "4711"))));
+        Assert.Contains("[JsonDerivedType(typeof(CardPayment)", refused.Message, StringComparison.Ordinal);
+    }
+
+    /// <summary>By culture, a server that has restored a snapshot would have another order than the others.</summary>
+    [Fact]
+    public void Sorted_texts_arrive_in_ordinal_order()
+    {
+        var read = (Sorted)JsonSerializer.Deserialize("""{"Map":{"a":1},"Set":["a"]}""", JsonContract.InfoOf<Sorted>())!;
+        Assert.All(
+            [read.Map.Comparer, read.Set.Comparer, read.Missing.Comparer],
+            static comparer => Assert.Same(StringComparer.Ordinal, comparer));
+    }
+
+    /// <summary>A leader refuses a command with a name in it that the servers have not announced.</summary>
+    [Fact]
+    public void A_type_that_holds_its_own_base_type_may_hold_all_that_derive_from_it()
+    {
+        var contract = new JsonContract();
+        contract.Require(typeof(Tree));
+        Assert.Equal(["branch", "leaf"], contract.DiscriminatorsIn(typeof(Branch)).Order(StringComparer.Ordinal));
+    }
+
+    private sealed record Order(Payment Payment);
+
+    private record Payment(int Cents);
+
+    private sealed record CardPayment(int Cents, string Card) : Payment(Cents);
+
+    private sealed record Sorted(SortedDictionary<string, int> Map, SortedSet<string> Set, SortedList<string, int> Missing);
+
+    [JsonDerivedType(typeof(Branch), "branch")]
+    [JsonDerivedType(typeof(Leaf), "leaf")]
+    private abstract record Tree;
+
+    private sealed record Branch(List<Tree> Children) : Tree;
+
+    private sealed record Leaf : Tree;
+}
