@@ -20,6 +20,9 @@ public sealed class PassedOnTests(ITestOutputHelper output)
         using var begun = JsonDocument.Parse((await follower.AdministerAsync(HttpMethod.Post, "/sessions")).Text);
         var session = begun.RootElement.GetProperty("session").GetInt64();
 
+        // The first write of a process compiles its code, and might come when the leader is known to be gone.
+        Assert.Equal(Known.Done, (await follower.PutAsync("first", "1")).Outcome);
+
         // It takes them and does nothing with them.
         leader.Send(Signal.Stop);
         var clock = Stopwatch.StartNew();

@@ -38,6 +38,7 @@ public sealed class TlsTests(ITestOutputHelper output)
             },
             scheme: "akka.ssl.tcp");
         await cluster.StartAsync();
+        Assert.Matches("\"certificateDaysLeft\": [0-9]", (await cluster["n1"].Client.AskAsync("/health")).Text);
         await using var load = new WriteLoad(cluster.Hosts);
         await load.ProgressAsync(cluster);
         (await cluster.LeaderAsync()).Kill();
