@@ -43,7 +43,7 @@ internal sealed record Owner(
     /// </summary>
     public Owner Enter(long now, long timeToLive)
     {
-        var owner = this with { Tokens = Math.Max(Tokens, 1) };
+        var owner = (RememberedUntil > 0 ? Remember(now) : this) with { Tokens = Math.Max(Tokens, 1) };
         return Resources.IsEmpty ? owner with { TimeToLive = timeToLive, ExpiresAt = now + timeToLive } : owner.Renew(now);
     }
 
