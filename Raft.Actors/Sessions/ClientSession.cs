@@ -9,7 +9,10 @@ internal sealed class ClientSession(long id, long timeout)
     private const int MinimumAnswerSize = 4;
 
     /// <summary>By sequence; null while the command is being applied.</summary>
-    private readonly SortedDictionary<long, KeptAnswer?> _answers = [];
+    private readonly Dictionary<long, KeptAnswer?> _answers = [];
+
+    /// <summary>The sequences of the answers, the lowest first.</summary>
+    private readonly PriorityQueue<long, long> _sequences = new();
 
     public long Id => id;
 
@@ -37,9 +40,9 @@ internal sealed class ClientSession(long id, long timeout)
         }
 
         LowestUnanswered = lowestUnanswered;
-        while (_answers.Count > 0 && _answers.First() is var (sequence, answer) && sequence < lowestUnanswered)
+        while (_sequences.TryPeek(out var sequence, out _) && sequence < lowestUnanswered)
         {
-            _answers.Remove(sequence);
+            _answers.Remove(_sequences.Dequeue(), out var answer);
             Bytes -= answer?.Size ?? 0;
         }
     }
@@ -47,7 +50,11 @@ internal sealed class ClientSession(long id, long timeout)
     public bool TryGet(long sequence, out KeptAnswer? answer) => _answers.TryGetValue(sequence, out answer);
 
     /// <summary>A command is about to be applied.</summary>
-    public void Begin(long sequence) => _answers.Add(sequence, null);
+    public void Begin(long sequence)
+    {
+        _answers.Add(sequence, null);
+        _sequences.Enqueue(sequence, sequence);
+    }
 
     /// <summary>The command was applied; unless the client no longer waits for it, its answer is kept.</summary>
     public void Complete(long sequence, KeptAnswer answer)
@@ -66,7 +73,7 @@ internal sealed class ClientSession(long id, long timeout)
         writer.Index(ExpiresAt);
         writer.Index(LowestUnanswered);
         writer.Index(_answers.Count);
-        foreach (var (sequence, answer) in _answers)
+        foreach (var (sequence, answer) in _answers.OrderBy(static kept => kept.Key))
         {
             writer.Index(sequence);
             var applied = answer
@@ -91,6 +98,7 @@ internal sealed class ClientSession(long id, long timeout)
                 throw new MalformedMessageException($"session {session.Id} has an answer to command {sequence} that cannot be");
             }
 
+            session._sequences.Enqueue(sequence, sequence);
             session.Bytes += answer.Size;
         }
 

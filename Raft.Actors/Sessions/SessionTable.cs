@@ -276,9 +276,14 @@ internal sealed class SessionTable(PayloadCodec codec)
         KeptBytes -= session.Bytes;
         session.Forget(lowestUnanswered);
         KeptBytes += session.Bytes;
-        _expiry.Remove((session.ExpiresAt, session.Id));
-        session.ExpiresAt = _time + session.Timeout;
-        _expiry.Add((session.ExpiresAt, session.Id));
+
+        // A busy session has many commands in a millisecond.
+        if (session.ExpiresAt != _time + session.Timeout)
+        {
+            _expiry.Remove((session.ExpiresAt, session.Id));
+            session.ExpiresAt = _time + session.Timeout;
+            _expiry.Add((session.ExpiresAt, session.Id));
+        }
     }
 
     private void Remove(ClientSession session)
