@@ -14,7 +14,7 @@ internal sealed class ClientSessionState
     // What a server keeps that does not say it: the default of its version.
     private const int UsualAnswers = 256;
 
-    private readonly SortedSet<long> _inFlight = [];
+    private readonly HashSet<long> _inFlight = [];
     private long _sequence;
     private int _most;
     private int _window;
@@ -27,7 +27,7 @@ internal sealed class ClientSessionState
     public long Id { get; private set; }
 
     /// <summary>The lowest number whose answer is waited for, or the next one.</summary>
-    public long LowestUnanswered => _inFlight.Count > 0 ? _inFlight.Min : _sequence + 1;
+    public long LowestUnanswered { get; private set; } = 1;
 
     /// <summary>Whether another command may have a number now.</summary>
     public bool HasRoom => Id > 0 && _sequence + 1 - LowestUnanswered < _window;
@@ -38,7 +38,7 @@ internal sealed class ClientSessionState
     public void Begin(long id, int maxAnswers)
     {
         Id = id;
-        _sequence = 0;
+        (_sequence, LowestUnanswered) = (0, 1);
         _inFlight.Clear();
         _most = _window = maxAnswers > 0 ? maxAnswers : UsualAnswers;
         (_answered, _halvedAt) = (0, 0);
@@ -50,7 +50,7 @@ internal sealed class ClientSessionState
     public CommandSession Next()
     {
         _inFlight.Add(++_sequence);
-        return Stamp(new CommandSession(Id, _sequence, LowestUnanswered));
+        return new CommandSession(Id, _sequence, LowestUnanswered);
     }
 
     /// <summary>A command as it is sent now: with what is waited for now.</summary>
@@ -60,7 +60,17 @@ internal sealed class ClientSessionState
     /// <summary>A command has its answer, or its client no longer waits for it: it will never be sent again.</summary>
     public void Finish(CommandSession command)
     {
-        if (command.SessionId == Id && _inFlight.Remove(command.Sequence) && _window < _most && ++_answered >= _window)
+        if (command.SessionId != Id || !_inFlight.Remove(command.Sequence))
+        {
+            return;
+        }
+
+        while (LowestUnanswered <= _sequence && !_inFlight.Contains(LowestUnanswered))
+        {
+            LowestUnanswered++;
+        }
+
+        if (_window < _most && ++_answered >= _window)
         {
             _answered = 0;
             _window++;

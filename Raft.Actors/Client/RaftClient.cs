@@ -23,6 +23,7 @@ public sealed partial class RaftClient
 
     private readonly TimeSpan _timeout;
     private readonly Lazy<CancellationToken> _stopped;
+    private int _awaited;
 
     /// <summary>Makes a front for a client's actor.</summary>
     /// <param name="actor">The actor.</param>
@@ -153,11 +154,11 @@ public sealed partial class RaftClient
         using var both = cancellation.CanBeCanceled
             ? CancellationTokenSource.CreateLinkedTokenSource(cancellation, stopped)
             : null;
+        var isAlone = Interlocked.Increment(ref _awaited) == 1;
         try
         {
-            // The caller's thread does what the request sets off: the node appends it and sends it to the followers.
             var asked = new AnswerTask(Actor, static answer => answer is not (RaftFailure or MalformedMessage));
-            WorkChain.Run(static call => call.Actor.Tell(call.Request, call.Sender), (Actor, Request: request, Sender: asked));
+            Send(request, asked, isAlone);
             answer = await asked.Answer.WaitAsync(request.Timeout!.Value + Grace, both?.Token ?? stopped).ConfigureAwait(false);
         }
         catch (OperationCanceledException) when (stopped.IsCancellationRequested && !cancellation.IsCancellationRequested)
@@ -169,6 +170,10 @@ public sealed partial class RaftClient
         {
             throw new RaftRequestException(new DeadlinePassed(Outcome.Unknown, 0, "the client's actor is gone"), gone);
         }
+        finally
+        {
+            Interlocked.Decrement(ref _awaited);
+        }
 
         return answer switch
         {
@@ -176,6 +181,22 @@ public sealed partial class RaftClient
             T expected => expected,
             _ => throw new InvalidOperationException($"{request.Request.GetType().Name} was answered by {answer}"),
         };
+    }
+
+    /// <summary>
+    /// A single caller's thread does what its request sets off: the node appends it and sends it to the followers. Many callers
+    /// would each send a message of their own that way. So their requests gather until a thread of the pool comes to them.
+    /// </summary>
+    private void Send(ClientRequest request, AnswerTask asked, bool isAlone)
+    {
+        if (isAlone)
+        {
+            WorkChain.Run(static call => call.Actor.Tell(call.request, call.asked), (Actor, request, asked));
+        }
+        else
+        {
+            Actor.Tell(request, asked);
+        }
     }
 
     /// <summary>

@@ -26,6 +26,7 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
     private readonly Func<string, IActorRef> _resolve;
     private readonly Random _random;
     private readonly ILoggingAdapter _logger = Context.GetLogger();
+    private readonly ActorPath _name = AnswerRef.NameClient(Context.Self, Context.Self.Path.Name);
     private readonly KnownServers _servers;
     private readonly CallTimes _calls = new();
     private readonly SortedSet<ClientCall> _waiting = new(InOrder);
@@ -127,7 +128,7 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
     private void Start(IRaftRequest request, CallWay way, TimeSpan timeout, IActorRef? user)
     {
         var call = new ClientCall(++_lastNumber, request, way, user, Now + timeout);
-        call.Answers = AnswerRef.Open(Self, call, Self.Path.Name, user as AnswerTask);
+        call.Answers = new AnswerRef(Self, call, _name, user as AnswerTask);
         Send(call);
     }
 
@@ -200,12 +201,12 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
     private void Schedule(ClientCall call, TimeSpan at)
     {
         _calls.Set(call, at);
-        SetAlarm();
+        SetAlarm(call.DueAt);
     }
 
-    private void SetAlarm()
+    private void SetAlarm(TimeSpan next)
     {
-        if (_calls.Next is { } next && next < _alarm)
+        if (next < _alarm)
         {
             _alarm = next;
             var pause = next - Now;
@@ -217,7 +218,7 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
     {
         _alarm = TimeSpan.MaxValue;
         var now = Now;
-        while (_calls.Due(now) is { } call)
+        foreach (var call in _calls.Due(now))
         {
             if (now >= call.Deadline)
             {
@@ -233,7 +234,7 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
             }
         }
 
-        SetAlarm();
+        SetAlarm(_calls.FindNext());
     }
 
     /// <summary>No answer: the server may be cut off. What may not be sent twice goes on waiting for its answer.</summary>

@@ -11,44 +11,67 @@ internal sealed record Answered(object Question, object Answer);
 /// Where the answers to one question of an actor come in. Servers' answers do not say what they answer, so each question has an
 /// address of its own, as with <c>Ask</c>. An actor for each would cost more than all the rest.
 /// </summary>
-internal sealed class AnswerRef : MinimalActorRef
+/// <param name="asker">Who is told the answers.</param>
+/// <param name="question">What the asker calls the question.</param>
+/// <param name="client">For whom it asks (<see cref="NameClient"/>).</param>
+/// <param name="task">What waits in this process for what the asker will make of the answer; null: nothing.</param>
+internal sealed class AnswerRef(IActorRef asker, object question, ActorPath client, AnswerTask? task = null) : MinimalActorRef
 {
-    private readonly IActorRef _asker;
-    private readonly object _question;
-    private readonly AnswerTask? _task;
+    private readonly Lock _gate = new();
+    private ActorPath? _path;
+    private bool _isClosed;
 
-    private AnswerRef(IActorRef asker, object question, AnswerTask? task, IActorRefProvider provider, ActorPath path) =>
-        (_asker, _question, _task, Provider, Path) = (asker, question, task, provider, path);
+    /// <summary>For whom it asks. A leader's intake gives each client a share of its own.</summary>
+    public ActorPath Client => client;
 
-    /// <inheritdoc />
-    public override ActorPath Path { get; }
-
-    /// <inheritdoc />
-    public override IActorRefProvider Provider { get; }
-
-    /// <summary>Opens an address.</summary>
-    /// <param name="asker">Who is told the answers.</param>
-    /// <param name="question">What the asker calls the question.</param>
-    /// <param name="client">For whom it asks. A leader's intake gives each client a share of its own.</param>
-    /// <param name="task">What waits in this process for what the asker will make of the answer; null: nothing.</param>
-    public static AnswerRef Open(IActorRef asker, object question, string client, AnswerTask? task = null)
+    /// <summary>Made when it is first needed: only another process answers by a path.</summary>
+    public override ActorPath Path
     {
-        var provider = ((IInternalActorRef)asker).Provider;
-        var temporary = provider.TempPath();
-        var path = temporary.Parent / $"{temporary.Name}~{client}";
-        var answers = new AnswerRef(asker, question, task, provider, path);
-        provider.RegisterTempActor(answers, path);
-        return answers;
+        get
+        {
+            lock (_gate)
+            {
+                return _path ??= Register();
+            }
+        }
     }
 
+    /// <inheritdoc />
+    public override IActorRefProvider Provider => ((IInternalActorRef)asker).Provider;
+
+    /// <summary>The name of a client for which an actor asks: <c>/temp/~{name}</c>.</summary>
+    public static ActorPath NameClient(IActorRef asker, string name) =>
+        ((IInternalActorRef)asker).Provider.TempContainer.Path / $"~{name}";
+
     /// <summary>What comes from now on comes too late.</summary>
-    public void Close() => Provider.UnregisterTempActor(Path);
+    public void Close()
+    {
+        lock (_gate)
+        {
+            _isClosed = true;
+            if (_path is not null)
+            {
+                Provider.UnregisterTempActor(_path);
+            }
+        }
+    }
 
     /// <inheritdoc />
     protected override void TellInternal(object message, IActorRef sender)
     {
         // First the asker: what the task's owner asks next must find this answered.
-        _asker.Tell(new Answered(_question, message), sender);
-        _task?.Overhear(message);
+        asker.Tell(new Answered(question, message), sender);
+        task?.Overhear(message);
+    }
+
+    private ActorPath Register()
+    {
+        var path = client.Parent / (Provider.TempPath().Name + client.Name);
+        if (!_isClosed)
+        {
+            Provider.RegisterTempActor(this, path);
+        }
+
+        return path;
     }
 }

@@ -6,13 +6,25 @@ namespace Raft.Tests.Dispatch;
 
 public sealed class AnswerTaskTests : Akka.TestKit.Xunit2.TestKit
 {
+    /// <summary>A message may be serialized after its question has ended: nobody would take that path back.</summary>
+    [Fact]
+    public void Other_processes_find_an_address_only_while_it_is_open()
+    {
+        var client = AnswerRef.NameClient(TestActor, "client");
+        var (early, late) = (new AnswerRef(TestActor, 1, client), new AnswerRef(TestActor, 2, client));
+        Assert.Same(early, early.Provider.ResolveActorRef(early.Path));
+        early.Close();
+        late.Close();
+        Assert.All([early, late], static closed => Assert.NotSame(closed, closed.Provider.ResolveActorRef(closed.Path)));
+    }
+
     /// <summary>A failure may be tried again, so that only who asked knows what becomes of it.</summary>
     [Fact]
     public async Task Who_waits_has_an_answer_before_the_asker_handles_it_but_no_failure()
     {
         var asker = CreateTestProbe();
         var task = new AnswerTask(asker, static answer => answer is not RaftFailure);
-        var answers = AnswerRef.Open(asker, "a question", "client", task);
+        var answers = new AnswerRef(asker, "a question", AnswerRef.NameClient(asker, "client"), task);
         answers.Tell(new ShuttingDown(Outcome.NotDone), asker);
         Assert.False(task.Answer.IsCompleted);
         answers.Tell("an answer", asker);

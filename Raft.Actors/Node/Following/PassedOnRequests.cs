@@ -189,7 +189,8 @@ internal sealed class PassedOnRequests(INodeContext node)
     private void Send(PassedOn passed, Server leader)
     {
         passed.Answers?.Close();
-        passed.Answers = AnswerRef.Open(node.Actor, passed, ProposalSender.NameOf(passed.Client));
+        var client = AnswerRef.NameClient(node.Actor, ProposalSender.NameOf(passed.Client));
+        passed.Answers = new AnswerRef(node.Actor, passed, client);
         (passed.Leader, passed.Term) = (leader.Id, node.Term);
         passed.Copies++;
         if (leader.Id == node.Self)

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text;
 using Akka.Actor;
+using Raft.Actors.Dispatch;
 using Raft.Actors.Serialization;
 
 namespace Raft.Actors.Node.Leading;
@@ -31,6 +32,11 @@ internal sealed class ProposalSender(ActorPath path)
     /// <summary>To which sender a client belongs.</summary>
     public static ActorPath Of(IActorRef client)
     {
+        if (client is AnswerRef answers)
+        {
+            return answers.Client;
+        }
+
         var path = client.Path;
         if (path is { Parent.Name: "temp" } && path.Name.IndexOf('~', StringComparison.Ordinal) is var place and >= 0)
         {
