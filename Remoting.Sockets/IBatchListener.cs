@@ -8,5 +8,8 @@ public interface IBatchListener : IHandleEventListener
     /// <summary>Several frames may have come.</summary>
     /// <param name="notifyOfEach">Calls <see cref="IHandleEventListener.Notify"/> for each of them. Call it once, before this
     /// returns.</param>
-    void NotifyOfAll(Action notifyOfEach);
+    /// <param name="replaceThread">Has another thread read the connection from now on, so that this one may block. Any thread may
+    /// call it, once, after <paramref name="notifyOfEach"/> has returned. Null: this is a thread of .NET's pool.</param>
+    /// <returns>Whether this thread goes on reading: false if <paramref name="replaceThread"/> is called.</returns>
+    bool NotifyOfAll(Action notifyOfEach, Action? replaceThread);
 }

@@ -1,5 +1,4 @@
 using System.Buffers;
-using Google.Protobuf;
 
 namespace Remoting.Sockets;
 
@@ -18,6 +17,7 @@ internal enum Posting
 
 /// <summary>
 /// What a connection has yet to send. Any thread may post. One at a time sends; what is posted meanwhile leaves together.
+/// Frames wait in arrays of the pool: fresh memory costs many times more than a copy.
 /// </summary>
 /// <param name="maxBytes">So much may wait; then payloads are refused.</param>
 /// <param name="littleEndian">The order of the bytes of a frame's length.</param>
@@ -26,23 +26,18 @@ internal sealed class Outbox(long maxBytes, bool littleEndian)
     private const int BatchBytes = 64 * 1024;
 
     private readonly Lock _gate = new();
-    private List<ByteString> _waiting = [];
+    private readonly Queue<ArraySegment<byte>> _full = new();
+    private ArraySegment<byte> _filling;
+    private ArraySegment<byte> _leaving;
     private long _bytes;
     private bool _isClosed;
     private bool _isSending;
 
-    // Of the one that sends.
-    private List<ByteString> _leaving = [];
-    private int _next;
-    private long _leavingBytes;
-    private byte[]? _batch;
-    private ByteString? _large;
-
     /// <summary>Whether it is closed, and all that was in it has been sent.</summary>
     public bool IsOver { get; private set; }
 
-    /// <summary>Puts a payload in.</summary>
-    public Posting Post(ByteString payload)
+    /// <summary>Puts a copy of a payload in, which lies in two places.</summary>
+    public Posting Post(ReadOnlySpan<byte> head, ReadOnlySpan<byte> rest)
     {
         lock (_gate)
         {
@@ -51,8 +46,10 @@ internal sealed class Outbox(long maxBytes, bool littleEndian)
                 return Posting.Refused;
             }
 
-            _waiting.Add(payload);
-            _bytes += payload.Length;
+            var frame = Reserve(FrameBuffer.Header + head.Length + rest.Length);
+            FrameBuffer.WriteHeader(frame, head.Length + rest.Length, littleEndian);
+            head.CopyTo(frame[FrameBuffer.Header..]);
+            rest.CopyTo(frame[(FrameBuffer.Header + head.Length)..]);
             if (_isSending)
             {
                 return Posting.Taken;
@@ -80,80 +77,48 @@ internal sealed class Outbox(long maxBytes, bool littleEndian)
     }
 
     /// <summary>
-    /// Takes the next bytes to send: several frames, or one long payload as it is. They are valid until the next call. False:
-    /// there are none, and the next payload is answered <see cref="Posting.SendNow"/>.
+    /// Takes the next frames to send. They are valid until the next call. False: there are none, and the next payload is answered
+    /// <see cref="Posting.SendNow"/>.
     /// </summary>
     public bool TryTake(out ReadOnlyMemory<byte> bytes)
     {
-        if (_large is { } large)
-        {
-            (_large, bytes) = (null, large.Memory);
-            return true;
-        }
-
-        if (_next == _leaving.Count && !TakeWaiting())
-        {
-            bytes = default;
-            return false;
-        }
-
-        _batch ??= ArrayPool<byte>.Shared.Rent(BatchBytes);
-        bytes = _batch.AsMemory(0, Gather(_batch));
-        return true;
-    }
-
-    private int Gather(byte[] batch)
-    {
-        var end = 0;
-        while (_next < _leaving.Count)
-        {
-            var payload = _leaving[_next];
-            var isLarge = payload.Length >= FrameBuffer.LargeFrame;
-            var needed = FrameBuffer.Header + (isLarge ? 0 : payload.Length);
-            if (needed > batch.Length - end)
-            {
-                break;
-            }
-
-            FrameBuffer.WriteHeader(batch.AsSpan(end), payload.Length, littleEndian);
-            _next++;
-            if (isLarge)
-            {
-                _large = payload;
-                return end + needed;
-            }
-
-            payload.Span.CopyTo(batch.AsSpan(end + FrameBuffer.Header));
-            end += needed;
-        }
-
-        return end;
-    }
-
-    private bool TakeWaiting()
-    {
-        _leaving.Clear();
-        _next = 0;
         lock (_gate)
         {
-            _bytes -= _leavingBytes;
-            _leavingBytes = _bytes;
-            (_waiting, _leaving) = (_leaving, _waiting);
-            if (_leaving.Count > 0)
+            if (_leaving.Array is { } sent)
             {
-                return true;
+                _bytes -= _leaving.Count;
+                ArrayPool<byte>.Shared.Return(sent);
             }
 
-            if (_batch is { } batch)
+            if (!_full.TryDequeue(out _leaving))
             {
-                _batch = null;
-                ArrayPool<byte>.Shared.Return(batch);
+                (_leaving, _filling) = (_filling, default);
             }
 
-            // Where all is over nobody is to send again.
-            IsOver = _isClosed;
-            _isSending = _isClosed;
-            return false;
+            bytes = _leaving;
+            if (bytes.IsEmpty)
+            {
+                // Where all is over nobody is to send again.
+                IsOver = _isClosed;
+                _isSending = _isClosed;
+            }
+
+            return !bytes.IsEmpty;
         }
+    }
+
+    /// <summary>Room for a frame, behind all others.</summary>
+    private Span<byte> Reserve(int length)
+    {
+        if (_filling.Array is { } last && last.Length - _filling.Count < length)
+        {
+            _full.Enqueue(_filling);
+            _filling = default;
+        }
+
+        var batch = _filling.Array ?? ArrayPool<byte>.Shared.Rent(Math.Max(BatchBytes, length));
+        _filling = new ArraySegment<byte>(batch, 0, _filling.Count + length);
+        _bytes += length;
+        return _filling.AsSpan()[^length..];
     }
 }

@@ -17,9 +17,12 @@ internal sealed class ReaderThreads(int most)
     private int _count;
 
     /// <summary>Has a thread of its own do some work, if there may be another one.</summary>
-    public bool TryStart(string name, Action work)
+    /// <param name="name">The thread's name.</param>
+    /// <param name="work">The work.</param>
+    /// <param name="isReplacement">Whether it takes the place of one that is blocked, and ends when it goes on.</param>
+    public bool TryStart(string name, Action work, bool isReplacement)
     {
-        if (Interlocked.Increment(ref _count) > most)
+        if (Interlocked.Increment(ref _count) > most && !isReplacement)
         {
             Interlocked.Decrement(ref _count);
             return false;

@@ -77,6 +77,13 @@ public sealed class SocketConnection : AssociationHandle, IThreadPoolWorkItem
     public override bool Write(ByteString payload)
     {
         ArgumentNullException.ThrowIfNull(payload);
+        return Write([], payload.Span);
+    }
+
+    /// <summary>Writes a payload that lies in two places. It copies them, so both are the caller's again afterwards.</summary>
+    /// <returns>False: too much waits to be sent, or the connection ends.</returns>
+    public bool Write(ReadOnlySpan<byte> head, ReadOnlySpan<byte> rest)
+    {
         if (!_hasAnswered)
         {
             // Akka.Remote answers a handshake, and nobody else. The limit is lifted before the peer can know.
@@ -85,7 +92,7 @@ public sealed class SocketConnection : AssociationHandle, IThreadPoolWorkItem
             _transport.Answers(this);
         }
 
-        var posting = _outbox.Post(payload);
+        var posting = _outbox.Post(head, rest);
         if (posting == Posting.SendNow)
         {
             if (Stopwatch.GetTimestamp() - Volatile.Read(ref _lastSent) < Burst)
@@ -193,7 +200,7 @@ public sealed class SocketConnection : AssociationHandle, IThreadPoolWorkItem
         }
     }
 
-    private void Read(IHandleEventListener listener)
+    private void Read(IHandleEventListener listener, bool isReplacement = false)
     {
         Interlocked.Exchange(ref _listener, listener);
         if (_end is not null)
@@ -205,9 +212,10 @@ public sealed class SocketConnection : AssociationHandle, IThreadPoolWorkItem
         // A stream with TLS may hold what the socket no longer has, so that nobody can wait at the socket for it.
         if (IsOutgoing
             || _stream is not NetworkStream
-            || !_transport.Readers.TryStart($"reads {RemoteAddress}", () => ReadOnThread(listener)))
+            || !_transport.Readers.TryStart($"reads {RemoteAddress}", () => ReadOnThread(listener), isReplacement))
         {
-            _ = ReadAsync(listener);
+            // Not here: bytes may be waiting, and a caller that replaces a thread has others to look after.
+            _ = Task.Run(() => ReadAsync(listener));
         }
     }
 
@@ -225,6 +233,7 @@ public sealed class SocketConnection : AssociationHandle, IThreadPoolWorkItem
         try
         {
             var began = Stopwatch.GetTimestamp();
+            var replaceThread = () => Read(listener, isReplacement: true);
             while (IsThreadWorthwhile(began))
             {
                 var read = _stream.Read(_frames.Room.Span);
@@ -234,7 +243,10 @@ public sealed class SocketConnection : AssociationHandle, IThreadPoolWorkItem
                     return;
                 }
 
-                Take(read, listener);
+                if (!Take(read, listener, replaceThread))
+                {
+                    return;
+                }
             }
 
             _ = ReadAsync(listener);
@@ -274,7 +286,7 @@ public sealed class SocketConnection : AssociationHandle, IThreadPoolWorkItem
         {
             while (await _stream.ReadAsync(_frames.Room).ConfigureAwait(false) is var read and > 0)
             {
-                Take(read, listener);
+                Take(read, listener, replaceThread: null);
             }
 
             OnEndOfStream();
@@ -285,7 +297,8 @@ public sealed class SocketConnection : AssociationHandle, IThreadPoolWorkItem
         }
     }
 
-    private void Take(int read, IHandleEventListener listener)
+    /// <summary>Gives the listener the frames that are whole now. False: another thread reads from now on.</summary>
+    private bool Take(int read, IHandleEventListener listener, Action? replaceThread)
     {
         if (!_hasHeard)
         {
@@ -296,12 +309,11 @@ public sealed class SocketConnection : AssociationHandle, IThreadPoolWorkItem
         _frames.Read(read);
         if (listener is IBatchListener batch)
         {
-            batch.NotifyOfAll(_notifyOfFrames ??= () => NotifyOfFrames(batch));
+            return batch.NotifyOfAll(_notifyOfFrames ??= () => NotifyOfFrames(batch), replaceThread);
         }
-        else
-        {
-            NotifyOfFrames(listener);
-        }
+
+        NotifyOfFrames(listener);
+        return true;
     }
 
     private void NotifyOfFrames(IHandleEventListener listener)

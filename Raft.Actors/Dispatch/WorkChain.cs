@@ -1,88 +1,208 @@
+using System.Diagnostics;
 using Akka.Dispatch;
 
 namespace Raft.Actors.Dispatch;
 
 /// <summary>
 /// What one thread does in a row. A message between servers sets off a chain of short work: the actor that it is for tells the
-/// node, the node its replicators. To wake a thread for each takes longer than the work. So what comes of a chain is done after
-/// it, by the same thread.
+/// node, the node its replicators. To wake a thread for each takes longer than the work. So the same thread does it all.
 /// </summary>
+/// <remarks>
+/// Work that may block (a journal's, a state machine's) has threads of its own, and comes last. A thread that another one can
+/// replace may lend itself for such work (<see cref="Lend"/>). If that blocks after all, <see cref="ChainGuard"/> gives the rest
+/// of the chain to other threads.
+/// </remarks>
 internal sealed class WorkChain
 {
-    // What comes of more than this is for other threads: a busy node must not keep a connection from being read.
+    // More work than this is for other threads: a busy node must not keep a connection from being read.
     private const int Most = 16;
+
+    // Enough for one write and some state machines. The writes of several groups run side by side.
+    private static readonly TimeSpan LongestLoan = TimeSpan.FromMilliseconds(1.5);
 
     [ThreadStatic]
     private static WorkChain? _ofThread;
 
-    private readonly Queue<IRunnable> _next = new();
-    private readonly Queue<HandOver> _handOvers = new();
+    // The guard touches a chain only while _blockingSince is set, and only under this lock.
+    private readonly Lock _gate = new();
+    private readonly Queue<IRunnable> _short = new();
+    private readonly Queue<BlockingWork> _borrowing = new();
+    private readonly Queue<BlockingWork> _handedOver = new();
+    private long? _blockingSince;
     private bool _isRunning;
+    private bool _isDissolved;
+    private Action? _replaceThread;
+    private TimeSpan _toLend;
 
-    /// <summary>Adds work to the chain that this thread is in; false: it is in none.</summary>
-    public static bool TryAdd(IRunnable work)
+    /// <summary>Adds short work to the chain that this thread is in; false: it is in none.</summary>
+    public static bool TryAdd(IRunnable work) => _ofThread is { _isRunning: true } chain && chain.TryEnqueue(chain._short, work);
+
+    /// <summary>Adds work that may block to the end of the chain that this thread is in; false: it is in none.</summary>
+    public static bool TryAdd(IRunnable work, IOwnThreads owner)
     {
         if (_ofThread is not { _isRunning: true } chain)
         {
             return false;
         }
 
-        chain._next.Enqueue(work);
-        return true;
-    }
-
-    /// <summary>
-    /// Has another thread begin some work when all else in this thread's chain is done: to wake a thread takes longer than the
-    /// rest. False: this thread is in no chain.
-    /// </summary>
-    public static bool TryHandOver(IRunnable work, Action<IRunnable> begin)
-    {
-        if (_ofThread is not { _isRunning: true } chain)
+        if (owner.Loan is { } loan && loan <= chain._toLend)
         {
-            return false;
+            chain._toLend -= loan;
+            return chain.TryEnqueue(chain._borrowing, new BlockingWork(work, owner));
         }
 
-        chain._handOvers.Enqueue(new HandOver(work, begin));
-        return true;
+        return chain.TryEnqueue(chain._handedOver, new BlockingWork(work, owner));
     }
 
-    /// <summary>Does some work, and what comes of it.</summary>
-    public static void Run<TState>(Action<TState> work, TState state)
+    /// <summary>Lends this thread to work that may block, for the rest of its chain.</summary>
+    /// <param name="replaceThread">Has another thread take up this one's duty. The guard calls it, at most once.</param>
+    public static void Lend(Action replaceThread)
+    {
+        if (_ofThread is { _isRunning: true, _isDissolved: false } chain)
+        {
+            (chain._replaceThread, chain._toLend) = (replaceThread, LongestLoan);
+        }
+    }
+
+    /// <summary>Does some short work, and what comes of it.</summary>
+    /// <returns>False: the thread was lent, and another one has replaced it.</returns>
+    public static bool Run<TState>(Action<TState> work, TState state)
     {
         var chain = _ofThread ??= new WorkChain();
         if (chain._isRunning)
         {
             work(state);
-            return;
+            return true;
         }
 
         chain._isRunning = true;
         try
         {
             work(state);
-            for (var count = 0; count < Most && chain._next.TryDequeue(out var next); count++)
-            {
-                next.Run();
-            }
+            chain.RunRest();
+            return !chain._isDissolved || chain._replaceThread is null;
         }
         finally
         {
-            chain._isRunning = false;
-            while (chain._handOvers.TryDequeue(out var handOver))
-            {
-                handOver.Begin(handOver.Work);
-            }
-
-            while (chain._next.TryDequeue(out var rest))
-            {
-                Elsewhere(rest);
-            }
+            (chain._isRunning, chain._isDissolved, chain._replaceThread, chain._toLend) = (false, false, null, TimeSpan.Zero);
+            chain.GiveRestAway();
         }
     }
+
+    /// <summary>Does work that may block on one of its own threads, and what comes of it.</summary>
+    public static void RunOwn(IRunnable work, IOwnThreads owner) =>
+        Run(static first => _ofThread!.RunGuarded(first), new BlockingWork(work, owner));
 
     /// <summary>Begins a chain on a thread of .NET's pool.</summary>
     public static void Elsewhere(IRunnable work) =>
         ThreadPool.UnsafeQueueUserWorkItem(static first => Run(static first => first.Run(), first), work, preferLocal: false);
 
-    private readonly record struct HandOver(IRunnable Work, Action<IRunnable> Begin);
+    /// <summary>For the guard: if one piece of work has taken so long by now, nothing waits for it any more.</summary>
+    public void DissolveAfter(TimeSpan patience)
+    {
+        Action? replaceThread;
+        lock (_gate)
+        {
+            if (_isDissolved || _blockingSince is not { } since || Stopwatch.GetElapsedTime(since) < patience)
+            {
+                return;
+            }
+
+            _isDissolved = true;
+            replaceThread = _replaceThread;
+            GiveRestAway();
+        }
+
+        replaceThread?.Invoke();
+    }
+
+    private bool TryEnqueue<TWork>(Queue<TWork> queue, TWork work)
+    {
+        lock (_gate)
+        {
+            if (!_isDissolved)
+            {
+                queue.Enqueue(work);
+            }
+
+            return !_isDissolved;
+        }
+    }
+
+    private void RunRest()
+    {
+        var lent = TimeSpan.Zero;
+        for (var count = 0; count < Most; count++)
+        {
+            if (_short.TryDequeue(out var next))
+            {
+                next.Run();
+            }
+            else if (lent < LongestLoan && _borrowing.TryDequeue(out var blocking))
+            {
+                HandOver(_handedOver);
+                lent += RunGuarded(blocking);
+            }
+            else
+            {
+                return;
+            }
+        }
+    }
+
+    private TimeSpan RunGuarded(BlockingWork blocking)
+    {
+        SetBlockingSince(Stopwatch.GetTimestamp());
+        ChainGuard.Watch(this);
+        try
+        {
+            return blocking.Owner.Run(blocking.Work);
+        }
+        finally
+        {
+            ChainGuard.Unwatch(this);
+            SetBlockingSince(null);
+        }
+    }
+
+    private void SetBlockingSince(long? timestamp)
+    {
+        lock (_gate)
+        {
+            _blockingSince = timestamp;
+        }
+    }
+
+    private void GiveRestAway()
+    {
+        HandOver(_handedOver);
+        HandOver(_borrowing);
+        while (_short.TryDequeue(out var rest))
+        {
+            Elsewhere(rest);
+        }
+    }
+
+    private static void HandOver(Queue<BlockingWork> queue)
+    {
+        while (queue.TryDequeue(out var blocking))
+        {
+            blocking.Owner.Begin(blocking.Work);
+        }
+    }
+
+    private readonly record struct BlockingWork(IRunnable Work, IOwnThreads Owner);
+}
+
+/// <summary>The threads that some work has because it may block.</summary>
+internal interface IOwnThreads
+{
+    /// <summary>For how long a piece of the work would borrow another thread; null: of late it takes too long for that.</summary>
+    TimeSpan? Loan { get; }
+
+    /// <summary>Wakes one of them for a piece of the work.</summary>
+    void Begin(IRunnable work);
+
+    /// <summary>Does a piece of the work on the caller's thread, and says how long it took.</summary>
+    TimeSpan Run(IRunnable work);
 }

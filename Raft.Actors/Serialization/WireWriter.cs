@@ -33,11 +33,10 @@ internal ref struct WireWriter
     public readonly int Length => _length;
 
     /// <summary>Everything that was written; the writer must not be used after it.</summary>
-    /// <param name="headroom">So many bytes are left free before it, for the caller to fill.</param>
-    public byte[] ToArray(int headroom = 0)
+    public byte[] ToArray()
     {
-        var result = GC.AllocateUninitializedArray<byte>(headroom + _length);
-        _buffer.AsSpan(0, _length).CopyTo(result.AsSpan(headroom));
+        var result = GC.AllocateUninitializedArray<byte>(_length);
+        _buffer.AsSpan(0, _length).CopyTo(result);
         ArrayPool<byte>.Shared.Return(_buffer);
         _buffer = [];
         return result;

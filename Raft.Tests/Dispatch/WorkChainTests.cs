@@ -48,10 +48,12 @@ public sealed class WorkChainTests : IAsyncLifetime
     /// <summary>
     /// As a state machine does that says how far it is, and goes on with a long command.
     /// </summary>
-    [Fact]
-    public async Task Who_goes_on_for_long_after_a_message_does_not_keep_its_recipient_waiting()
+    [Theory]
+    [InlineData("one-thread")]
+    [InlineData("one-chained-thread")]
+    public async Task Who_goes_on_for_long_after_a_message_does_not_keep_its_recipient_waiting(string dispatcher)
     {
-        var (first, second) = (Start("one-thread"), Start(Chained));
+        var (first, second) = (Start(dispatcher), Start(Chained));
         for (var time = 0; time < 3; time++)
         {
             var wasReached = new TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -6,7 +6,7 @@ using Xunit.Abstractions;
 
 namespace Raft.Tests.Processes;
 
-/// <summary>Several groups in each host. The disk of some of them hangs, and the other does not notice.</summary>
+/// <summary>A disk that hangs holds up its own writes, and nothing else.</summary>
 [Collection(ProcessGroup.Name)]
 [Trait("Category", ProcessGroup.Category)]
 public sealed class HangingDiskTests(ITestOutputHelper output)
@@ -86,6 +86,51 @@ public sealed class HangingDiskTests(ITestOutputHelper output)
 
         await stop.CancelAsync();
         await Task.WhenAll(clients);
+    }
+
+    /// <summary>Under a single client the thread that reads the leader's messages writes them too.</summary>
+    [LoopDiskFact]
+    public async Task A_follower_whose_disk_hangs_hears_its_leader_and_confirms_nothing()
+    {
+        using var disk = new LoopDisk();
+
+        // Only a fast disk is written by that thread. Of two servers, the leader needs the other one.
+        Spawner.Run("mount", "-o", "remount,nobarrier", disk.Root);
+        using var cluster = new HostCluster(output, size: 2, change: options => HostCluster.WithJournal(
+            options with
+            {
+                Configuration = options.Configuration + $"""
+                    raft.storage.directory = "{(options.Id == "n1" ? "." : disk.Root)}/{options.Id}"
+                    raft.journal.stall-timeout = 30s
+                    raft.leader-lease-timeout = 1s
+
+                    """,
+            },
+            "segments"));
+        await cluster.StartAsync();
+        using var n1 = new HttpClient { BaseAddress = cluster["n1"].Options.Http };
+        await cluster.EventuallyAsync(() => LeadAsync(n1, "kv"));
+        for (var number = 0; number < 500; number++)
+        {
+            await cluster["n1"].Client.PutAsync("key", "value");
+        }
+
+        await cluster.EventuallyAsync(() => LeadAsync(n1, "kv"));
+        await cluster.ConvergedAsync();
+        var before = await StatusAsync(n1, "kv");
+        Spawner.Run("fsfreeze", "--freeze", disk.Root);
+        var write = cluster["n1"].Client.PutAsync("key", "last");
+        try
+        {
+            await Assert.ThrowsAsync<TimeoutException>(() => write.WaitAsync(TimeSpan.FromSeconds(2.5)));
+        }
+        finally
+        {
+            Spawner.Run("fsfreeze", "--unfreeze", disk.Root);
+        }
+
+        Assert.Equal(Known.Done, (await write).Outcome);
+        Assert.Equal(before, await StatusAsync(n1, "kv"));
     }
 
     private static int ThreadsOf(HostProcess host)

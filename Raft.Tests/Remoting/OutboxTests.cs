@@ -20,7 +20,7 @@ public sealed class OutboxTests
                 var outbox = new Outbox(long.MaxValue, littleEndian);
                 var payloads = lengths.Select(static (length, index) =>
                     ByteString.CopyFrom([.. Enumerable.Range(index, length).Select(static i => (byte)i)])).ToArray();
-                var postings = payloads.Select(outbox.Post).ToArray();
+                var postings = payloads.Select(payload => outbox.Post(payload.Span[..1], payload.Span[1..])).ToArray();
 
                 // Assert.Equal would compare each byte as an object.
                 Assert.True(payloads.SequenceEqual(Arrived(outbox, littleEndian)));
@@ -38,7 +38,7 @@ public sealed class OutboxTests
         {
             var outbox = new Outbox(long.MaxValue, littleEndian: true);
             var payloads = Enumerable.Repeat(Bytes(length), 100_000 / length).ToArray();
-            Array.ForEach(payloads, payload => outbox.Post(payload));
+            Array.ForEach(payloads, payload => outbox.Post([], payload.Span));
             Assert.True(payloads.SequenceEqual(Arrived(outbox, littleEndian: true)), $"payloads of {length} bytes");
         }
     }
@@ -47,35 +47,35 @@ public sealed class OutboxTests
     public void Who_posts_after_all_was_sent_sends_again()
     {
         var outbox = new Outbox(100, littleEndian: true);
-        Assert.Equal(Posting.SendNow, outbox.Post(Bytes(1)));
+        Assert.Equal(Posting.SendNow, outbox.Post([], new byte[1]));
         Assert.True(outbox.TryTake(out _));
-        Assert.Equal(Posting.Taken, outbox.Post(Bytes(1)));
+        Assert.Equal(Posting.Taken, outbox.Post([], new byte[1]));
         Assert.True(outbox.TryTake(out _));
         Assert.False(outbox.TryTake(out _));
-        Assert.Equal(Posting.SendNow, outbox.Post(Bytes(1)));
+        Assert.Equal(Posting.SendNow, outbox.Post([], new byte[1]));
     }
 
     [Fact]
     public void Beyond_its_bound_it_refuses_until_some_has_been_sent()
     {
         var outbox = new Outbox(100, littleEndian: true);
-        outbox.Post(Bytes(101));
-        Assert.Equal(Posting.Refused, outbox.Post(Bytes(1)));
+        outbox.Post([], new byte[101]);
+        Assert.Equal(Posting.Refused, outbox.Post([], new byte[1]));
 
         // What is on its way counts, until the next is asked for.
         Assert.True(outbox.TryTake(out _));
-        Assert.Equal(Posting.Refused, outbox.Post(Bytes(1)));
+        Assert.Equal(Posting.Refused, outbox.Post([], new byte[1]));
         Assert.False(outbox.TryTake(out _));
-        Assert.Equal(Posting.SendNow, outbox.Post(Bytes(1)));
+        Assert.Equal(Posting.SendNow, outbox.Post([], new byte[1]));
     }
 
     [Fact]
     public void A_closed_one_is_over_when_its_last_payload_has_been_sent()
     {
         var outbox = new Outbox(100, littleEndian: true);
-        outbox.Post(Bytes(1));
+        outbox.Post([], new byte[1]);
         Assert.False(outbox.Close());
-        Assert.Equal(Posting.Refused, outbox.Post(Bytes(1)));
+        Assert.Equal(Posting.Refused, outbox.Post([], new byte[1]));
         Assert.True(outbox.TryTake(out _));
         Assert.False(outbox.IsOver);
         Assert.False(outbox.TryTake(out _));

@@ -167,7 +167,7 @@ public sealed class ShortcutTests : IAsyncLifetime
 
         public bool IsOpen => true;
 
-        public bool Send(ReadOnlyMemory<byte> frame)
+        public bool Send(ReadOnlySpan<byte> head, ReadOnlySpan<byte> message)
         {
             Asked++;
             return false;

@@ -267,6 +267,46 @@ public sealed class SocketTransportTests : TransportTests
         Assert.Equal(2, await reader.FirstBatch.WaitAsync(Patience));
     }
 
+    [Fact]
+    public async Task Another_thread_reads_on_while_a_replaced_one_blocks()
+    {
+        var (_, server, arrivals) = await ListenAsync();
+        using var peer = new TcpClient(server.Host!, server.Port!.Value);
+
+        // A frame, and the beginning of the next one.
+        await peer.GetStream().WriteAsync(new byte[] { 1, 0, 0, 0, 7, 1, 0 });
+        var (connection, reader) = (await Next(arrivals), new BlockingReader());
+        connection.ReadHandlerSource.SetResult(reader);
+        (await reader.Blocked.Task.WaitAsync(Patience))!();
+        await peer.GetStream().WriteAsync(new byte[] { 0, 0, 8 });
+        Assert.Equal(8, await reader.Second.Task.WaitAsync(Patience));
+        Assert.True(reader.FirstThread!.Join(Patience), "two threads read the connection");
+    }
+
+    private sealed class BlockingReader : IBatchListener
+    {
+        public TaskCompletionSource<Action?> Blocked { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        public TaskCompletionSource<byte> Second { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        public Thread? FirstThread { get; private set; }
+
+        public void Notify(IHandleEvent ev)
+        {
+            if (FirstThread is not null && ev is InboundPayload frame)
+            {
+                Second.SetResult(frame.Payload[0]);
+            }
+        }
+
+        public bool NotifyOfAll(Action notifyOfEach, Action? replaceThread)
+        {
+            notifyOfEach();
+            FirstThread ??= Thread.CurrentThread;
+            return !Blocked.TrySetResult(replaceThread) || !Second.Task.Wait(2 * Patience);
+        }
+    }
+
     private sealed class BatchReader : IBatchListener
     {
         private readonly TaskCompletionSource<int> _firstBatch = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -276,10 +316,11 @@ public sealed class SocketTransportTests : TransportTests
 
         public void Notify(IHandleEvent ev) => _frames++;
 
-        public void NotifyOfAll(Action notifyOfEach)
+        public bool NotifyOfAll(Action notifyOfEach, Action? replaceThread)
         {
             notifyOfEach();
             _firstBatch.TrySetResult(_frames);
+            return true;
         }
     }
 }

@@ -72,8 +72,10 @@ internal sealed class GuardedConnection : AssociationHandle, IShortcut
     }
 
     /// <inheritdoc />
-    public bool Send(ReadOnlyMemory<byte> frame) =>
-        _isOpen && frame.Length <= _door.MaxFrame && _connection.Write(UnsafeByteOperations.UnsafeWrap(frame));
+    public bool Send(ReadOnlySpan<byte> head, ReadOnlySpan<byte> message) =>
+        _isOpen && head.Length + message.Length <= _door.MaxFrame && (_connection is SocketConnection sockets
+            ? sockets.Write(head, message)
+            : _connection.Write(UnsafeByteOperations.UnsafeWrap((byte[])[.. head, .. message])));
 
     /// <inheritdoc />
     [Obsolete("As in the base class.")]
@@ -95,10 +97,16 @@ internal sealed class GuardedConnection : AssociationHandle, IShortcut
 
     private sealed class GuardedReader(GuardedConnection connection, IHandleEventListener reader) : IBatchListener
     {
+        // A few short entries. When more come at a time, the next ones are on their way, and are better read meanwhile.
+        private const int FewBytes = 2048;
+
         private readonly ShortcutReader _shortcut = connection._door.NewReader();
+        private int _batchBytes;
 
         /// <summary>The node handles what has come together in one turn, and writes its entries at once.</summary>
-        public void NotifyOfAll(Action notifyOfEach) => WorkChain.Run(static notifyOfEach => notifyOfEach(), notifyOfEach);
+        public bool NotifyOfAll(Action notifyOfEach, Action? replaceThread) => WorkChain.Run(
+            static batch => batch.Reader.Deliver(batch.notifyOfEach, batch.replaceThread),
+            (Reader: this, notifyOfEach, replaceThread));
 
         public void Notify(IHandleEvent ev)
         {
@@ -106,11 +114,24 @@ internal sealed class GuardedConnection : AssociationHandle, IShortcut
             {
                 connection.Close();
                 reader.Notify(ev);
+                return;
             }
-            else if (connection._door.LetsIn(frame.Payload.Span, connection.RemoteAddress, connection._peer)
+
+            _batchBytes += frame.Payload.Length;
+            if (connection._door.LetsIn(frame.Payload.Span, connection.RemoteAddress, connection._peer)
                 && !(connection._hasAnswered && _shortcut.Deliver(frame.Payload.Memory)))
             {
                 WorkChain.Run(static letter => letter.Reader.Notify(letter.Event), (Reader: reader, Event: ev));
+            }
+        }
+
+        private void Deliver(Action notifyOfEach, Action? replaceThread)
+        {
+            _batchBytes = 0;
+            notifyOfEach();
+            if (replaceThread is not null && _batchBytes <= FewBytes)
+            {
+                WorkChain.Lend(replaceThread);
             }
         }
     }

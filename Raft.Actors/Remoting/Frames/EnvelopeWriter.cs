@@ -47,23 +47,18 @@ internal static class EnvelopeWriter
         return field;
     }
 
-    /// <summary>Writes a frame without its length.</summary>
-    /// <param name="format">The message's format.</param>
-    /// <param name="message">The message.</param>
-    /// <param name="codec">What carries users' objects in it.</param>
+    /// <summary>Writes the bytes of a frame between its length and its message.</summary>
+    /// <param name="manifest">The message's manifest.</param>
+    /// <param name="length">The message's length in bytes.</param>
     /// <param name="recipient">The field of the envelope that names its recipient.</param>
     /// <param name="sender">The field of the envelope that names its sender; empty: nobody.</param>
-    public static byte[] Write(
-        MessageFormat format, object message, PayloadCodec codec, ReadOnlySpan<byte> recipient, ReadOnlySpan<byte> sender)
+    public static byte[] Head(string manifest, int length, ReadOnlySpan<byte> recipient, ReadOnlySpan<byte> sender)
     {
-        var writer = new WireWriter(format.SizeHint(message));
-        format.Write(ref writer, message, codec);
-        var (manifest, length) = (format.Manifest, writer.Length);
         var payload = 1 + SizeOf(RaftMessageSerializer.FixedIdentifier) + FieldSize(manifest.Length) + FieldSize(length);
         var envelope = recipient.Length + sender.Length + SequenceSize + FieldSize(payload);
         var container = FieldSize(envelope);
 
-        var frame = writer.ToArray(headroom: FieldSize(container) - length);
+        var frame = new byte[FieldSize(container) - length];
         var at = Begin(frame, 0, ContainerTag, container);
         at = Begin(frame, at, EnvelopeTag, envelope);
         recipient.CopyTo(frame.AsSpan(at));

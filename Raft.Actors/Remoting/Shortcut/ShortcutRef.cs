@@ -48,7 +48,13 @@ internal sealed class ShortcutRef(IActorRef remote, Shortcuts shortcuts, Payload
         }
 
         var format = MessageTable.ByType[message.GetType()];
-        return connection.Send(EnvelopeWriter.Write(format, message, codec, _recipient, known.Field));
+        var writer = new WireWriter(format.SizeHint(message));
+        format.Write(ref writer, message, codec);
+        var bytes = writer.ToPooled();
+        var head = EnvelopeWriter.Head(format.Manifest, bytes.Length, _recipient, known.Field);
+        var isTaken = connection.Send(head, bytes.Memory.Span);
+        bytes.Return();
+        return isTaken;
     }
 
     private sealed record KnownSender(IActorRef Actor, IShortcut Connection, byte[] Field);

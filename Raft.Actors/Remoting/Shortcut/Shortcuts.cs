@@ -44,6 +44,6 @@ internal interface IShortcut
     /// <summary>Whether Akka.Remote would send over it now.</summary>
     bool IsOpen { get; }
 
-    /// <summary>Sends a frame; false: it was not taken, because too much waits or the connection ends.</summary>
-    bool Send(ReadOnlyMemory<byte> frame);
+    /// <summary>Sends a copy of a frame; false: it was not taken, because too much waits or the connection ends.</summary>
+    bool Send(ReadOnlySpan<byte> head, ReadOnlySpan<byte> message);
 }

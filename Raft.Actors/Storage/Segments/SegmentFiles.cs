@@ -23,6 +23,7 @@ internal sealed class SegmentFiles(string directory, string persistenceId, long 
           executor = "{{PluginText.NameOf(typeof(DedicatedThreadsExecutor))}}"
           # The node hears of a write on the thread that has done it, before the next one begins.
           dedicated-threads.chained = on
+          dedicated-threads.borrow-below = 1ms
           throughput = 1
         }
         directory = "{{PluginText.Quoted(directory)}}"

@@ -1,0 +1,147 @@
+using System.Diagnostics;
+using Akka.Actor;
+using Akka.Configuration;
+using Raft.Actors;
+using Raft.Actors.Client;
+using Raft.Actors.Protocol;
+using Raft.Actors.Settings;
+using Raft.Actors.StateMachine;
+using Raft.Actors.Storage;
+using Raft.Host.Hosting;
+using Raft.Tests.Infrastructure;
+using Xunit;
+
+namespace Raft.Tests.Processes;
+
+/// <summary>
+/// Users' code blocks, on real threads, sockets and disks. The group has two servers, so each commit needs the follower. They run
+/// in this process, but with no other test beside them.
+/// </summary>
+[Collection(ProcessGroup.Name)]
+[Trait("Category", ProcessGroup.Category)]
+public sealed class BlockingUserTests : IAsyncLifetime, IDisposable
+{
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+
+    private readonly TemporaryDirectory _directory = new();
+    private readonly List<(ActorSystem System, RaftStorage Storage, IActorRef Raft, Machine Machine)> _servers = [];
+    private readonly TaskCompletionSource _end = new();
+    private RaftClient _client = null!;
+    private int _leader;
+    private volatile bool _isBlocked;
+
+    public async Task InitializeAsync()
+    {
+        var ports = HostCluster.FreePorts(2);
+        var addresses = ports.Select(static port => $"akka.tcp://raft@127.0.0.1:{port}").ToArray();
+        foreach (var (index, port) in ports.Index())
+        {
+            var config = ConfigurationFactory.ParseString($$"""
+                raft {
+                  group = blocked
+                  server-id = n{{index}}
+                  servers = [{ id = n0, address = "{{addresses[0]}}" }, { id = n1, address = "{{addresses[1]}}" }]
+                  storage.directory = "{{_directory[$"n{index}"]}}"
+                  leader-lease-timeout = 1s
+                  state-machine-dispatcher.dedicated-threads.borrow-below = 0.5ms
+                }
+                akka { loglevel = OFF, remote.dot-netty.tcp { hostname = "127.0.0.1", port = {{port}} } }
+                """).WithFallback(NodeConfiguration.Defaults());
+            var (settings, machine) = (RaftSettings.Create(config), new Machine());
+            var storage = RaftStorage.Open(RaftStorageSettings.Create(config), settings.ServerId, [settings.Group]);
+            var system = ActorSystem.Create("raft", storage.Apply(BootstrapSetup.Create().WithConfig(config)));
+            _servers.Add((system, storage, RaftExtension.Get(system).Start(settings, () => machine), machine));
+        }
+
+        _client = RaftClient.Start(_servers[0].System, new RaftClientSettings { Group = "blocked", Contacts = [.. addresses] });
+        await _client.ApplyAsync(new byte[1], Patience);
+        _leader = (await _servers[0].Raft.Ask<RaftStatus>(new GetStatus(), Patience)).Role == RaftRole.Leader ? 0 : 1;
+    }
+
+    public async Task DisposeAsync()
+    {
+        _end.SetResult();
+        await Task.WhenAll(_servers.Select(static server => server.System.Terminate()));
+    }
+
+    public void Dispose()
+    {
+        _servers.ForEach(static server => server.Storage.Dispose());
+        _directory.Dispose();
+    }
+
+    [Fact]
+    public async Task A_follower_whose_state_machine_blocks_the_reading_thread_hears_its_leader()
+    {
+        _servers[1 - _leader].Machine.OnApply = () =>
+        {
+            if (Thread.CurrentThread.Name!.StartsWith("reads", StringComparison.Ordinal))
+            {
+                Block();
+            }
+        };
+        await CommitsGoOnAsync();
+    }
+
+    [Fact]
+    public async Task A_client_actor_that_blocks_at_its_answer_holds_nobody_up()
+    {
+        var (leader, block) = (_servers[_leader], (Action)Block);
+        leader.Raft.Tell(new Apply(new byte[1]), leader.System.ActorOf(Props.Create(() => new Client(block))));
+        await CommitsGoOnAsync();
+    }
+
+    [Fact]
+    public async Task A_task_that_blocks_at_its_answer_holds_nobody_up()
+    {
+        _ = Task.Run(async () =>
+        {
+            await _client.ApplyAsync(new byte[1]);
+            Block();
+        });
+        await CommitsGoOnAsync();
+    }
+
+    private void Block()
+    {
+        _isBlocked = true;
+        _end.Task.Wait();
+    }
+
+    /// <summary>Until somebody blocks, and then for longer than an election timeout, all in one term.</summary>
+    private async Task CommitsGoOnAsync()
+    {
+        var term = (await _client.ApplyAsync(new byte[1])).Term;
+        for (var clock = Stopwatch.StartNew(); !_isBlocked; await _client.ApplyAsync(new byte[1]))
+        {
+            Assert.True(clock.Elapsed < Patience, "nobody has blocked");
+        }
+
+        for (var clock = Stopwatch.StartNew(); clock.Elapsed < TimeSpan.FromSeconds(2.5);)
+        {
+            Assert.Equal(term, (await _client.ApplyAsync(new byte[1])).Term);
+        }
+    }
+
+    private sealed class Client(Action onAnswer) : UntypedActor
+    {
+        protected override void OnReceive(object message) => onAnswer();
+    }
+
+    private sealed class Machine : IStateMachine
+    {
+        public Action? OnApply { get; set; }
+
+        public object? Apply(in Command command)
+        {
+            OnApply?.Invoke();
+            return null;
+        }
+
+        public object? Query(object query) => null;
+
+        public IStateMachineSnapshot TakeSnapshot() => JsonSnapshot.Of(0);
+
+        public IStateMachineRestore BeginRestore() => JsonSnapshot.Restore<int>(static _ => { });
+    }
+}
