@@ -1,3 +1,3 @@
-using Raft.Tool;
+using Raft.Host.CommandLine;
 
 return await RaftControl.RunAsync(args, Console.Out, Console.Error);

@@ -2,9 +2,8 @@ using System.CommandLine;
 using System.Net;
 using System.Text;
 using System.Text.Json;
-using Raft.Host.CommandLine;
 
-namespace Raft.Tool.Commands;
+namespace Raft.Host.CommandLine;
 
 /// <summary><c>get</c>, <c>put</c>, <c>delete</c>, <c>list</c>, <c>watch</c> and <c>locks</c>: what a group keeps.</summary>
 internal static class KeyCommands

@@ -1,8 +1,7 @@
 using System.Collections.Immutable;
 using System.Text.Json;
-using Raft.Host.CommandLine;
 
-namespace Raft.Tool;
+namespace Raft.Host.CommandLine;
 
 /// <summary>Servers of a group. Each request goes to the first one that can be reached.</summary>
 internal sealed class Servers(ImmutableArray<Uri> urls) : IDisposable

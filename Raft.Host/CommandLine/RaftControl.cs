@@ -1,8 +1,6 @@
 using System.CommandLine;
-using Raft.Host.CommandLine;
-using Raft.Tool.Commands;
 
-namespace Raft.Tool;
+namespace Raft.Host.CommandLine;
 
 /// <summary>The command line of <c>raftctl</c>.</summary>
 internal static class RaftControl

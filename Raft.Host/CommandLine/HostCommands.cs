@@ -1,7 +1,6 @@
 using System.CommandLine;
-using Raft.Host.CommandLine;
 
-namespace Raft.Tool.Commands;
+namespace Raft.Host.CommandLine;
 
 /// <summary>What <c>Raft.Host</c> does with files, with the same options.</summary>
 internal static class HostCommands

@@ -1,8 +1,7 @@
 using System.CommandLine;
 using System.IO.Compression;
-using Raft.Host.CommandLine;
 
-namespace Raft.Tool.Commands;
+namespace Raft.Host.CommandLine;
 
 /// <summary><c>log</c>, <c>settings</c>, <c>bundle</c> and <c>entry</c>: finds out what is wrong, and mends it.</summary>
 internal static class SupportCommands

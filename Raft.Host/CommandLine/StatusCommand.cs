@@ -1,10 +1,9 @@
 using System.CommandLine;
 using System.Globalization;
 using System.Text.Json;
-using Raft.Host.CommandLine;
 using Spectre.Console;
 
-namespace Raft.Tool.Commands;
+namespace Raft.Host.CommandLine;
 
 /// <summary><c>status</c>: all servers of a group in one table.</summary>
 internal static class StatusCommand

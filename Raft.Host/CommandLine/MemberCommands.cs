@@ -1,6 +1,6 @@
 using System.CommandLine;
 
-namespace Raft.Tool.Commands;
+namespace Raft.Host.CommandLine;
 
 /// <summary><c>member</c> and <c>transfer</c>: who is in the group, and who leads it.</summary>
 internal static class MemberCommands

@@ -1,8 +1,7 @@
 using System.Collections.Immutable;
 using System.CommandLine;
-using Raft.Host.CommandLine;
 
-namespace Raft.Tool;
+namespace Raft.Host.CommandLine;
 
 /// <summary>The options of every command that asks running servers.</summary>
 internal sealed class ServerOptions

@@ -1,7 +1,6 @@
 using System.CommandLine;
-using Raft.Host.CommandLine;
 
-namespace Raft.Tool.Commands;
+namespace Raft.Host.CommandLine;
 
 /// <summary><c>lock</c>: runs a command while this machine has a lock, as <c>Raft.Host lock</c> does.</summary>
 internal static class LockCommands

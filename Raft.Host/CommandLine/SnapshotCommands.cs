@@ -1,9 +1,8 @@
 using System.CommandLine;
 using Raft.Actors.Snapshots;
-using Raft.Host.CommandLine;
 using Spectre.Console;
 
-namespace Raft.Tool.Commands;
+namespace Raft.Host.CommandLine;
 
 /// <summary><c>snapshot</c>: takes them, and copies the group's state into files and back.</summary>
 internal static class SnapshotCommands
