@@ -1,10 +1,10 @@
+using System.CommandLine;
 using System.Globalization;
 using System.Security.Cryptography;
-using Raft.Host.CommandLine;
 
 namespace Raft.Fuzz;
 
-/// <summary>What was typed.</summary>
+/// <summary>The command line.</summary>
 internal sealed record FuzzArguments
 {
     /// <summary>How the program is used.</summary>
@@ -20,10 +20,6 @@ internal sealed record FuzzArguments
           door       what is looked at before Akka.Remote            wire       three servers in a process, over their ports
           http       the same servers, over HTTP                     transport  streams of frames, below Akka.Remote
         """;
-
-    private const string InputsOption = "--inputs";
-    private const string SecondsOption = "--seconds";
-    private const string SeedOption = "--seed";
 
     /// <summary>Which targets; all if none is named.</summary>
     public IReadOnlyList<string> Targets { get; init; } = [];
@@ -44,24 +40,31 @@ internal sealed record FuzzArguments
     /// <exception cref="FormatException">They make no sense; the message says why.</exception>
     public static FuzzArguments Parse(IReadOnlyList<string> typed)
     {
-        if (!CommandOptions.TryParse(
-            typed, [InputsOption, SecondsOption, SeedOption], [], words: int.MaxValue, out var options, out var error))
+        var targets = new Argument<string[]>("targets");
+        Option<string> inputs = new("--inputs"), seconds = new("--seconds"), seed = new("--seed");
+        var parsed = new Command("Raft.Fuzz") { targets, inputs, seconds, seed }.Parse(typed);
+        if (parsed.Errors is [var wrong, ..])
         {
-            throw new FormatException(error);
+            throw new FormatException(wrong.Message);
         }
 
-        var arguments = new FuzzArguments { Targets = options.Words };
+        var arguments = new FuzzArguments { Targets = parsed.GetValue(targets) ?? [] };
+        if (arguments.Targets.FirstOrDefault(static target => target.StartsWith('-')) is { } unknown)
+        {
+            throw new FormatException($"the option '{unknown}' is unknown");
+        }
+
         return arguments with
         {
-            Inputs = Number(options, InputsOption, arguments.Inputs),
-            Seconds = options.Last(SecondsOption) is null ? null : TimeSpan.FromSeconds(Number(options, SecondsOption, 0.0)),
-            Seed = Number(options, SeedOption, arguments.Seed),
+            Inputs = Number<long>(parsed, inputs) ?? arguments.Inputs,
+            Seconds = Number<double>(parsed, seconds) is { } time ? TimeSpan.FromSeconds(time) : null,
+            Seed = Number<ulong>(parsed, seed) ?? arguments.Seed,
         };
     }
 
-    private static T Number<T>(CommandOptions options, string name, T otherwise)
+    private static T? Number<T>(ParseResult parsed, Option<string> option)
         where T : struct, IParsable<T> =>
-        options.Last(name) is not { } text ? otherwise
+        parsed.GetValue(option) is not { } text ? null
         : T.TryParse(text, CultureInfo.InvariantCulture, out var number) ? number
-        : throw new FormatException($"{name} cannot be '{text}'");
+        : throw new FormatException($"{option.Name} cannot be '{text}'");
 }

@@ -1,3 +1,3 @@
 using Raft.Host.CommandLine;
 
-return await HostProgram.RunAsync(args, Console.Out, Console.Error);
+return await HostProgram.RunAsync(args, HostProgram.Variables(), Console.Out, Console.Error);

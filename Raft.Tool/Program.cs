@@ -1,3 +1,4 @@
 using Raft.Host.CommandLine;
 
-return await RaftControl.RunAsync(args, Console.Out, Console.Error);
+var commands = new CommandSet("Looks after groups of Raft.Host.", HostProgram.Variables());
+return await commands.RunAsync(args, Console.Out, Console.Error);

@@ -1,11 +1,11 @@
 using System.Collections.Immutable;
+using System.CommandLine;
 using System.Globalization;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Raft.Actors.Model;
 using Raft.Actors.Remoting.Identity;
 using Raft.Host.Certificates;
-using Raft.Host.Hosting;
 
 namespace Raft.Host.CommandLine;
 
@@ -17,65 +17,69 @@ internal static class CertificatesCommand
 {
     private const int DefaultDays = 365;
 
-    /// <summary>Reads the arguments after the command.</summary>
-    public static CommandLineArguments Parse(IReadOnlyList<string> arguments)
+    public static Command Create()
     {
-        ReadOnlySpan<string> valued = ["--out", "--authority", "--servers", "--clients", "--group", "--days"];
-        if (!CommandOptions.TryParse(arguments, valued, ["--renew"], words: 0, out var options, out var error))
+        var into = CommandParts.Filled<string>("--out", "The directory to write to");
+        var authority = CommandParts.Filled<string>("--authority", "Keep the authority's key in this other directory");
+        var servers = CommandParts.Filled<string[]>("--servers", "n1=HOST,n2=HOST+ADDRESS,...");
+        var clients = CommandParts.Filled<string[]>("--clients", "app=HOST,...");
+        var groups = CommandParts.Filled<string[]>("--group", "The groups in which they are: kv,locks,... Default: kv");
+        var days = CommandParts.Number("--days", $"For how many days they are valid. Default: {DefaultDays}", 1, 3650);
+        var renew = new Option<bool>("--renew") { Description = "Replace the certificates that you name" };
+        var command = new Command("certificates", "Make the group's authority, and the certificates that are missing")
         {
-            return new CommandLineArguments.Invalid(error);
-        }
-
-        var days = options.Last("--days") ?? DefaultDays.ToString(CultureInfo.InvariantCulture);
-        ImmutableArray<string> groups =
-        [
-            .. options.All("--group").SelectMany(static text => text.Split(',', StringSplitOptions.TrimEntries)).Distinct(),
-        ];
-        groups = groups.IsEmpty ? ["kv"] : groups;
-        if (options.Last("--out") is not { } directory || (options.Last("--servers") ?? options.Last("--clients")) is null)
+            into, authority, servers, clients, groups, days, renew,
+        };
+        return command.Does(parsed =>
         {
-            return new CommandLineArguments.Invalid(
-                "certificates needs --out DIR, and --servers n1=host1,n2=host2,… or --clients app=host,…; "
-                + "the hosts are the names or addresses by which the others reach them");
-        }
+            var owners = Owners(parsed.All(servers), parsed.All(clients));
+            if (parsed.GetValue(into) is not { } directory || owners.IsEmpty)
+            {
+                throw new UsageException(
+                    "certificates needs --out DIR, and --servers n1=host1,n2=host2,… or --clients app=host,…; "
+                    + "the hosts are the names or addresses by which the others reach them");
+            }
 
-        if (!int.TryParse(days, NumberStyles.None, CultureInfo.InvariantCulture, out var number) || number is < 1 or > 3650)
-        {
-            return new CommandLineArguments.Invalid($"--days '{days}' is not a number from 1 to 3650");
-        }
+            var arguments = new Arguments(
+                directory,
+                parsed.GetValue(authority) ?? Path.Combine(directory, "authority"),
+                Groups(parsed.All(groups)),
+                owners,
+                (int)(parsed.GetValue(days) ?? DefaultDays),
+                parsed.GetValue(renew));
+            return RunAsync(arguments, parsed.Output(), parsed.Error());
+        });
+    }
 
-        if (groups.FirstOrDefault(static name => !ServerId.IsValid(name)) is { } group)
-        {
-            return new CommandLineArguments.Invalid(
-                $"--group '{group}' is not a group's name; use 1 to {ServerId.MaxLength} characters out of A-Z a-z 0-9 . _ -");
-        }
+    private static ImmutableArray<string> Groups(string[] lists) =>
+    [
+        .. lists.SelectMany(static list => list.Split(',', StringSplitOptions.TrimEntries)).Distinct().DefaultIfEmpty("kv")
+            .Select(static name => ServerId.IsValid(name) ? name : throw new UsageException(
+                $"--group '{name}' is not a group's name; use 1 to {ServerId.MaxLength} characters out of A-Z a-z 0-9 . _ -")),
+    ];
 
+    private static ImmutableArray<CertificateOwner> Owners(string[] servers, string[] clients)
+    {
         try
         {
             ImmutableArray<CertificateOwner> owners =
             [
-                .. options.All("--servers").SelectMany(static text => CertificateOwner.Parse("--servers", text, isServer: true)),
-                .. options.All("--clients").SelectMany(static text => CertificateOwner.Parse("--clients", text, isServer: false)),
+                .. servers.SelectMany(static text => CertificateOwner.Parse("--servers", text, isServer: true)),
+                .. clients.SelectMany(static text => CertificateOwner.Parse("--clients", text, isServer: false)),
             ];
             var names = owners.GroupBy(static owner => owner.Name, StringComparer.OrdinalIgnoreCase);
             return names.FirstOrDefault(static same => same.Count() > 1) is { } twice
-                ? new CommandLineArguments.Invalid($"'{twice.Key}' is named twice; give each server and client a name of its own")
-                : new CommandLineArguments.Certificates(
-                    directory,
-                    options.Last("--authority") ?? Path.Combine(directory, "authority"),
-                    groups,
-                    owners,
-                    number,
-                    options.Has("--renew"));
+                ? throw new UsageException($"'{twice.Key}' is named twice; give each server and client a name of its own")
+                : owners;
         }
         catch (FormatException wrong)
         {
-            return new CommandLineArguments.Invalid(wrong.Message);
+            throw new UsageException(wrong.Message, wrong);
         }
     }
 
     /// <summary>Makes the missing certificates, and says which exist.</summary>
-    public static async Task<int> RunAsync(CommandLineArguments.Certificates arguments, TextWriter output, TextWriter error)
+    private static async Task<int> RunAsync(Arguments arguments, TextWriter output, TextWriter error)
     {
         try
         {
@@ -115,8 +119,7 @@ internal static class CertificatesCommand
                 + "RAFT_TLS_CERTIFICATE=…/n1.pfx RAFT_TLS_AUTHORITY=…/authority.pem (docs/operations.md, Certificates)");
             return ExitCode.Success;
         }
-        catch (Exception refused) when (
-            refused is HostStartException or IOException or UnauthorizedAccessException or CryptographicException)
+        catch (CryptographicException refused)
         {
             await error.WriteLineAsync(OneLine.Of(refused.Message));
             return ExitCode.Failure;
@@ -129,4 +132,12 @@ internal static class CertificatesCommand
         var holder = CertificateHolder.Of(certificate, []);
         return (owner.IsServer ? holder.Servers : holder.Clients).Contains(new HolderName(group, owner.Name));
     }
+
+    private sealed record Arguments(
+        string Directory,
+        string AuthorityDirectory,
+        ImmutableArray<string> Groups,
+        ImmutableArray<CertificateOwner> Owners,
+        int Days,
+        bool Renew);
 }

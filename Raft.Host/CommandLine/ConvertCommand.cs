@@ -1,4 +1,6 @@
+using System.CommandLine;
 using System.Globalization;
+using Akka.Configuration;
 using Raft.Actors.Storage;
 
 namespace Raft.Host.CommandLine;
@@ -6,31 +8,33 @@ namespace Raft.Host.CommandLine;
 /// <summary>Has a stopped server keep its journal in another way. Nothing in the journal changes.</summary>
 internal static class ConvertCommand
 {
-    public static Task<int> RunAsync(
-        CommandLineArguments.Convert arguments,
-        IReadOnlyDictionary<string, string> environment,
-        TextWriter output,
-        TextWriter error) =>
-        StoppedServerCommand.GuardAsync(
-            async () =>
-            {
-                var config = StoppedServerCommand.Configuration(arguments.Files, environment);
-                using var server = StoppedServerCommand.OpenAnyKind(config);
-                var name = arguments.Journal == JournalKind.Sql ? "sql" : "segments";
-                var report = server.Read();
-                var isConverted = server.ConvertTo(arguments.Journal, report);
-                await output.WriteLineAsync(string.Create(
-                    CultureInfo.InvariantCulture,
-                    $"{server.Server} of group {server.Group} {(isConverted ? "now has" : "already has")} a journal of the kind "
-                    + $"{name}: {report.Events} events, the log up to entry {report.LastIndex}"));
-                var configured = RaftStorageSettings.Create(config).Journal;
-                if (configured != JournalKind.Auto && configured != arguments.Journal)
-                {
-                    await output.WriteLineAsync(
-                        $"before you start it, set raft.storage.journal to {name} or auto: its configuration asks for the other");
-                }
+    public static Command Create(IReadOnlyDictionary<string, string> environment)
+    {
+        var kind = new Option<string>("--to") { Description = "segments (append-only files) or sql (SQLite)", Required = true };
+        kind.AcceptOnlyFromAmong("segments", "sql");
+        return StoppedServerCommand.Create(
+            new("convert", "Have a stopped server keep its journal in another way, with all that is in it") { kind },
+            environment,
+            (parsed, config) => RunAsync(config, parsed.GetRequiredValue(kind), parsed.Output()));
+    }
 
-                return ExitCode.Success;
-            },
-            error);
+    private static async Task<int> RunAsync(Config config, string name, TextWriter output)
+    {
+        using var server = StoppedServerCommand.OpenAnyKind(config);
+        var kind = name == "sql" ? JournalKind.Sql : JournalKind.Segments;
+        var report = server.Read();
+        var isConverted = server.ConvertTo(kind, report);
+        await output.WriteLineAsync(string.Create(
+            CultureInfo.InvariantCulture,
+            $"{server.Server} of group {server.Group} {(isConverted ? "now has" : "already has")} a journal of the kind "
+            + $"{name}: {report.Events} events, the log up to entry {report.LastIndex}"));
+        var configured = RaftStorageSettings.Create(config).Journal;
+        if (configured != JournalKind.Auto && configured != kind)
+        {
+            await output.WriteLineAsync(
+                $"before you start it, set raft.storage.journal to {name} or auto: its configuration asks for the other");
+        }
+
+        return ExitCode.Success;
+    }
 }

@@ -1,3 +1,4 @@
+using System.CommandLine;
 using System.Net;
 using Raft.Host.Hosting;
 
@@ -9,7 +10,22 @@ internal static class HealthCheckCommand
     private const string ReadyPath = "/health/ready";
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(4);
 
-    public static async Task<int> RunAsync(Uri? url, IReadOnlyDictionary<string, string> environment, TextWriter error)
+    public static Command Create(IReadOnlyDictionary<string, string> environment)
+    {
+        var server = new Argument<string?>("url")
+        {
+            Description = "The server; without it, the one that this environment starts",
+            Arity = ArgumentArity.ZeroOrOne,
+        };
+        return new Command("healthcheck", "Exit with 0 if a server is ready, otherwise with 1") { server }
+            .Does(parsed => RunAsync(parsed.GetValue(server) is { } text ? UrlOf(text) : null, environment, parsed.Error()));
+    }
+
+    private static Uri UrlOf(string text) => Uri.TryCreate(text, UriKind.Absolute, out var url) && url.Scheme is "http" or "https"
+        ? url
+        : throw new UsageException($"'{text}' is not a URL such as http://127.0.0.1:8080");
+
+    private static async Task<int> RunAsync(Uri? url, IReadOnlyDictionary<string, string> environment, TextWriter error)
     {
         var target = Target(url, environment);
         try

@@ -1,6 +1,6 @@
+using System.CommandLine;
 using System.Runtime.InteropServices;
 using Akka.Configuration;
-using Raft.Actors.Settings;
 using Raft.Host.Hosting;
 using Raft.Host.Running;
 
@@ -12,35 +12,47 @@ internal static class HostCommand
     private static readonly TimeSpan LeaderPollInterval = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan LeaderPatience = TimeSpan.FromSeconds(30);
 
-    /// <summary>Runs one server, configured by files and the environment.</summary>
-    public static Task<int> RunNodeAsync(CommandLineArguments.Node node, IReadOnlyDictionary<string, string> environment) =>
-        GuardAsync(async () =>
+    public static IEnumerable<Command> Create(IReadOnlyDictionary<string, string> environment)
+    {
+        var files = CommandParts.ConfigFiles();
+        var insecure = new Option<bool>("--insecure")
         {
-            foreach (var unknown in EnvironmentOverrides.Unknown(environment))
-            {
-                await Console.Error.WriteLineAsync(
-                    $"the environment variable {unknown} is unknown and ignored (--help lists those that are known)");
-            }
-
-            var config = NodeConfiguration.WithFiles(NodeConfiguration.Defaults(), node.Files);
-            var configuration = NodeConfiguration.Create(
-                WithOption(EnvironmentOverrides.Apply(config, environment), node.IsInsecure));
-            await RequireProtectionAsync([configuration]);
-            return await RunAsync([configuration], welcome: null);
-        });
-
-    /// <summary>Runs a whole group in this process.</summary>
-    public static Task<int> RunDevelopmentAsync(CommandLineArguments.Development development) =>
-        GuardAsync(async () =>
+            Description = "Allow listening beyond this machine without TLS. Everyone who reaches the ports can then read and "
+                + "change all data (host.insecure = on)",
+        };
+        var dev = new Command("dev", "Run three servers in this process: HTTP at 127.0.0.1:8080 to 8082, data below ./data")
         {
-            var below = NodeConfiguration.Development().WithFallback(NodeConfiguration.Defaults());
-            var config = WithOption(NodeConfiguration.WithFiles(below, development.Files), development.IsInsecure);
-            var configurations = DevelopmentCluster.Configurations(config);
-            await RequireProtectionAsync(configurations);
-            RunningNode.RequireFreePorts(configurations);
-            Console.WriteLine(DevelopmentCluster.Starting(configurations));
-            return await RunAsync(configurations, DevelopmentCluster.Welcome(configurations));
-        });
+            files, insecure,
+        };
+        var node = new Command("node", "Run one server, configured by files and the environment") { files, insecure };
+        yield return dev.Does(parsed => RunDevelopmentAsync(parsed.All(files), parsed.GetValue(insecure)));
+        yield return node.Does(parsed => RunNodeAsync(parsed.All(files), parsed.GetValue(insecure), environment));
+    }
+
+    private static async Task<int> RunNodeAsync(string[] files, bool isInsecure, IReadOnlyDictionary<string, string> environment)
+    {
+        foreach (var unknown in EnvironmentOverrides.Unknown(environment))
+        {
+            await Console.Error.WriteLineAsync(
+                $"the environment variable {unknown} is unknown and ignored (--help lists those that are known)");
+        }
+
+        var config = NodeConfiguration.WithFiles(NodeConfiguration.Defaults(), files);
+        var configuration = NodeConfiguration.Create(WithOption(EnvironmentOverrides.Apply(config, environment), isInsecure));
+        await RequireProtectionAsync([configuration]);
+        return await RunAsync([configuration], welcome: null);
+    }
+
+    private static async Task<int> RunDevelopmentAsync(string[] files, bool isInsecure)
+    {
+        var below = NodeConfiguration.Development().WithFallback(NodeConfiguration.Defaults());
+        var config = WithOption(NodeConfiguration.WithFiles(below, files), isInsecure);
+        var configurations = DevelopmentCluster.Configurations(config);
+        await RequireProtectionAsync(configurations);
+        RunningNode.RequireFreePorts(configurations);
+        Console.WriteLine(DevelopmentCluster.Starting(configurations));
+        return await RunAsync(configurations, DevelopmentCluster.Welcome(configurations));
+    }
 
     private static Config WithOption(Config config, bool isInsecure) =>
         isInsecure ? ConfigurationFactory.ParseString("host.insecure = on").WithFallback(config) : config;
@@ -50,20 +62,6 @@ internal static class HostCommand
         if (Exposure.Require(configurations) is { } warning)
         {
             await Console.Error.WriteLineAsync(warning);
-        }
-    }
-
-    /// <summary>Reports a mistake from outside as one line on standard error, never as a stack trace.</summary>
-    private static async Task<int> GuardAsync(Func<Task<int>> run)
-    {
-        try
-        {
-            return await run();
-        }
-        catch (Exception wrong) when (wrong is RaftConfigurationException or HostStartException)
-        {
-            await Console.Error.WriteLineAsync(OneLine.Of(wrong.Message));
-            return ExitCode.Failure;
         }
     }
 

@@ -1,50 +1,43 @@
 using System.Collections;
+using Raft.Host.Hosting;
 
 namespace Raft.Host.CommandLine;
 
-/// <summary>Runs what the command line asks for. <c>raftctl</c> runs some of these commands too.</summary>
+/// <summary>The command line of <c>Raft.Host</c>: the commands that run servers, and the operators'.</summary>
 internal static class HostProgram
 {
-    /// <summary>Runs a command, and returns the process's exit code.</summary>
-    public static async Task<int> RunAsync(string[] arguments, TextWriter output, TextWriter error)
+    /// <summary>The environment variables of this process.</summary>
+    public static Dictionary<string, string> Variables() => Environment.GetEnvironmentVariables().Cast<DictionaryEntry>()
+        .ToDictionary(static entry => (string)entry.Key, static entry => (string?)entry.Value ?? "", StringComparer.Ordinal);
+
+    /// <summary>Runs a command, and returns its <see cref="ExitCode"/>.</summary>
+    public static Task<int> RunAsync(
+        string[] arguments, IReadOnlyDictionary<string, string> environment, TextWriter output, TextWriter error)
     {
-        var environment = Environment.GetEnvironmentVariables().Cast<DictionaryEntry>()
-            .ToDictionary(
-                static entry => (string)entry.Key, static entry => (string?)entry.Value ?? string.Empty, StringComparer.Ordinal);
-        switch (CommandLineArguments.Parse(arguments))
+        var commands = new CommandSet(
+            "A key-value store that is replicated by Raft over Akka.NET and served over HTTP. Without a command: dev.",
+            environment,
+            [.. HostCommand.Create(environment), HealthCheckCommand.Create(environment)])
         {
-            case CommandLineArguments.Development development:
-                return await HostCommand.RunDevelopmentAsync(development);
-            case CommandLineArguments.Node node:
-                return await HostCommand.RunNodeAsync(node, environment);
-            case CommandLineArguments.HealthCheck healthCheck:
-                return await HealthCheckCommand.RunAsync(healthCheck.Url, environment, error);
-            case CommandLineArguments.Member member:
-                return await MemberCommand.RunAsync(member, output, error);
-            case CommandLineArguments.Snapshot snapshot:
-                return await SnapshotCommand.RunAsync(snapshot, output, error);
-            case CommandLineArguments.Lock wanted:
-                return await LockCommand.RunAsync(wanted, error);
-            case CommandLineArguments.Certificates certificates:
-                return await CertificatesCommand.RunAsync(certificates, output, error);
-            case CommandLineArguments.Inspect inspect:
-                return await InspectCommand.RunAsync(inspect, environment, output, error);
-            case CommandLineArguments.Recover recover:
-                return await RecoverCommand.RunAsync(recover, environment, output, error);
-            case CommandLineArguments.Readmit readmit:
-                return await ReadmitCommand.RunAsync(readmit, environment, output, error);
-            case CommandLineArguments.Convert convert:
-                return await ConvertCommand.RunAsync(convert, environment, output, error);
-            case CommandLineArguments.Version:
-                await output.WriteLineAsync(Usage.Version);
-                return ExitCode.Success;
-            case CommandLineArguments.Invalid invalid:
-                await error.WriteLineAsync(invalid.Error);
-                await error.WriteLineAsync(Usage.Short);
-                return ExitCode.Usage;
-            default:
-                await output.WriteAsync(Usage.Long());
-                return ExitCode.Success;
+            MoreHelp = MoreHelp(),
+        };
+        return commands.RunAsync(arguments is [] ? ["dev"] : arguments, output, error);
+    }
+
+    private static IEnumerable<string> MoreHelp()
+    {
+        yield return """
+
+            HTTP: PUT, GET and DELETE /kv/{key}, GET /kv?prefix=, /locks/{name}, /members, /snapshots/latest,
+                  /status, /health/live, /health/ready; with several groups (raft.groups) each below /groups/NAME,
+                  which goes into --url too
+
+            Environment variables, which win over the files (not for dev):
+            """;
+        foreach (var variable in EnvironmentOverrides.Table)
+        {
+            yield return $"  {variable.Name,-31} {variable.Help}";
+            yield return $"  {string.Empty,-31} = {variable.Setting}";
         }
     }
 }

@@ -1,4 +1,6 @@
+using System.CommandLine;
 using System.Globalization;
+using Akka.Configuration;
 using Raft.Actors.Maintenance;
 
 namespace Raft.Host.CommandLine;
@@ -6,60 +8,70 @@ namespace Raft.Host.CommandLine;
 /// <summary>Prints the journal of a stopped server, and changes nothing.</summary>
 internal static class InspectCommand
 {
-    public static Task<int> RunAsync(
-        CommandLineArguments.Inspect arguments,
-        IReadOnlyDictionary<string, string> environment,
-        TextWriter output,
-        TextWriter error) =>
-        StoppedServerCommand.GuardAsync(
-            async () =>
-            {
-                using var server = StoppedServerCommand.OpenReadOnly(
-                    StoppedServerCommand.Configuration(arguments.Files, environment));
-                if (server.Note is { } note)
-                {
-                    await error.WriteLineAsync(OneLine.Of(note));
-                }
-
-                var report = server.Read();
-                var entries = Chosen(report, arguments);
-                if (arguments.AsJson)
-                {
-                    await output.WriteLineAsync(InspectionText.Json(server, report, entries));
-                }
-                else
-                {
-                    InspectionText.Write(output, server, report, entries);
-                }
-
-                if (!report.Problems.IsEmpty)
-                {
-                    await error.WriteLineAsync(string.Create(
-                        CultureInfo.InvariantCulture,
-                        $"the journal is damaged ({report.Problems.Length} problems): "
-                        + $"a server that starts from it takes no part in its group"));
-                    return ExitCode.Failure;
-                }
-
-                if (!report.Refusals.IsEmpty)
-                {
-                    await error.WriteLineAsync($"a server would not start from this journal: {OneLine.Of(report.Refusals[0])}");
-                    return ExitCode.Failure;
-                }
-
-                return ExitCode.Success;
-            },
-            error);
-
-    private static List<StoredEntry> Chosen(JournalReport report, CommandLineArguments.Inspect arguments)
+    public static Command Create(IReadOnlyDictionary<string, string> environment, Option<bool> asJson)
     {
-        var (first, final) = (arguments.From ?? 0, arguments.To ?? long.MaxValue);
+        var from = CommandParts.Number("--from", "The first index to list", least: 1);
+        var to = CommandParts.Number("--to", "The last index to list", least: 1);
+        var last = CommandParts.Number("--last", "List only so many entries, the last ones", least: 1);
+        return StoppedServerCommand.Create(
+            new("inspect", "Print term, vote, configuration and log of a stopped server") { from, to, last, asJson },
+            environment,
+            (parsed, config) => RunAsync(
+                config,
+                new Selection(parsed.GetValue(from), parsed.GetValue(to), parsed.GetValue(last)),
+                parsed.GetValue(asJson),
+                parsed.Output(),
+                parsed.Error()));
+    }
+
+    private static async Task<int> RunAsync(Config config, Selection wanted, bool asJson, TextWriter output, TextWriter error)
+    {
+        using var server = StoppedServerCommand.OpenReadOnly(config);
+        if (server.Note is { } note)
+        {
+            await error.WriteLineAsync(OneLine.Of(note));
+        }
+
+        var report = server.Read();
+        var entries = Chosen(report, wanted);
+        if (asJson)
+        {
+            await output.WriteLineAsync(InspectionText.Json(server, report, entries));
+        }
+        else
+        {
+            InspectionText.Write(output, server, report, entries);
+        }
+
+        if (!report.Problems.IsEmpty)
+        {
+            await error.WriteLineAsync(string.Create(
+                CultureInfo.InvariantCulture,
+                $"the journal is damaged ({report.Problems.Length} problems): "
+                + $"a server that starts from it takes no part in its group"));
+            return ExitCode.Failure;
+        }
+
+        if (!report.Refusals.IsEmpty)
+        {
+            await error.WriteLineAsync($"a server would not start from this journal: {OneLine.Of(report.Refusals[0])}");
+            return ExitCode.Failure;
+        }
+
+        return ExitCode.Success;
+    }
+
+    private static List<StoredEntry> Chosen(JournalReport report, Selection wanted)
+    {
+        var (first, final) = (wanted.From ?? 0, wanted.To ?? long.MaxValue);
         var chosen = report.Entries.Where(entry => entry.Index >= first && entry.Index <= final).ToList();
-        if (arguments.Last is { } last && last < chosen.Count)
+        if (wanted.Last is { } last && last < chosen.Count)
         {
             chosen.RemoveRange(0, (int)(chosen.Count - last));
         }
 
         return chosen;
     }
+
+    private sealed record Selection(long? From, long? To, long? Last);
 }

@@ -29,7 +29,7 @@ internal static class KeyCommands
         };
 
         var get = new Command("get", "Print a key's value, as it is") { key };
-        get.SetAction((parsed, cancellation) => CopyAsync(options, parsed, $"kv?key={Escaped(parsed, key)}", cancellation));
+        get.SetAction((parsed, cancellation) => CopyAsync(options, parsed, $"kv?key={parsed.Escaped(key)}", cancellation));
         yield return get;
 
         var put = new Command("put", "Write a key") { key, value, expected };
@@ -38,28 +38,26 @@ internal static class KeyCommands
             using var servers = options.ServersOf(parsed);
             var condition = parsed.GetValue(expected) is { } text ? $"&expect={Uri.EscapeDataString(text)}" : string.Empty;
             return await servers.ShowAsync(
-                parsed, HttpMethod.Put, $"kv?key={Escaped(parsed, key)}{condition}",
+                parsed, HttpMethod.Put, $"kv?key={parsed.Escaped(key)}{condition}",
                 body: parsed.GetValue(value) is { } given ? Encoding.UTF8.GetBytes(given) : await InputAsync(cancellation),
                 cancellation: cancellation);
         });
         yield return put;
 
-        yield return MemberCommands.Requesting(options, "delete", "Delete a key", [key], parsed =>
-            (HttpMethod.Delete, $"kv?key={Escaped(parsed, key)}"));
+        yield return options.Requesting(new("delete", "Delete a key") { key }, parsed =>
+            (HttpMethod.Delete, $"kv?key={parsed.Escaped(key)}"));
 
         var list = new Command("list", "List keys with their values; --json: with their versions") { prefix };
-        list.SetAction((parsed, cancellation) => ListAsync(options, parsed, Escaped(parsed, prefix), cancellation));
+        list.SetAction((parsed, cancellation) => ListAsync(options, parsed, parsed.Escaped(prefix), cancellation));
         yield return list;
 
         var watch = new Command("watch", "Print each change from now on, until Ctrl-C; --json: values in base64") { prefix };
-        watch.SetAction((parsed, cancellation) => WatchAsync(options, parsed, Escaped(parsed, prefix), cancellation));
+        watch.SetAction((parsed, cancellation) => WatchAsync(options, parsed, parsed.Escaped(prefix), cancellation));
         yield return watch;
 
-        yield return MemberCommands.Requesting(options, "locks", "Show who has a lock, and who waits for it", [key], parsed =>
-            (HttpMethod.Get, $"locks/{Escaped(parsed, key)}"));
+        yield return options.Requesting(new("locks", "Show who has a lock, and who waits for it") { key }, parsed =>
+            (HttpMethod.Get, $"locks/{parsed.Escaped(key)}"));
     }
-
-    private static string Escaped(ParseResult parsed, Argument<string> argument) => MemberCommands.Escaped(parsed, argument);
 
     private static async Task<byte[]> InputAsync(CancellationToken cancellation)
     {
@@ -100,7 +98,7 @@ internal static class KeyCommands
                 if (answer.IsSuccessStatusCode)
                 {
                     var value = InText(await answer.Content.ReadAsByteArrayAsync(cancellation));
-                    await parsed.InvocationConfiguration.Output.WriteLineAsync($"{key} = {value}");
+                    await parsed.Output().WriteLineAsync($"{key} = {value}");
                 }
                 else if (answer.StatusCode != HttpStatusCode.NotFound)
                 {
@@ -123,7 +121,7 @@ internal static class KeyCommands
             return await FailedAsync(parsed, answer, cancellation);
         }
 
-        var (output, error) = (parsed.InvocationConfiguration.Output, parsed.InvocationConfiguration.Error);
+        var (output, error) = (parsed.Output(), parsed.Error());
         try
         {
             using var events = new StreamReader(await answer.Content.ReadAsStreamAsync(cancellation));
@@ -180,7 +178,7 @@ internal static class KeyCommands
 
     private static async Task<int> FailedAsync(ParseResult parsed, HttpResponseMessage answer, CancellationToken cancellation)
     {
-        await parsed.InvocationConfiguration.Error.WriteAsync(await answer.Content.ReadAsStringAsync(cancellation));
+        await parsed.Error().WriteAsync(await answer.Content.ReadAsStringAsync(cancellation));
         return ExitCode.Failure;
     }
 

@@ -1,4 +1,5 @@
-using System.Collections.Immutable;
+using System.CommandLine;
+using System.CommandLine.Parsing;
 using System.Diagnostics;
 using System.Globalization;
 
@@ -7,74 +8,50 @@ namespace Raft.Host.CommandLine;
 /// <summary>Runs a command while this machine has a lock: <c>lock NAME -- COMMAND</c>.</summary>
 internal static class LockCommand
 {
-    private const string End = "--";
+    public const string Name = "lock";
 
-    /// <summary>The arguments that are this program's own, and not those of a command that it runs.</summary>
-    public static IEnumerable<string> Own(IEnumerable<string> arguments) =>
-        arguments.TakeWhile(static argument => argument != End);
+    private const int DefaultTimeToLive = 15;
 
-    /// <summary>Reads the arguments after <c>lock</c>.</summary>
-    public static CommandLineArguments Parse(IReadOnlyList<string> arguments)
+    public static Command Create(ServerOptions options)
     {
-        string[] own = [.. Own(arguments)];
-        ImmutableArray<string> command = [.. arguments.Skip(own.Length + 1)];
-        if (!CommandOptions.TryParse(own, ["--url", "--ttl", "--wait"], [], words: 1, out var options, out var error))
+        var name = new Argument<string>("name") { Description = "The lock, in a group that gives out locks (host.lock-groups)" };
+        var guarded = new Argument<string[]>("command")
         {
-            return new CommandLineArguments.Invalid(error);
-        }
-
-        if (options.Words is not [var name] || command.IsEmpty)
+            Description = "After --: the command with its arguments. RAFT_LOCK_TOKEN has the fencing token",
+            Arity = ArgumentArity.OneOrMore,
+        };
+        var wait = CommandParts.Number("--wait", "For how many seconds to wait for the lock. Default: 0", 0, int.MaxValue);
+        var ttl = CommandParts.Number(
+            "--ttl", $"After how many seconds others get it if this machine dies. Default: {DefaultTimeToLive}", 1, int.MaxValue);
+        var command = new Command(Name, "NAME -- COMMAND: run a command while this machine has a lock; kill it if that is lost")
         {
-            return new CommandLineArguments.Invalid("use lock NAME -- COMMAND, such as lock backup -- ./backup.sh /data");
-        }
-
-        var urls = ImmutableArray.CreateBuilder<Uri>();
-        foreach (var text in options.All("--url").DefaultIfEmpty())
+            name, guarded, wait, ttl,
+        };
+        return command.Does(async parsed =>
         {
-            if (!MemberCommand.TryUrl(text, out var url))
+            // Before --, the parser would take the guarded command's options for ours.
+            var words = parsed.GetRequiredValue(guarded);
+            if (parsed.Tokens.SkipWhile(static token => token.Type != TokenType.DoubleDash).Count() != words.Length + 1)
             {
-                return new CommandLineArguments.Invalid($"--url '{text}' is not a URL such as http://127.0.0.1:8080");
+                throw new UsageException("use lock NAME -- COMMAND, such as lock backup -- ./backup.sh /data");
             }
 
-            urls.Add(url);
-        }
-
-        return Seconds(options.Last("--ttl") ?? "15") is not { } timeToLive || timeToLive < TimeSpan.FromSeconds(1)
-            ? new CommandLineArguments.Invalid($"--ttl '{options.Last("--ttl")}': use seconds, 1 or more")
-            : Seconds(options.Last("--wait") ?? "0") is not { } wait
-                ? new CommandLineArguments.Invalid($"--wait '{options.Last("--wait")}': use seconds")
-                : new CommandLineArguments.Lock(urls.DrainToImmutable(), name, timeToLive, wait, command);
-    }
-
-    public static async Task<int> RunAsync(CommandLineArguments.Lock wanted, TextWriter error)
-    {
-        try
-        {
             using var client = ServerClient.Create(Timeout.InfiniteTimeSpan);
-            var held = new HttpLock(client, wanted.Urls, wanted.Name, wanted.TimeToLive);
-            if (await held.TryAcquireAsync(wanted.Wait) is { } reason)
+            var timeToLive = TimeSpan.FromSeconds(parsed.GetValue(ttl) ?? DefaultTimeToLive);
+            var held = new HttpLock(client, options.UrlsOf(parsed), parsed.GetRequiredValue(name), timeToLive);
+            if (await held.TryAcquireAsync(TimeSpan.FromSeconds(parsed.GetValue(wait) ?? 0)) is { } reason)
             {
-                await error.WriteLineAsync(OneLine.Of(reason));
+                await parsed.Error().WriteLineAsync(OneLine.Of(reason));
                 return ExitCode.Failure;
             }
 
-            var exit = await RunWhileHeldAsync(held, wanted.Command, error);
+            var exit = await RunWhileHeldAsync(held, words, parsed.Error());
             await held.ReleaseAsync();
             return exit;
-        }
-        catch (HttpRequestException failure)
-        {
-            await error.WriteLineAsync(OneLine.Of(failure.Message));
-            return ExitCode.Failure;
-        }
+        });
     }
 
-    private static TimeSpan? Seconds(string text) =>
-        int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var seconds)
-            ? TimeSpan.FromSeconds(seconds)
-            : null;
-
-    private static async Task<int> RunWhileHeldAsync(HttpLock held, ImmutableArray<string> command, TextWriter error)
+    private static async Task<int> RunWhileHeldAsync(HttpLock held, string[] command, TextWriter error)
     {
         var start = new ProcessStartInfo(command[0], command.Skip(1)) { UseShellExecute = false };
         start.Environment["RAFT_LOCK_TOKEN"] = held.Token.ToString(CultureInfo.InvariantCulture);

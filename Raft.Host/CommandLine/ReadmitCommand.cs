@@ -1,3 +1,6 @@
+using System.CommandLine;
+using Akka.Configuration;
+
 namespace Raft.Host.CommandLine;
 
 /// <summary>Readmits a stopped server that has found the group's safety broken, so that it takes part again.</summary>
@@ -13,36 +16,37 @@ internal static class ReadmitCommand
           - If this server is right, stop the others, and see the command recover.
         """;
 
-    public static Task<int> RunAsync(
-        CommandLineArguments.Readmit arguments,
-        IReadOnlyDictionary<string, string> environment,
-        TextWriter output,
-        TextWriter error) =>
-        StoppedServerCommand.GuardAsync(
-            async () =>
-            {
-                using var server = StoppedServerCommand.Open(
-                    StoppedServerCommand.Configuration(arguments.Files, environment));
-                var report = server.Read();
-                if (report.BrokenSafety is not { } broken)
-                {
-                    await error.WriteLineAsync($"{server.Server} of group {server.Group} takes part; there is nothing to decide");
-                    return ExitCode.Failure;
-                }
+    public static Command Create(IReadOnlyDictionary<string, string> environment)
+    {
+        var yes = CommandParts.Yes();
+        return StoppedServerCommand.Create(
+            new("readmit", "Readmit a stopped server that has found the group's safety broken") { yes },
+            environment,
+            (parsed, config) => RunAsync(config, parsed.GetValue(yes), parsed.Output(), parsed.Error()));
+    }
 
-                await output.WriteLineAsync(
-                    $"{server.Server} of group {server.Group} stays out: {broken.Reason} "
-                    + $"(it knew entries up to {broken.CommitIndex} to be committed)");
-                if (!arguments.IsConfirmed)
-                {
-                    await output.WriteLineAsync(Warning);
-                    await error.WriteLineAsync("nothing was changed; add --yes to do it");
-                    return ExitCode.Failure;
-                }
+    private static async Task<int> RunAsync(Config config, bool isConfirmed, TextWriter output, TextWriter error)
+    {
+        using var server = StoppedServerCommand.Open(config);
+        var report = server.Read();
+        if (report.BrokenSafety is not { } broken)
+        {
+            await error.WriteLineAsync($"{server.Server} of group {server.Group} takes part; there is nothing to decide");
+            return ExitCode.Failure;
+        }
 
-                await server.ReadmitAsync(report);
-                await output.WriteLineAsync($"done; you may start {server.Server} now");
-                return ExitCode.Success;
-            },
-            error);
+        await output.WriteLineAsync(
+            $"{server.Server} of group {server.Group} stays out: {broken.Reason} "
+            + $"(it knew entries up to {broken.CommitIndex} to be committed)");
+        if (!isConfirmed)
+        {
+            await output.WriteLineAsync(Warning);
+            await error.WriteLineAsync("nothing was changed; add --yes to do it");
+            return ExitCode.Failure;
+        }
+
+        await server.ReadmitAsync(report);
+        await output.WriteLineAsync($"done; you may start {server.Server} now");
+        return ExitCode.Success;
+    }
 }

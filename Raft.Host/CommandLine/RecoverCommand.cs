@@ -1,3 +1,4 @@
+using System.CommandLine;
 using System.Globalization;
 using System.Text.Json;
 using Akka.Actor;
@@ -23,32 +24,46 @@ internal static class RecoverCommand
           - The lost servers must never come back with the data that they had.
         """;
 
-    public static Task<int> RunAsync(
-        CommandLineArguments.Recover arguments,
-        IReadOnlyDictionary<string, string> environment,
-        TextWriter output,
-        TextWriter error) =>
-        StoppedServerCommand.GuardAsync(
-            async () =>
+    public static Command Create(IReadOnlyDictionary<string, string> environment)
+    {
+        var servers = CommandParts.Filled<string>("--servers", "The new configuration: n1@host:port,...");
+        var peers = CommandParts.Filled<string>("--peers", "Or a JSON file that has it");
+        var yes = CommandParts.Yes();
+        var command = new Command("recover", "Give a stopped server another configuration, when a majority was lost for good")
+        {
+            servers, peers, yes,
+        };
+        return StoppedServerCommand.Create(command, environment, (parsed, config) =>
+        {
+            var next = (parsed.GetValue(servers), parsed.GetValue(peers)) switch
             {
-                var config = StoppedServerCommand.Configuration(arguments.Files, environment);
-                var next = arguments.PeersFile is { } file ? FromFile(file) : FromList(arguments.Servers!, config);
-                using var server = StoppedServerCommand.Open(config);
-                var report = server.Read();
-                var plan = RecoveryPlan.Make(server.Server, report, next);
-                await output.WriteLineAsync(Text(server, report, plan));
-                if (!arguments.IsConfirmed)
-                {
-                    await output.WriteLineAsync(Warning);
-                    await error.WriteLineAsync("nothing was changed; add --yes to do it");
-                    return ExitCode.Failure;
-                }
+                ({ } list, null) => FromList(list, config),
+                (null, { } file) => FromFile(file),
+                _ => throw new UsageException(
+                    "recover needs the new configuration: either --servers n1@host:port,... or --peers FILE"),
+            };
+            return RunAsync(config, next, parsed.GetValue(yes), parsed.Output(), parsed.Error());
+        });
+    }
 
-                await server.RecoverAsync(plan, TimeProvider.System);
-                await output.WriteLineAsync($"done; you may start {server.Server} now");
-                return ExitCode.Success;
-            },
-            error);
+    private static async Task<int> RunAsync(
+        Config config, Configuration next, bool isConfirmed, TextWriter output, TextWriter error)
+    {
+        using var server = StoppedServerCommand.Open(config);
+        var report = server.Read();
+        var plan = RecoveryPlan.Make(server.Server, report, next);
+        await output.WriteLineAsync(Text(server, report, plan));
+        if (!isConfirmed)
+        {
+            await output.WriteLineAsync(Warning);
+            await error.WriteLineAsync("nothing was changed; add --yes to do it");
+            return ExitCode.Failure;
+        }
+
+        await server.RecoverAsync(plan, TimeProvider.System);
+        await output.WriteLineAsync($"done; you may start {server.Server} now");
+        return ExitCode.Success;
+    }
 
     /// <summary>
     /// Reads servers from a file: <c>[{ "id": "n1", "address": "akka.tcp://raft@host:port", "suffrage": "voter" }, …]</c>.

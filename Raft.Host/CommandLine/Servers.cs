@@ -1,12 +1,15 @@
 using System.Collections.Immutable;
+using System.CommandLine;
 using System.Text.Json;
 
 namespace Raft.Host.CommandLine;
 
 /// <summary>Servers of a group. Each request goes to the first one that can be reached.</summary>
-internal sealed class Servers(ImmutableArray<Uri> urls) : IDisposable
+/// <param name="urls">The servers.</param>
+/// <param name="patience">How long to wait for the beginning of an answer; null: without end.</param>
+internal sealed class Servers(ImmutableArray<Uri> urls, TimeSpan? patience = null) : IDisposable
 {
-    private readonly HttpClient _client = ServerClient.Create(Timeout.InfiniteTimeSpan);
+    private readonly HttpClient _client = ServerClient.Create(patience ?? Timeout.InfiniteTimeSpan);
 
     /// <summary>The first server that answers.</summary>
     /// <exception cref="HttpRequestException">None does.</exception>
@@ -36,6 +39,10 @@ internal sealed class Servers(ImmutableArray<Uri> urls) : IDisposable
             {
                 reasons.Add($"{url} does not answer: {failure.GetBaseException().Message}");
             }
+            catch (TaskCanceledException late) when (late.InnerException is TimeoutException)
+            {
+                throw new HttpRequestException($"{url} does not answer within {_client.Timeout.TotalSeconds:0} s", late);
+            }
         }
 
         throw new HttpRequestException(string.Join("; ", reasons));
@@ -49,7 +56,7 @@ internal sealed class Servers(ImmutableArray<Uri> urls) : IDisposable
     /// <param name="body">The body.</param>
     /// <param name="cancellation">Ends the waiting.</param>
     public async Task<int> ShowAsync(
-        System.CommandLine.ParseResult parsed,
+        ParseResult parsed,
         HttpMethod method,
         string path,
         Action<JsonElement>? show = null,
@@ -58,7 +65,7 @@ internal sealed class Servers(ImmutableArray<Uri> urls) : IDisposable
     {
         using var answer = await SendAsync(method, path, body, cancellation);
         var text = await answer.Content.ReadAsStringAsync(cancellation);
-        var (output, error) = (parsed.InvocationConfiguration.Output, parsed.InvocationConfiguration.Error);
+        var (output, error) = (parsed.Output(), parsed.Error());
         if (!answer.IsSuccessStatusCode)
         {
             await error.WriteAsync(text);

@@ -1,5 +1,8 @@
 using System.CommandLine;
+using System.Net;
 using Raft.Actors.Snapshots;
+using Raft.Actors.Storage.Files;
+using Raft.Host.Http;
 using Spectre.Console;
 
 namespace Raft.Host.CommandLine;
@@ -9,64 +12,161 @@ internal static class SnapshotCommands
 {
     public static Command Create(ServerOptions options)
     {
-        var file = new Argument<string>("file");
         var from = new Option<string?>("--from") { Description = "The group that the file belongs to, if that is another one" };
-        var isConfirmed = new Option<bool>("--yes") { Description = "Do it; without it, only say what it would do" };
-
-        var export = new Command("export", "Write the group's state to a file") { file };
-        export.SetAction((parsed, _) => CopyAsync(options, parsed, file, isImport: false, from: null, isConfirmed: true));
-        var import = new Command("import", "Replace the group's state by a file's") { file, from, isConfirmed };
-        import.SetAction((parsed, _) => CopyAsync(
-            options, parsed, file, isImport: true, parsed.GetValue(from), parsed.GetValue(isConfirmed)));
-        var verify = new Command("verify", "Check a file from end to end; no server is asked") { file };
-        verify.SetAction(async (parsed, cancellation) =>
-        {
-            await using var stream = File.OpenRead(parsed.GetRequiredValue(file));
-            try
-            {
-                var head = await SnapshotFile.VerifyAsync(stream, cancellation);
-                await parsed.InvocationConfiguration.Output.WriteLineAsync(
-                    $"{stream.Name}: whole; group {head.Group} at entry {head.Content.Index}, {head.Content.Bytes} bytes");
-                return ExitCode.Success;
-            }
-            catch (InvalidDataException damaged)
-            {
-                await parsed.InvocationConfiguration.Error.WriteLineAsync($"{stream.Name}: {OneLine.Of(damaged.Message)}");
-                return ExitCode.Failure;
-            }
-        });
+        var yes = CommandParts.Yes();
         return new Command("snapshot", "Take, export, import and check snapshots")
         {
-            MemberCommands.Requesting(options, "take", "Have the server take a snapshot", [], static _ =>
-                (HttpMethod.Post, "snapshots")),
-            export, import, verify,
+            options.Requesting(
+                new("take", "Have the server take a snapshot"),
+                static _ => (HttpMethod.Post, "snapshots"),
+                SnapshotEndpoints.Patience),
+            WithFile(new("export", "Write the group's state to a file"), (parsed, name) =>
+                CopyAsync(options, parsed, (client, progress) => ExportAsync(client, name, parsed, progress))),
+            WithFile(new("import", "Replace the group's state by a file's") { from, yes }, (parsed, name) =>
+                CopyAsync(options, parsed, (client, progress) =>
+                    ImportAsync(client, name, parsed.GetValue(from), parsed.GetValue(yes), parsed, progress))),
+            WithFile(new("verify", "Check a file from end to end; no server is asked"), VerifyAsync),
         };
     }
 
-    private static async Task<int> CopyAsync(
-        ServerOptions options, ParseResult parsed, Argument<string> file, bool isImport, string? from, bool isConfirmed)
+    /// <summary>Gives a command a file as its argument, and names the file in its errors.</summary>
+    private static Command WithFile(Command command, Func<ParseResult, string, Task<int>> run)
     {
-        var (output, error) = (parsed.InvocationConfiguration.Output, parsed.InvocationConfiguration.Error);
-        using var servers = options.ServersOf(parsed);
-        var snapshot = new CommandLineArguments.Snapshot(
-            await servers.ReachableAsync(), parsed.GetRequiredValue(file), isImport, from, isConfirmed);
-        var console = StatusCommand.ConsoleOf(parsed);
-        if (!console.Profile.Capabilities.Interactive)
+        var file = new Argument<string>("file");
+        command.Add(file);
+        return command.Does(async parsed =>
         {
-            return await SnapshotCommand.RunAsync(snapshot, output, error);
+            var name = parsed.GetValue(file) is { Length: > 0 } given ? given : throw new UsageException("name a file");
+            try
+            {
+                return await run(parsed, name);
+            }
+            catch (Exception failure) when (failure is IOException or InvalidDataException or UnauthorizedAccessException)
+            {
+                throw new IOException($"{name}: {failure.Message}", failure);
+            }
+        });
+    }
+
+    private static async Task<int> VerifyAsync(ParseResult parsed, string file)
+    {
+        await using var stream = File.OpenRead(file);
+        var head = await SnapshotFile.VerifyAsync(stream);
+        await parsed.Output().WriteLineAsync(
+            $"{file}: whole; group {head.Group} at entry {head.Content.Index}, {head.Content.Bytes} bytes");
+        return ExitCode.Success;
+    }
+
+    /// <summary>Copies from or to the first server that answers. A terminal shows the progress.</summary>
+    private static async Task<int> CopyAsync(
+        ServerOptions options, ParseResult parsed, Func<HttpClient, Action<long, long?>?, Task<int>> copy)
+    {
+        using var servers = options.ServersOf(parsed);
+        using var client = ServerClient.Create(Timeout.InfiniteTimeSpan);
+        client.BaseAddress = await servers.ReachableAsync();
+        try
+        {
+            return parsed.Output() != Console.Out || Console.IsOutputRedirected
+                ? await copy(client, null)
+                : await AnsiConsole.Progress()
+                    .AutoClear(true)
+                    .Columns(new SpinnerColumn(), new ProgressBarColumn(), new PercentageColumn(), new RemainingTimeColumn())
+                    .StartAsync(progress => copy(client, Moving(progress.AddTask("copying"))));
+        }
+        catch (HttpRequestException failure)
+        {
+            throw new HttpRequestException($"{client.BaseAddress}: {failure.GetBaseException().Message}", failure);
         }
 
-        return await console.Progress()
-            .AutoClear(true)
-            .Columns(new SpinnerColumn(), new ProgressBarColumn(), new PercentageColumn(), new RemainingTimeColumn())
-            .StartAsync(async progress =>
+        static Action<long, long?> Moving(ProgressTask bar) =>
+            (done, all) => (bar.IsIndeterminate, bar.MaxValue, bar.Value) = (all is null, all ?? done + 1, done);
+    }
+
+    /// <summary>
+    /// Takes a snapshot, writes it under another name, checks all of it, and only then gives it the file's name.
+    /// </summary>
+    private static async Task<int> ExportAsync(HttpClient client, string file, ParseResult parsed, Action<long, long?>? progress)
+    {
+        if (File.Exists(file))
+        {
+            throw new IOException("the file exists already; name another one");
+        }
+
+        using var taken = await client.PostAsync("snapshots", null);
+        if (!taken.IsSuccessStatusCode && taken.StatusCode != HttpStatusCode.Conflict)
+        {
+            return await FailAsync(taken, parsed);
+        }
+
+        // Conflict: nothing is new, or the server is taking a snapshot. The latest one is good enough.
+        using var response = await client.GetAsync("snapshots/latest", HttpCompletionOption.ResponseHeadersRead);
+        if (!response.IsSuccessStatusCode)
+        {
+            return await FailAsync(response, parsed);
+        }
+
+        // Deleted and created anew, so that a link of that name is not followed.
+        var part = $"{file}.part";
+        File.Delete(part);
+        try
+        {
+            SnapshotFileHead head;
+            await using (var written = new FileStream(part, FileMode.CreateNew, FileAccess.ReadWrite))
             {
-                var task = progress.AddTask(snapshot.File);
-                return await SnapshotCommand.RunAsync(snapshot, output, error, (done, all) =>
+                await using (var copied = new CountedStream(written, response.Content.Headers.ContentLength, progress))
                 {
-                    task.IsIndeterminate = all is null;
-                    (task.MaxValue, task.Value) = (all ?? done + 1, done);
-                });
-            });
+                    await response.Content.CopyToAsync(copied);
+                }
+
+                await written.FlushAsync();
+                DurableFile.Sync(written.SafeFileHandle, part);
+                written.Position = 0;
+                head = await SnapshotFile.VerifyAsync(written);
+            }
+
+            File.Move(part, file);
+            DurableDirectory.Sync(Path.GetDirectoryName(Path.GetFullPath(file))!);
+            await parsed.Output().WriteLineAsync(
+                $"{file}: the state of group {head.Group} at entry {head.Content.Index}, {head.Content.Bytes} bytes");
+            return ExitCode.Success;
+        }
+        finally
+        {
+            File.Delete(part);
+        }
+    }
+
+    private static async Task<int> ImportAsync(
+        HttpClient client, string name, string? from, bool isConfirmed, ParseResult parsed, Action<long, long?>? progress)
+    {
+        await using var file = new FileStream(name, FileMode.Open, FileAccess.Read);
+        var head = await SnapshotFile.VerifyAsync(file);
+        if (!isConfirmed)
+        {
+            await parsed.Output().WriteLineAsync(
+                $"{name}: the state of group {head.Group} at entry {head.Content.Index}, {head.Content.Bytes} bytes. "
+                + $"It would replace the state of the group at {client.BaseAddress} on all of its servers. All writes since "
+                + "the file was made, and until the import ends, would be gone. Export the present state first.");
+            await parsed.Error().WriteLineAsync("nothing was changed; add --yes to do it");
+            return ExitCode.Failure;
+        }
+
+        file.Position = 0;
+        using var content = new StreamContent(new CountedStream(file, file.Length, progress));
+        var target = "snapshots/latest" + (from is not null ? $"?from={Uri.EscapeDataString(from)}" : string.Empty);
+        using var response = await client.PutAsync(target, content);
+        if (!response.IsSuccessStatusCode)
+        {
+            return await FailAsync(response, parsed);
+        }
+
+        await parsed.Output().WriteAsync(await response.Content.ReadAsStringAsync());
+        return ExitCode.Success;
+    }
+
+    private static async Task<int> FailAsync(HttpResponseMessage response, ParseResult parsed)
+    {
+        await parsed.Error().WriteAsync(await response.Content.ReadAsStringAsync());
+        return ExitCode.Failure;
     }
 }

@@ -31,7 +31,7 @@ internal static class StatusCommand
     }
 
     /// <summary>A console that writes where the command writes.</summary>
-    public static IAnsiConsole ConsoleOf(ParseResult parsed) => parsed.InvocationConfiguration.Output is var output
+    public static IAnsiConsole ConsoleOf(ParseResult parsed) => parsed.Output() is var output
         && output == Console.Out
             ? AnsiConsole.Console
             : AnsiConsole.Create(new AnsiConsoleSettings

@@ -1,3 +1,4 @@
+using System.CommandLine;
 using Akka.Configuration;
 using Raft.Actors.Maintenance;
 using Raft.Actors.Model;
@@ -12,11 +13,18 @@ namespace Raft.Host.CommandLine;
 /// </summary>
 internal static class StoppedServerCommand
 {
-    /// <summary>The configuration that <c>node</c> would start from.</summary>
-    /// <exception cref="RaftConfigurationException">A file or a variable is malformed.</exception>
-    public static Config Configuration(IReadOnlyList<string> files, IReadOnlyDictionary<string, string> environment) =>
-        EnvironmentOverrides.Apply(NodeConfiguration.WithFiles(NodeConfiguration.Defaults(), files), environment)
-            .WithFallback(RaftSettings.DefaultConfig());
+    /// <summary>Gives a command <c>--config</c>, and runs it with the configuration that <c>node</c> would start from.</summary>
+    public static Command Create(
+        Command command, IReadOnlyDictionary<string, string> environment, Func<ParseResult, Config, Task<int>> run)
+    {
+        var files = CommandParts.ConfigFiles();
+        command.Add(files);
+        return command.Does(parsed =>
+        {
+            var config = NodeConfiguration.WithFiles(NodeConfiguration.Defaults(), parsed.All(files));
+            return run(parsed, EnvironmentOverrides.Apply(config, environment).WithFallback(RaftSettings.DefaultConfig()));
+        });
+    }
 
     /// <summary>Opens the journal that a configuration names.</summary>
     /// <exception cref="JournalInUseException">The server runs.</exception>
@@ -44,19 +52,5 @@ internal static class StoppedServerCommand
             ? new ServerId(server)
             : throw new RaftConfigurationException(
                 $"raft.server-id = '{server}': name the server whose journal you mean (RAFT_SERVER_ID)");
-    }
-
-    /// <summary>Runs a command, and reports a mistake from outside as one line.</summary>
-    public static async Task<int> GuardAsync(Func<Task<int>> run, TextWriter error)
-    {
-        try
-        {
-            return await run();
-        }
-        catch (Exception wrong) when (wrong is RaftConfigurationException or JournalInUseException or RecoveryRefusedException)
-        {
-            await error.WriteLineAsync(OneLine.Of(wrong.Message));
-            return ExitCode.Failure;
-        }
     }
 }

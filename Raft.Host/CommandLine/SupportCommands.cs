@@ -16,11 +16,11 @@ internal static class SupportCommands
     {
         var level = new Option<string?>("--level") { Description = "Write from now on what is at least as important" };
         level.AcceptOnlyFromAmong("debug", "info", "warning", "error");
-        yield return MemberCommands.Requesting(
-            options, "log", "Print the last lines of a server's log, or set its level", [level], parsed =>
+        yield return options.Requesting(
+            new("log", "Print the last lines of a server's log, or set its level") { level }, parsed =>
                 parsed.GetValue(level) is { } wanted ? (HttpMethod.Put, $"/log?level={wanted}") : (HttpMethod.Get, "/log"));
-        yield return MemberCommands.Requesting(
-            options, "settings", "Print a server's settings, without those that are secret", [], static _ =>
+        yield return options.Requesting(
+            new("settings", "Print a server's settings, without those that are secret"), static _ =>
                 (HttpMethod.Get, "/settings"));
 
         var file = new Argument<string>("file") { Description = "A new zip file" };
@@ -36,7 +36,7 @@ internal static class SupportCommands
         var term = new Argument<long>("term") { Description = "Its term" };
         yield return new Command("entry", "Repair a group whose state machines cannot apply a command")
         {
-            MemberCommands.Requesting(options, "skip", "Have the group skip that command", [index, term], parsed =>
+            options.Requesting(new("skip", "Have the group skip that command") { index, term }, parsed =>
                 (HttpMethod.Post, $"entries/{parsed.GetValue(index)}/skip?term={parsed.GetValue(term)}")),
         };
     }
@@ -44,7 +44,7 @@ internal static class SupportCommands
     private static async Task<int> BundleAsync(
         ServerOptions options, ParseResult parsed, string file, CancellationToken cancellation)
     {
-        var urls = parsed.GetRequiredValue(options.Urls);
+        var urls = options.UrlsOf(parsed);
         await using var written = new FileStream(file, FileMode.CreateNew);
         await using var bundle = new ZipArchive(written, ZipArchiveMode.Create);
         foreach (var url in urls)
@@ -67,7 +67,7 @@ internal static class SupportCommands
             }
         }
 
-        await parsed.InvocationConfiguration.Output.WriteLineAsync($"{file}: {urls.Length} servers");
+        await parsed.Output().WriteLineAsync($"{file}: {urls.Length} servers");
         return ExitCode.Success;
     }
 }

@@ -14,6 +14,9 @@ internal static class EnvironmentOverrides
     /// <summary>With it a command says who asks (<c>host.http.users</c>). No setting of a server.</summary>
     public const string TokenVariable = "RAFT_HTTP_TOKEN";
 
+    /// <summary>The servers that the commands ask. A server does not read it.</summary>
+    public const string UrlVariable = "RAFT_URL";
+
     private const string Prefix = "RAFT_";
     private const string Tcp = "akka.remote.dot-netty.tcp";
     private const string CertificateHelp = "this server's certificate, a .pfx file; turns mutual TLS on";
@@ -71,7 +74,7 @@ internal static class EnvironmentOverrides
     /// <summary>Variables that look like ours and are not: most likely misspelt.</summary>
     public static IEnumerable<string> Unknown(IReadOnlyDictionary<string, string> environment) => environment.Keys
         .Where(static name => name.StartsWith(Prefix, StringComparison.Ordinal)
-            && name != TokenVariable && Table.All(variable => variable.Name != name))
+            && name is not (TokenVariable or UrlVariable) && Table.All(variable => variable.Name != name))
         .Order(StringComparer.Ordinal);
 
     /// <summary>A variable whose value becomes the setting's value as it is.</summary>

@@ -132,8 +132,7 @@ public sealed class CertificatesCommandTests : IDisposable
     [InlineData("--out", "d", "--servers", "n1", "--days", "0")]
     [InlineData("--out", "d", "--servers", "n1", "--days", "9999")]
     [InlineData("--out", "d", "--servers", "n1", "--group", "k/v")]
-    public void A_wrong_argument_is_named(params string[] arguments) => Assert.DoesNotContain(
-        '\n', Assert.IsType<CommandLineArguments.Invalid>(CommandLineArguments.Parse(["certificates", .. arguments])).Error);
+    public Task A_wrong_argument_is_named(params string[] arguments) => HostCommands.RefusedAsync(["certificates", .. arguments]);
 
     public void Dispose() => _directory.Dispose();
 
@@ -146,15 +145,8 @@ public sealed class CertificatesCommandTests : IDisposable
         return chain.Build(certificate);
     }
 
-    private static async Task<(int Code, string Output, string Error)> AnyAsync(string directory, params string[] arguments)
-    {
-        using var output = new StringWriter();
-        using var error = new StringWriter();
-        var parsed = Assert.IsType<CommandLineArguments.Certificates>(
-            CommandLineArguments.Parse(["certificates", "--out", directory, .. arguments]));
-        var code = await CertificatesCommand.RunAsync(parsed, output, error);
-        return (code, output.ToString(), error.ToString());
-    }
+    private static Task<(int Code, string Output, string Error)> AnyAsync(string directory, params string[] arguments) =>
+        HostCommands.RunAsync(["certificates", "--out", directory, .. arguments]);
 
     private async Task<string> RunAsync(params string[] arguments)
     {

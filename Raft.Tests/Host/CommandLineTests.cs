@@ -3,6 +3,7 @@ using System.Net.Sockets;
 using Raft.Host.CommandLine;
 using Raft.Host.Hosting;
 using Raft.Host.Running;
+using Raft.Tests.Infrastructure;
 using Xunit;
 
 namespace Raft.Tests.Host;
@@ -10,29 +11,31 @@ namespace Raft.Tests.Host;
 public sealed class CommandLineTests
 {
     [Fact]
-    public void Without_arguments_the_development_cluster_starts() =>
-        Assert.Empty(Assert.IsType<CommandLineArguments.Development>(CommandLineArguments.Parse([])).Files);
-
-    [Fact]
-    public void Configuration_files_are_read_in_order() => Assert.Equal(
-        ["a", "b"],
-        Assert.IsType<CommandLineArguments.Node>(
-            CommandLineArguments.Parse(["node", "--config", "a", "--config=b"])).Files.ToArray());
-
-    [Fact]
-    public void Inspect_takes_a_range() => Assert.Equivalent(
-        new CommandLineArguments.Inspect(["a"], 5, 9, 3, AsJson: true),
-        CommandLineArguments.Parse(["inspect", "--from=5", "--config", "a", "--to", "9", "--json", "--last", "3"]));
-
-    [Fact]
-    public void Recover_is_done_only_when_confirmed()
+    public async Task A_later_configuration_file_wins()
     {
-        Assert.Equivalent(
-            new CommandLineArguments.Recover([], "n1@a:1", null, IsConfirmed: false),
-            CommandLineArguments.Parse(["recover", "--servers", "n1@a:1"]));
-        Assert.Equivalent(
-            new CommandLineArguments.Recover([], null, "f", IsConfirmed: true),
-            CommandLineArguments.Parse(["recover", "--yes", "--peers=f"]));
+        using var directory = new TemporaryDirectory();
+        await File.WriteAllTextAsync(directory["a"], "raft.server-id = \"not a\"");
+        await File.WriteAllTextAsync(directory["b"], "raft.server-id = \"not b\"");
+
+        var (code, _, error) = await HostCommands.RunAsync("inspect", "--config", directory["a"], $"--config={directory["b"]}");
+
+        Assert.Equal(ExitCode.Failure, code);
+        Assert.StartsWith("raft.server-id = 'not b'", error, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(1, "member")]
+    [InlineData(2, "--url", "http://127.0.0.1:2", "member", "list")]
+    [InlineData(2, "member", "--url", "http://127.0.0.1:2", "transfer")]
+    [InlineData(2, "transfer", "-u", "http://127.0.0.1:2", "n1")]
+    public async Task The_url_may_stand_anywhere_and_wins_over_the_environment(int port, params string[] arguments)
+    {
+        var environment = new Dictionary<string, string> { ["RAFT_URL"] = "http://127.0.0.1:1" };
+
+        var (code, _, error) = await HostCommands.RunAsync(environment, arguments);
+
+        Assert.Equal(ExitCode.Failure, code);
+        Assert.StartsWith($"http://127.0.0.1:{port}/ does not answer", error, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -56,25 +59,38 @@ public sealed class CommandLineTests
     [InlineData("readmit", "n1")]
     [InlineData("recover", "--yes")]
     [InlineData("recover", "--servers", "n1@a:1", "--peers", "f")]
-    public void A_wrong_argument_is_named(params string[] arguments)
-    {
-        var invalid = Assert.IsType<CommandLineArguments.Invalid>(CommandLineArguments.Parse(arguments));
-
-        Assert.DoesNotContain('\n', invalid.Error);
-    }
+    [InlineData("readmit", "--url", "http://a")]
+    [InlineData("--url", "http://a", "readmit")]
+    [InlineData("inspect", "--config", "")]
+    [InlineData("convert")]
+    [InlineData("convert", "--to", "paper")]
+    [InlineData("snapshot", "export", "--yes")]
+    [InlineData("lock", "l", "true")]
+    [InlineData("lock", "l", "--wiat", "5", "--", "true")]
+    [InlineData("lock", "l", "--ttl", "0", "--", "true")]
+    [InlineData("lock", "--", "sleep", "1")]
+    public Task A_wrong_argument_is_named(params string[] arguments) => HostCommands.RefusedAsync(arguments);
 
     [Theory]
-    [InlineData("--help")]
-    [InlineData("node", "--help")]
-    [InlineData("help")]
-    public void Help_is_printed_wherever_the_option_stands(params string[] arguments) =>
-        Assert.IsType<CommandLineArguments.Help>(CommandLineArguments.Parse(arguments));
+    [InlineData("certificates", "--help")]
+    [InlineData("--insecure", "node", "--help")]
+    [InlineData("certificates", "help")]
+    [InlineData("--nonvoter", "help", "member", "add")]
+    public async Task Help_is_printed_wherever_the_option_stands(string expected, params string[] arguments)
+    {
+        var (code, output, _) = await HostCommands.RunAsync(arguments);
+
+        Assert.Equal(ExitCode.Success, code);
+        Assert.Contains(expected, output, StringComparison.Ordinal);
+    }
 
     [Fact]
-    public void Help_lists_every_variable() =>
-        Assert.All(
-            EnvironmentOverrides.Table,
-            static variable => Assert.Contains(variable.Name, Usage.Long(), StringComparison.Ordinal));
+    public async Task Help_lists_every_variable()
+    {
+        var (_, help, _) = await HostCommands.RunAsync("--help");
+
+        Assert.All(EnvironmentOverrides.Table, variable => Assert.Contains(variable.Name, help, StringComparison.Ordinal));
+    }
 
     [Theory]
     [InlineData(null, null, "http://127.0.0.1:8080/health/ready")]
@@ -92,12 +108,10 @@ public sealed class CommandLineTests
     [Fact]
     public async Task The_health_check_fails_in_one_line_where_nobody_answers()
     {
-        var error = new StringWriter();
-
-        var code = await HealthCheckCommand.RunAsync(new Uri("http://127.0.0.1:1"), new Dictionary<string, string>(), error);
+        var (code, _, error) = await HostCommands.RunAsync("healthcheck", "http://127.0.0.1:1");
 
         Assert.Equal(1, code);
-        Assert.Single(error.ToString().TrimEnd().Split('\n'));
+        Assert.Single(error.TrimEnd().Split('\n'));
     }
 
     [Fact]
@@ -105,8 +119,7 @@ public sealed class CommandLineTests
     {
         await using var fixture = await HttpFrontFixture.StartWithStateMachineAsync();
 
-        Assert.Equal(
-            0, await HealthCheckCommand.RunAsync(fixture.Client.BaseAddress, new Dictionary<string, string>(), TextWriter.Null));
+        Assert.Equal(0, (await HostCommands.RunAsync("healthcheck", $"{fixture.Client.BaseAddress}")).Code);
     }
 
     [Fact]

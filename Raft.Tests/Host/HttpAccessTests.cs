@@ -101,9 +101,9 @@ public sealed class HttpAccessTests
     public async Task Over_TLS_a_client_certificate_says_who_it_is()
     {
         using var directory = new TemporaryDirectory();
-        var make = Assert.IsType<CommandLineArguments.Certificates>(CommandLineArguments.Parse(
-            ["certificates", "--out", directory.Path, "--servers", "n1=127.0.0.1", "--clients", "anna=a.test,bert=b.test"]));
-        Assert.Equal(ExitCode.Success, await CertificatesCommand.RunAsync(make, TextWriter.Null, TextWriter.Null));
+        var (code, _, _) = await HostCommands.RunAsync(
+            "certificates", "--out", directory.Path, "--servers", "n1=127.0.0.1", "--clients", "anna=a.test,bert=b.test");
+        Assert.Equal(ExitCode.Success, code);
         var authority = Path.Combine(directory.Path, "authority.pem");
         var config = Config($$"""
             akka.remote.dot-netty.tcp.ssl.certificate.path = "{{Path.Combine(directory.Path, "n1", "n1.pfx")}}"

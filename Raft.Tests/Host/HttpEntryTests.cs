@@ -2,7 +2,7 @@ using System.Net;
 using System.Text.Json;
 using Raft.Actors.Model;
 using Raft.Actors.Protocol;
-using Raft.Host.CommandLine;
+using Raft.Tests.Infrastructure;
 using Xunit;
 
 namespace Raft.Tests.Host;
@@ -19,16 +19,12 @@ public sealed class HttpEntryTests
             seen = request;
             return new EntrySkipped(7, 3, 9);
         });
-        var command = Assert.IsType<CommandLineArguments.Member>(
-            CommandLineArguments.Parse(["entry", "skip", "7", "3", "--url", fixture.Client.BaseAddress!.ToString()]));
-        using var output = new StringWriter();
-        using var error = new StringWriter();
 
-        var code = await MemberCommand.RunAsync(command, output, error);
+        var (code, output, error) = await HostCommands.RunAsync("entry", "skip", "7", "3", $"--url={fixture.Client.BaseAddress}");
 
-        Assert.Equal((0, string.Empty), (code, error.ToString()));
+        Assert.Equal((0, string.Empty), (code, error));
         Assert.Equal(new SkipEntry(7, 3), seen);
-        var root = JsonDocument.Parse(output.ToString()).RootElement;
+        var root = JsonDocument.Parse(output).RootElement;
         Assert.Equal(
             (7, 3, 9),
             (root.GetProperty("skipped").GetInt64(), root.GetProperty("term").GetInt64(), root.GetProperty("at").GetInt64()));
@@ -75,6 +71,6 @@ public sealed class HttpEntryTests
     [Theory]
     [InlineData("skip", "7")]
     [InlineData("drop", "7", "3")]
-    public void A_command_that_makes_no_sense_is_named(params string[] words) =>
-        Assert.IsType<CommandLineArguments.Invalid>(CommandLineArguments.Parse(["entry", .. words]));
+    public Task A_command_that_makes_no_sense_is_named(params string[] words) =>
+        HostCommands.RefusedAsync(["entry", .. words]);
 }

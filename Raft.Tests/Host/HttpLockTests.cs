@@ -4,8 +4,8 @@ using System.Text.Json;
 using Akka.Actor;
 using Raft.Actors.Protocol;
 using Raft.Coordination;
-using Raft.Host.CommandLine;
 using Raft.Host.Http;
+using Raft.Tests.Infrastructure;
 using Xunit;
 
 namespace Raft.Tests.Host;
@@ -241,9 +241,8 @@ public sealed class HttpLockTests : IAsyncLifetime
     {
         // The first server is down.
         string[] all = [arguments[0], "--url", "http://127.0.0.1:1", $"--url={_host.Client.BaseAddress}", .. arguments[1..]];
-        await using var error = new StringWriter { NewLine = "\n" };
-        var exit = await LockCommand.RunAsync(Assert.IsType<CommandLineArguments.Lock>(CommandLineArguments.Parse(all)), error);
-        return (exit, error.ToString());
+        var (exit, _, error) = await HostCommands.RunAsync(all);
+        return (exit, error);
     }
 
     private async Task<Answer> SendAsync(HttpMethod method, string path)

@@ -2,8 +2,8 @@ using System.Net;
 using System.Text.Json;
 using Raft.Actors.Model;
 using Raft.Actors.Protocol;
-using Raft.Host.CommandLine;
 using Raft.Host.Hosting;
+using Raft.Tests.Infrastructure;
 using Xunit;
 
 namespace Raft.Tests.Host;
@@ -194,18 +194,11 @@ public sealed class HttpMemberTests
     [InlineData("remove")]
     [InlineData("remove", "n4", "--nonvoter")]
     [InlineData("list", "--url", "nonsense")]
-    public void A_command_that_makes_no_sense_is_named(params string[] words) =>
-        Assert.IsType<CommandLineArguments.Invalid>(CommandLineArguments.Parse(["member", .. words]));
+    public Task A_command_that_makes_no_sense_is_named(params string[] words) =>
+        HostCommands.RefusedAsync(["member", .. words]);
 
-    private static async Task<(int Code, string Output, string Error)> RunAsync(HttpFrontFixture fixture, string[] words)
-    {
-        var member = Assert.IsType<CommandLineArguments.Member>(
-            CommandLineArguments.Parse(["member", .. words, "--url", fixture.Client.BaseAddress!.ToString()]));
-        using var output = new StringWriter();
-        using var error = new StringWriter();
-        var code = await MemberCommand.RunAsync(member, output, error);
-        return (code, output.ToString(), error.ToString());
-    }
+    private static Task<(int Code, string Output, string Error)> RunAsync(HttpFrontFixture fixture, string[] words) =>
+        HostCommands.RunAsync(["member", .. words, "--url", fixture.Client.BaseAddress!.ToString()]);
 
     private static (int HighestEntryKind, int StateMachineVersion, int LacksTypes) Numbers(JsonElement announced) => (
         announced.GetProperty("highestEntryKind").GetInt32(),

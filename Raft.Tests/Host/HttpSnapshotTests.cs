@@ -4,7 +4,6 @@ using Raft.Actors.Model;
 using Raft.Actors.Protocol;
 using Raft.Actors.Serialization;
 using Raft.Actors.Snapshots;
-using Raft.Host.CommandLine;
 using Raft.Host.Hosting;
 using Raft.Tests.Infrastructure;
 using Xunit;
@@ -255,8 +254,8 @@ public sealed class HttpSnapshotTests : IDisposable
     [InlineData("delete", "f")]
     [InlineData("export", "f", "--from", "g")]
     [InlineData("import", "f", "--url", "nonsense")]
-    public void A_command_that_makes_no_sense_is_named(params string[] words) =>
-        Assert.IsType<CommandLineArguments.Invalid>(CommandLineArguments.Parse(["snapshot", .. words]));
+    public Task A_command_that_makes_no_sense_is_named(params string[] words) =>
+        HostCommands.RefusedAsync(["snapshot", .. words]);
 
     private static byte[] Flip(byte[] bytes, int at)
     {
@@ -276,15 +275,8 @@ public sealed class HttpSnapshotTests : IDisposable
         return (code, error);
     }
 
-    private static async Task<(int Code, string Output, string Error)> RunAsync(HttpFrontFixture fixture, params string[] words)
-    {
-        var snapshot = Assert.IsType<CommandLineArguments.Snapshot>(
-            CommandLineArguments.Parse(["snapshot", .. words, "--url", fixture.Client.BaseAddress!.ToString()]));
-        using var output = new StringWriter();
-        using var error = new StringWriter();
-        var code = await SnapshotCommand.RunAsync(snapshot, output, error);
-        return (code, output.ToString(), error.ToString());
-    }
+    private static Task<(int Code, string Output, string Error)> RunAsync(HttpFrontFixture fixture, params string[] words) =>
+        HostCommands.RunAsync(["snapshot", .. words, "--url", fixture.Client.BaseAddress!.ToString()]);
 
     /// <summary>Has one snapshot, and takes one that is restored.</summary>
     private sealed class RestoringGroup

@@ -70,9 +70,9 @@ public sealed class SeveralGroupsTests
     [InlineData("http://h:80", "http://h:80/members/n2")]
     public void The_url_of_a_command_may_name_a_group(string url, string request)
     {
-        var member = Assert.IsType<CommandLineArguments.Member>(
-            CommandLineArguments.Parse(["member", "remove", "n2", "--url", url]));
-        Assert.Equal(new Uri(request), member.Url);
+        var options = new ServerOptions(new Dictionary<string, string>());
+        var parsed = new System.CommandLine.Command("member") { options.Urls }.Parse(["--url", url]);
+        Assert.Equal(new Uri(request), new Uri(Assert.Single(options.UrlsOf(parsed)), "members/n2"));
     }
 
     [Fact]

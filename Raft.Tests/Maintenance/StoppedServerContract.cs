@@ -4,7 +4,6 @@ using Raft.Actors.Maintenance;
 using Raft.Actors.Model;
 using Raft.Actors.Settings;
 using Raft.Actors.Storage;
-using Raft.Host.CommandLine;
 using Raft.Tests.Infrastructure;
 using Xunit;
 using static Raft.Tests.Infrastructure.LogBuilder;
@@ -109,16 +108,6 @@ internal static class StoppedServerContract
             ["RAFT_STORAGE_PROVIDER"] = settings.Provider == StorageProvider.Postgres ? "postgres" : "files",
             ["RAFT_STORAGE_CONNECTION_STRING"] = settings.ConnectionString,
         };
-        using var output = new StringWriter();
-        using var error = new StringWriter();
-        var code = CommandLineArguments.Parse(arguments) switch
-        {
-            CommandLineArguments.Inspect inspect => await InspectCommand.RunAsync(inspect, environment, output, error),
-            CommandLineArguments.Readmit readmit => await ReadmitCommand.RunAsync(readmit, environment, output, error),
-            CommandLineArguments.Convert convert => await ConvertCommand.RunAsync(convert, environment, output, error),
-            CommandLineArguments.Recover recover => await RecoverCommand.RunAsync(recover, environment, output, error),
-            var other => throw new ArgumentException($"{other}", nameof(arguments)),
-        };
-        return (code, output.ToString(), error.ToString());
+        return await HostCommands.RunAsync(environment, arguments);
     }
 }

@@ -1,0 +1,131 @@
+using System.CommandLine;
+using System.CommandLine.Help;
+using System.CommandLine.Parsing;
+using System.Reflection;
+using Raft.Actors.Maintenance;
+using Raft.Actors.Settings;
+using Raft.Actors.Storage;
+using Raft.Host.Hosting;
+
+namespace Raft.Host.CommandLine;
+
+/// <summary>
+/// The commands of an executable. <c>Raft.Host</c> and <c>raftctl</c> have the same ones for operators, and only the host runs
+/// servers. A mistake from outside ends as one line on standard error, never as a stack trace.
+/// </summary>
+internal sealed class CommandSet
+{
+    private readonly RootCommand _root;
+    private readonly ServerOptions _options;
+
+    // The commands that work on this machine, and so have no --url.
+    private readonly Command[] _local;
+
+    /// <summary>Makes the operators' commands, after the executable's own.</summary>
+    public CommandSet(string description, IReadOnlyDictionary<string, string> environment, params Command[] own)
+    {
+        _options = new ServerOptions(environment);
+        _root = new RootCommand(description);
+        _options.AddTo(_root);
+        Command[] forRunningServers =
+        [
+            StatusCommand.Create(_options),
+            .. MemberCommands.Create(_options),
+            SnapshotCommands.Create(_options),
+            .. KeyCommands.Create(_options),
+            LockCommand.Create(_options),
+            .. SupportCommands.Create(_options),
+        ];
+        Array.ForEach(forRunningServers, _options.AddTo);
+        _local =
+        [
+            .. own,
+            InspectCommand.Create(environment, _options.AsJson),
+            RecoverCommand.Create(environment),
+            ReadmitCommand.Create(environment),
+            ConvertCommand.Create(environment),
+            CertificatesCommand.Create(),
+        ];
+        Array.ForEach([.. _local, .. forRunningServers], _root.Add);
+    }
+
+    /// <summary>The lines that follow the list of commands in the help.</summary>
+    public IEnumerable<string> MoreHelp { get; init; } = [];
+
+    /// <summary>The version, without the commit that follows it.</summary>
+    private static string Version => typeof(CommandSet).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()
+        ?.InformationalVersion.Split('+')[0] ?? "unknown";
+
+    /// <summary>Runs a command, and returns its <see cref="ExitCode"/>.</summary>
+    public async Task<int> RunAsync(string[] arguments, TextWriter output, TextWriter error)
+    {
+        try
+        {
+            if (arguments is ["--version"])
+            {
+                await output.WriteLineAsync(Version);
+                return ExitCode.Success;
+            }
+
+            return await InvokeAsync(Parse(arguments is ["help", .. var topic] ? [.. topic, "--help"] : arguments), output, error);
+        }
+        catch (UsageException wrong)
+        {
+            await error.WriteLineAsync(OneLine.Of(wrong.Message));
+            await error.WriteLineAsync($"{_root.Name} --help lists the commands, and {_root.Name} COMMAND --help their options");
+            return ExitCode.Usage;
+        }
+        catch (Exception failure) when (failure is RaftConfigurationException or HostStartException or JournalInUseException
+            or RecoveryRefusedException or HttpRequestException or IOException or UnauthorizedAccessException
+            or OperationCanceledException)
+        {
+            await error.WriteLineAsync(OneLine.Of(failure.Message));
+            return ExitCode.Failure;
+        }
+    }
+
+    private ParseResult Parse(string[] arguments)
+    {
+        // A value may begin with @ and means itself: no file is read for it.
+        var parsed = _root.Parse(arguments, new ParserConfiguration { ResponseFileTokenReplacer = null });
+        if (parsed.Errors.Count > 0)
+        {
+            throw new UsageException(string.Join(' ', parsed.Errors.Select(static wrong => wrong.Message)));
+        }
+
+        // The parser takes an unknown option for an argument: "snapshot export --yes" would write a file of that name.
+        var unknown = parsed.CommandResult.Children.OfType<ArgumentResult>()
+            .SelectMany(static argument => argument.Tokens.Select(static token => token.Value))
+            .Intersect(arguments.TakeWhile(static argument => argument != "--"))
+            .FirstOrDefault(static word => word.StartsWith("--", StringComparison.Ordinal));
+        if (_local.Contains(parsed.CommandResult.Command) && parsed.GetResult(_options.Urls) is { Implicit: false })
+        {
+            unknown = _options.Urls.Name;
+        }
+
+        return unknown is null ? parsed : throw new UsageException($"the option '{unknown}' is unknown here");
+    }
+
+    private async Task<int> InvokeAsync(ParseResult parsed, TextWriter output, TextWriter error)
+    {
+        var command = parsed.CommandResult.Command;
+        var invocation = new InvocationConfiguration { EnableDefaultExceptionHandler = false, Output = output, Error = error };
+        if (_local.Contains(command) || command.Name == LockCommand.Name)
+        {
+            // The parser would end the process two seconds after a signal. Servers and guarded commands take the time they need.
+            invocation.ProcessTerminationTimeout = null;
+        }
+
+        var exit = await parsed.InvokeAsync(invocation);
+        if (parsed.Action is HelpAction && command == _root)
+        {
+            await output.WriteLineAsync($"""
+                Commands that ask a running server show RAFT_HTTP_TOKEN or the certificate RAFT_TLS_CERTIFICATE, and trust
+                RAFT_TLS_AUTHORITY. Exit codes: 0 done as asked, 1 could not start or failed, 2 the command line makes no sense.
+                {string.Join(Environment.NewLine, MoreHelp)}
+                """);
+        }
+
+        return exit;
+    }
+}

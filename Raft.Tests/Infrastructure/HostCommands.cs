@@ -1,0 +1,28 @@
+using Raft.Host.CommandLine;
+using Xunit;
+
+namespace Raft.Tests.Infrastructure;
+
+/// <summary>Runs command lines of the host in this process.</summary>
+internal static class HostCommands
+{
+    public static Task<(int Code, string Output, string Error)> RunAsync(params string[] arguments) =>
+        RunAsync(new Dictionary<string, string>(), arguments);
+
+    public static async Task<(int Code, string Output, string Error)> RunAsync(
+        IReadOnlyDictionary<string, string> environment, params string[] arguments)
+    {
+        using var output = new StringWriter { NewLine = "\n" };
+        using var error = new StringWriter { NewLine = "\n" };
+        var code = await HostProgram.RunAsync(arguments, environment, output, error);
+        return (code, output.ToString(), error.ToString());
+    }
+
+    /// <summary>Expects that a command line makes no sense: one line says why, and one where the help is.</summary>
+    public static async Task RefusedAsync(params string[] arguments)
+    {
+        var (code, output, error) = await RunAsync(arguments).WaitAsync(TimeSpan.FromMinutes(1));
+        Assert.Equal((ExitCode.Usage, string.Empty), (code, output));
+        Assert.Matches(@"^.+\n.+ --help .+\n$", error);
+    }
+}
