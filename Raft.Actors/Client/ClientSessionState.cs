@@ -11,9 +11,6 @@ namespace Raft.Actors.Client;
 /// </remarks>
 internal sealed class ClientSessionState
 {
-    // What a server keeps that does not say it: the default of its version.
-    private const int UsualAnswers = 256;
-
     private readonly HashSet<long> _inFlight = [];
     private long _sequence;
     private int _most;
@@ -34,13 +31,13 @@ internal sealed class ClientSessionState
 
     /// <summary>A session has begun.</summary>
     /// <param name="id">The session.</param>
-    /// <param name="maxAnswers">How many answers it keeps; 0: the server does not say.</param>
+    /// <param name="maxAnswers">How many answers it keeps.</param>
     public void Begin(long id, int maxAnswers)
     {
         Id = id;
         (_sequence, LowestUnanswered) = (0, 1);
         _inFlight.Clear();
-        _most = _window = maxAnswers > 0 ? maxAnswers : UsualAnswers;
+        _most = _window = Math.Max(1, maxAnswers);
         (_answered, _halvedAt) = (0, 0);
     }
 

@@ -27,8 +27,6 @@ internal sealed class Abilities
         (Software, HighestEntryKind, Types, StateMachineVersion) = (software, highestEntryKind, types, stateMachineVersion);
         _types = types.ToFrozenSet();
         var digest = types.Aggregate(Mix(Hash(Encoding.UTF8.GetBytes(software)), highestEntryKind), Mix);
-
-        // An earlier version of the library does not know state machine versions, and must compute the same digest without one.
         Digest = stateMachineVersion == 0 ? digest : Mix(digest, (ulong)stateMachineVersion);
     }
 

@@ -79,7 +79,7 @@ public sealed record MemberStatus(ServerId ServerId)
     public const int MaxNames = 16;
 
     /// <summary>
-    /// The version of the RaftAkka library that it runs; null if it has announced nothing, like a server of an older version.
+    /// The version of the RaftAkka library that it runs; null if it has announced nothing yet.
     /// </summary>
     public string? Software { get; init; }
 

@@ -28,14 +28,11 @@ public sealed record CloseSession(long SessionId) : IEntryRequest;
 /// <summary>The session has begun.</summary>
 /// <param name="SessionId">Its id: the index of the entry that registered it.</param>
 /// <param name="Timeout">It expires when it is not used for this long, by the leader's clock.</param>
-public sealed record SessionRegistered(long SessionId, TimeSpan Timeout) : IRaftReply
-{
-    /// <summary>
-    /// How many answers the session keeps (<c>raft.sessions.max-answers</c>). Send no command whose number is so far above the
-    /// lowest unanswered one. 0: the server is of an older version, and does not say.
-    /// </summary>
-    public int MaxAnswers { get; init; }
-}
+/// <param name="MaxAnswers">
+/// How many answers the session keeps (<c>raft.sessions.max-answers</c>). Send no command whose number is so far above the
+/// lowest unanswered one.
+/// </param>
+public sealed record SessionRegistered(long SessionId, TimeSpan Timeout, int MaxAnswers) : IRaftReply;
 
 /// <summary>The session was alive, and its time begins anew.</summary>
 /// <param name="SessionId">The session.</param>

@@ -39,7 +39,7 @@ internal static class AbilitiesFormat
             }
         }
 
-        // Appended later, where earlier versions stop reading.
+        // The message ends where there is no more to say.
         if (message.Abilities is { StateMachineVersion: > 0 } || message.NotServing is not null || message.State is not null)
         {
             writer.Index(message.Abilities?.StateMachineVersion ?? 0);

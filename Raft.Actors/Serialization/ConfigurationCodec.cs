@@ -8,10 +8,9 @@ namespace Raft.Actors.Serialization;
 /// them, because a server that ignored a part of the configuration would count the wrong quorum.
 /// </summary>
 /// <remarks>
-/// Format 1 has no identities. It is still written if there are none, so that an older version can read a group until the group
-/// has an identity. Within another message a configuration has no version of its own: with identities it begins with an
-/// impossible number of servers, which the older version refuses. With a version of the state machine it begins with another
-/// such number, and is format 3. Only a group whose members have all announced that version has one.
+/// A configuration takes the shortest of three forms. Form 1 has no identities, like one that is only planned. Form 2 has them,
+/// and form 3 has a version of the state machine too. Forms 2 and 3 each begin with an impossible number of servers, which tells
+/// them apart within another message.
 /// </remarks>
 internal static class ConfigurationCodec
 {

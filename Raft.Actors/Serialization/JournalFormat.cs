@@ -27,7 +27,8 @@ internal static class JournalFormat
         if (version != known)
         {
             throw new MalformedMessageException(
-                $"{what} of format {version}, which never existed; this version reads format {known}");
+                $"{what} of format {version}, which no release of RaftAkka wrote; this version reads format {known}. "
+                + "If a build before 0.1.0 wrote it, export a snapshot with that build, and import it into a new group");
         }
     }
 

@@ -78,7 +78,6 @@ internal static class MembershipFormat
             return;
         }
 
-        // Appended later, after all other fields: an older client ignores it.
         writer.Index(message.Members.Length);
         foreach (var member in message.Members)
         {

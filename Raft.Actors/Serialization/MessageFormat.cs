@@ -51,15 +51,13 @@ internal sealed class MessageFormat
             (ref reader, header, _) => read(ref reader, header),
             sizeHint);
 
-    /// <summary>
-    /// A message with fields that were appended later, after the identities, where older versions ignore them.
-    /// </summary>
-    public static MessageFormat PeerWithLaterFields<T>(
+    /// <summary>A message with optional fields after the identities. They take no bytes if they are not set.</summary>
+    public static MessageFormat PeerWithOptionalFields<T>(
         string manifest,
         WriteMessage<T> write,
         ReadPeerMessage read,
-        WriteMessage<T> writeLater,
-        ReadLaterFields readLater,
+        WriteMessage<T> writeOptional,
+        ReadOptionalFields readOptional,
         Func<T, int>? sizeHint = null)
         where T : IPeerMessage =>
         PeerWithPayload<T>(
@@ -67,16 +65,16 @@ internal sealed class MessageFormat
             (ref writer, message, _) => write(ref writer, message),
             (ref reader, header, _) => read(ref reader, header),
             sizeHint,
-            writeLater,
-            readLater);
+            writeOptional,
+            readOptional);
 
     public static MessageFormat PeerWithPayload<T>(
         string manifest,
         WriteMessageWithPayload<T> write,
         ReadPeerMessageWithPayload read,
         Func<T, int>? sizeHint = null,
-        WriteMessage<T>? writeLater = null,
-        ReadLaterFields? readLater = null)
+        WriteMessage<T>? writeOptional = null,
+        ReadOptionalFields? readOptional = null)
         where T : IPeerMessage =>
         new(
             manifest,
@@ -97,7 +95,7 @@ internal sealed class MessageFormat
                 PeerFormat.Write(ref writer, peerMessage.Header.Identity);
                 if (peerMessage.Header.Identity is not null)
                 {
-                    writeLater?.Invoke(ref writer, peerMessage);
+                    writeOptional?.Invoke(ref writer, peerMessage);
                 }
             },
             (ref reader, codec) =>
@@ -114,7 +112,7 @@ internal sealed class MessageFormat
                     message = message.With(header with { Identity = identity });
                 }
 
-                return readLater is not null && reader.Remaining > 0 ? readLater(ref reader, message) : message;
+                return readOptional is not null && reader.Remaining > 0 ? readOptional(ref reader, message) : message;
             },
             sizeHint is null ? null : message => sizeHint((T)message));
 
@@ -184,6 +182,6 @@ internal sealed class MessageFormat
 }
 
 /// <summary>Reads what stands after a message's identities, and gives the message with it.</summary>
-internal delegate IPeerMessage ReadLaterFields(ref WireReader reader, IPeerMessage message);
+internal delegate IPeerMessage ReadOptionalFields(ref WireReader reader, IPeerMessage message);
 
 internal delegate IPeerMessage ReadPeerMessageWithPayload(ref WireReader reader, PeerHeader header, PayloadCodec codec);

@@ -39,7 +39,7 @@ internal static class MessageTable
         MessageFormat.Peer<PreVoteResponse>("p.pvr", PeerFormat.Write, PeerFormat.ReadPreVoteResponse),
         MessageFormat.Peer<RequestVote>("p.v", PeerFormat.Write, PeerFormat.ReadRequestVote),
         MessageFormat.Peer<VoteResponse>("p.vr", PeerFormat.Write, PeerFormat.ReadVoteResponse),
-        MessageFormat.PeerWithLaterFields<AppendEntries>(
+        MessageFormat.PeerWithOptionalFields<AppendEntries>(
             "p.ae", PeerFormat.Write, PeerFormat.ReadAppendEntries,
             static (ref writer, message) => writer.TraceParent(message.TraceParent),
             static (ref reader, message) => (AppendEntries)message with { TraceParent = reader.TraceParent() },
@@ -49,9 +49,9 @@ internal static class MessageTable
         MessageFormat.Peer<RequestPledge>("p.rp", FoundingFormat.Write, FoundingFormat.ReadRequestPledge),
         MessageFormat.Peer<PledgeResponse>("p.rpr", FoundingFormat.Write, FoundingFormat.ReadPledgeResponse),
         MessageFormat.Peer<BeginGroup>("p.bg", FoundingFormat.Write, FoundingFormat.ReadBeginGroup),
-        MessageFormat.PeerWithLaterFields<Heartbeat>(
+        MessageFormat.PeerWithOptionalFields<Heartbeat>(
             "p.hb", PeerFormat.Write, PeerFormat.ReadHeartbeat, AbilitiesFormat.Write, AbilitiesFormat.ReadAsked),
-        MessageFormat.PeerWithLaterFields<HeartbeatResponse>(
+        MessageFormat.PeerWithOptionalFields<HeartbeatResponse>(
             "p.hbr", PeerFormat.Write, PeerFormat.ReadHeartbeatResponse, AbilitiesFormat.Write, AbilitiesFormat.ReadAnnounced),
         MessageFormat.Peer<TimeoutNow>("p.tn", static (ref _, _) => { }, static (ref _, header) => new TimeoutNow(header)),
         MessageFormat.PeerWithPayload<ForwardedRequest>("p.fw", WriteForwarded, ReadForwarded),

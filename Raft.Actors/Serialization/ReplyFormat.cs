@@ -120,14 +120,13 @@ internal static class ReplyFormat
             writer.Index(restore.Bytes);
         }
 
-        // A block, so that it is read as a whole or, where an older version ends before it, not at all.
-        var later = writer.BeginBlock();
+        // A block, because it ends where there is no more to say, and other fields follow it.
+        var details = writer.BeginBlock();
         writer.Group(message.Identity);
         writer.Journal(message.Journal);
         writer.OptionalText(message.NotServing);
         if (message.Software is not null)
         {
-            // Appended later still.
             writer.Text(message.Software);
             foreach (var follower in followers)
             {
@@ -137,14 +136,13 @@ internal static class ReplyFormat
 
             if (message.Failure is { } failure)
             {
-                // Appended last, if there is one.
                 writer.Index(failure.Index);
                 writer.Index(failure.Term);
                 writer.Text(failure.Reason);
             }
         }
 
-        writer.EndBlock(later);
+        writer.EndBlock(details);
         if (message.CommandTimes is { } times)
         {
             writer.Duration(times.Median);
@@ -154,42 +152,37 @@ internal static class ReplyFormat
 
     public static RaftStatus ReadRaftStatus(ref WireReader reader)
     {
-        var status = ReadFirstStatus(ref reader);
-        if (reader.Remaining == 0)
-        {
-            return status;
-        }
-
-        status = ReadLaterStatus(status, ref reader);
+        var status = ReadBasics(ref reader);
+        status = ReadDetails(status, ref reader);
         return reader.Remaining > 0 && reader.Duration() is { } median && reader.Duration() is { } slowest
             ? status with { CommandTimes = new CommandTimes(median, slowest) }
             : status;
     }
 
-    private static RaftStatus ReadLaterStatus(RaftStatus status, ref WireReader reader)
+    private static RaftStatus ReadDetails(RaftStatus status, ref WireReader reader)
     {
-        var later = new WireReader(reader.Block());
-        status = status with { Identity = later.Group(), Journal = later.Journal(), NotServing = later.OptionalText() };
-        if (later.Remaining == 0)
+        var details = new WireReader(reader.Block());
+        status = status with { Identity = details.Group(), Journal = details.Journal(), NotServing = details.OptionalText() };
+        if (details.Remaining == 0)
         {
             return status;
         }
 
-        var (software, followers) = (later.Text(), status.Followers.ToArray());
+        var (software, followers) = (details.Text(), status.Followers.ToArray());
         for (var i = 0; i < followers.Length; i++)
         {
-            followers[i] = followers[i] with { Software = later.OptionalText(), LacksTypes = later.Int() };
+            followers[i] = followers[i] with { Software = details.OptionalText(), LacksTypes = details.Int() };
         }
 
         return status with
         {
             Software = software,
             Followers = ImmutableCollectionsMarshal.AsImmutableArray(followers),
-            Failure = later.Remaining > 0 ? new StateMachineFailure(later.Index(), later.Index(), later.Text()) : null,
+            Failure = details.Remaining > 0 ? new StateMachineFailure(details.Index(), details.Index(), details.Text()) : null,
         };
     }
 
-    private static RaftStatus ReadFirstStatus(ref WireReader reader) => new(
+    private static RaftStatus ReadBasics(ref WireReader reader) => new(
         reader.Text(),
         reader.Server(),
         (RaftRole)reader.Choice((byte)RaftRole.Leader, "role"),

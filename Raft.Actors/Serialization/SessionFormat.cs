@@ -53,18 +53,11 @@ internal static class SessionFormat
     {
         writer.Index(message.SessionId);
         writer.Signed(message.Timeout.Ticks);
-        if (message.MaxAnswers > 0)
-        {
-            writer.Index(message.MaxAnswers);
-        }
+        writer.Index(message.MaxAnswers);
     }
 
     public static SessionRegistered ReadRegistered(ref WireReader reader) =>
-        new(reader.Index(), TimeSpan.FromTicks(reader.Signed()))
-        {
-            // Older versions do not send it.
-            MaxAnswers = reader.Remaining > 0 ? reader.Int() : 0,
-        };
+        new(reader.Index(), TimeSpan.FromTicks(reader.Signed()), reader.Int());
 
     public static void Write(ref WireWriter writer, SessionKeptAlive message) => writer.Index(message.SessionId);
 

@@ -153,7 +153,7 @@ internal ref struct WireReader
     public string? OptionalText() => Bool() ? Text() : null;
 
     /// <summary>
-    /// W3C's <c>traceparent</c>, after the last field that every version writes. Whatever has another length is none: nobody
+    /// W3C's <c>traceparent</c>, as the last field. Whatever has another length is none: nobody
     /// counts its memory.
     /// </summary>
     public string? TraceParent() => Remaining > 0 && OptionalText() is { Length: Traces.CauseLength } cause ? cause : null;

@@ -107,7 +107,7 @@ internal ref struct WireWriter
         _length += Encoding.UTF8.GetBytes(value, _buffer.AsSpan(_length));
     }
 
-    /// <summary>W3C's <c>traceparent</c>, after the last field that every version writes; null takes no bytes.</summary>
+    /// <summary>W3C's <c>traceparent</c>, as the last field; null takes no bytes.</summary>
     public void TraceParent(string? value)
     {
         if (value is not null)

@@ -16,8 +16,6 @@ namespace Raft.Actors.Sessions;
 internal readonly record struct SessionLimits(
     long Timeout, int MaxSessions, int MaxAnswers, int MaxAnswerBytes, long MaxKeptBytes)
 {
-    // Both have the same fields. A build that numbers sessions by index refuses the second, and so cannot go its own way.
-    private const byte VersionOfIdsByIndex = 1;
     private const byte Version = 2;
 
     public static SessionLimits Of(SessionSettings settings) => new(
@@ -37,18 +35,15 @@ internal readonly record struct SessionLimits(
     }
 
     /// <summary>Reads what <see cref="Encode"/> wrote.</summary>
-    /// <exception cref="MalformedMessageException">The bytes make no sense or are of a later version.</exception>
+    /// <exception cref="MalformedMessageException">The bytes make no sense or are of another version.</exception>
     public static SessionLimits Decode(EncodedPayload data)
     {
         var reader = new WireReader(data.Bytes);
-        JournalFormat.CheckVersion(reader.Byte(), HasIdByIndex(data) ? VersionOfIdsByIndex : Version, "the limits of sessions");
+        JournalFormat.CheckVersion(reader.Byte(), Version, "the limits of sessions");
         var limits = Read(ref reader);
         reader.End();
         return limits;
     }
-
-    /// <summary>Whether the session that an entry with these data registers has the entry's index as its id.</summary>
-    public static bool HasIdByIndex(EncodedPayload data) => data.Bytes.Span is [VersionOfIdsByIndex, ..];
 
     public void Write(ref WireWriter writer)
     {

@@ -183,14 +183,12 @@ internal sealed class SessionTable(PayloadCodec codec)
                 + "close some or wait until they expire"));
         }
 
-        var session = new ClientSession(SessionLimits.HasIdByIndex(entry.Data) ? entry.Index : NewId(entry), _limits.Timeout);
+        var session = new ClientSession(NewId(entry), _limits.Timeout);
         _sessions.Add(session.Id, session);
         session.ExpiresAt = _time + session.Timeout;
         _expiry.Add((session.ExpiresAt, session.Id));
-        return SessionVerdict.Reply(new SessionRegistered(session.Id, TimeSpan.FromMilliseconds(session.Timeout))
-        {
-            MaxAnswers = _limits.MaxAnswers,
-        });
+        return SessionVerdict.Reply(
+            new SessionRegistered(session.Id, TimeSpan.FromMilliseconds(session.Timeout), _limits.MaxAnswers));
     }
 
     private SessionVerdict KeepAlive(CommandSession asked)

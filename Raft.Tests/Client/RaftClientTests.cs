@@ -153,7 +153,7 @@ public sealed class RaftClientTests : Akka.TestKit.Xunit2.TestKit
         var client = Start(exactlyOnce: true);
         client.Tell(new ClientRequest(Command("a")), _user);
         client.Tell(new ClientRequest(Command("b")), _user);
-        (await Registered()).Answer(new SessionRegistered(40, TimeSpan.FromMinutes(1)));
+        (await Registered()).Answer(new SessionRegistered(40, TimeSpan.FromMinutes(1), MaxAnswers: 256));
         var (a, b) = (await Asked(), await Asked());
         Assert.Equal((40, 1L, 1L), (a.Session.SessionId, a.Session.Sequence, a.Session.LowestUnanswered));
         Assert.Equal((40, 2L, 1L), (b.Session.SessionId, b.Session.Sequence, b.Session.LowestUnanswered));
@@ -173,9 +173,9 @@ public sealed class RaftClientTests : Akka.TestKit.Xunit2.TestKit
     {
         var client = Start(exactlyOnce: true);
         client.Tell(new ClientRequest(Command("a")), _user);
-        (await Registered()).Answer(new SessionRegistered(40, TimeSpan.FromMinutes(1)));
+        (await Registered()).Answer(new SessionRegistered(40, TimeSpan.FromMinutes(1), MaxAnswers: 256));
         (await Asked()).Answer(new SessionExpired(40));
-        (await Registered()).Answer(new SessionRegistered(50, TimeSpan.FromMinutes(1)));
+        (await Registered()).Answer(new SessionRegistered(50, TimeSpan.FromMinutes(1), MaxAnswers: 256));
         var anew = await Asked();
         Assert.Equal((50, 1L), (anew.Session.SessionId, anew.Session.Sequence));
         anew.Answer(new Applied(51, 1, null));
@@ -187,7 +187,7 @@ public sealed class RaftClientTests : Akka.TestKit.Xunit2.TestKit
     {
         var client = Start(exactlyOnce: true);
         client.Tell(new ClientRequest(Command("a")), _user);
-        (await Registered()).Answer(new SessionRegistered(40, TimeSpan.FromMinutes(1)));
+        (await Registered()).Answer(new SessionRegistered(40, TimeSpan.FromMinutes(1), MaxAnswers: 256));
         (await Asked()).Answer(new LeadershipLost(41, 1));
         (await Asked()).Answer(new SessionExpired(40));
         Assert.Equal(Outcome.Unknown, (await _user.ExpectMsgAsync<SessionExpired>()).Outcome);
@@ -217,7 +217,7 @@ public sealed class RaftClientTests : Akka.TestKit.Xunit2.TestKit
     {
         var client = Start(exactlyOnce: true);
         client.Tell(new ClientRequest(Command("a")), _user);
-        (await Registered()).Answer(new SessionRegistered(40, TimeSpan.FromMilliseconds(300)));
+        (await Registered()).Answer(new SessionRegistered(40, TimeSpan.FromMilliseconds(300), MaxAnswers: 256));
         (await Asked()).Answer(new Applied(41, 1, null));
         await _user.ExpectMsgAsync<Applied>();
         Assert.Equal(new KeepSessionAlive(40, 2), (await Asked()).Request);
@@ -229,7 +229,7 @@ public sealed class RaftClientTests : Akka.TestKit.Xunit2.TestKit
     {
         var client = Start(exactlyOnce: true);
         client.Tell(new ClientRequest(Command("a")), _user);
-        (await Registered()).Answer(new SessionRegistered(40, TimeSpan.FromMilliseconds(300)));
+        (await Registered()).Answer(new SessionRegistered(40, TimeSpan.FromMilliseconds(300), MaxAnswers: 256));
         (await Asked()).Answer(new Applied(41, 1, null));
         var keep = await Asked();
         Assert.IsType<KeepSessionAlive>(keep.Request);
@@ -249,7 +249,7 @@ public sealed class RaftClientTests : Akka.TestKit.Xunit2.TestKit
             client.Tell(new ClientRequest(Command($"{number}")), _user);
         }
 
-        (await Registered()).Answer(new SessionRegistered(40, TimeSpan.FromMinutes(1)) { MaxAnswers = 2 });
+        (await Registered()).Answer(new SessionRegistered(40, TimeSpan.FromMinutes(1), MaxAnswers: 2));
         var (first, second) = (await Asked(), await Asked());
         Assert.Equal(("1", "2"), (Text(first), Text(second)));
         second.Answer(new Applied(42, 1, null));
@@ -271,7 +271,7 @@ public sealed class RaftClientTests : Akka.TestKit.Xunit2.TestKit
             client.Tell(new ClientRequest(Command($"{number}")), _user);
         }
 
-        (await Registered()).Answer(new SessionRegistered(40, TimeSpan.FromMinutes(1)) { MaxAnswers = 3 });
+        (await Registered()).Answer(new SessionRegistered(40, TimeSpan.FromMinutes(1), MaxAnswers: 3));
         var sent = new[] { await Asked(), await Asked(), await Asked() };
         sent[1].Answer(new SessionLimitReached("full"));
         sent[2].Answer(new SessionLimitReached("full"));

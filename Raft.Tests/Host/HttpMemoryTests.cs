@@ -139,7 +139,7 @@ public sealed class HttpMemoryTests
         await using var fixture = await HttpFrontFixture.StartAsync(
             request => request switch
             {
-                RegisterSession => new SessionRegistered(++last, TimeSpan.FromMinutes(10)),
+                RegisterSession => new SessionRegistered(++last, TimeSpan.FromMinutes(10), MaxAnswers: 256),
                 CloseSession close => new SessionClosed(close.SessionId),
                 _ => null,
             },

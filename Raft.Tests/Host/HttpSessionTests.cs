@@ -20,7 +20,7 @@ public sealed class HttpSessionTests
             asked.Add(request);
             return request switch
             {
-                RegisterSession => new SessionRegistered(7, TimeSpan.FromMinutes(10)) { MaxAnswers = 256 },
+                RegisterSession => new SessionRegistered(7, TimeSpan.FromMinutes(10), MaxAnswers: 256),
                 KeepSessionAlive keep => new SessionKeptAlive(keep.SessionId),
                 CloseSession close => new SessionClosed(close.SessionId),
                 _ => null,
@@ -52,7 +52,7 @@ public sealed class HttpSessionTests
             _ => answer, static settings => settings with { Limits = new HttpLimits { MaxSessionsPerClient = 1 } });
 
         using var refused = await fixture.Client.PostAsync("/sessions", null);
-        answer = new SessionRegistered(7, TimeSpan.FromMinutes(10));
+        answer = new SessionRegistered(7, TimeSpan.FromMinutes(10), MaxAnswers: 256);
         using var begun = await fixture.Client.PostAsync("/sessions", null);
 
         Assert.Equal((HttpStatusCode.ServiceUnavailable, HttpStatusCode.Created), (refused.StatusCode, begun.StatusCode));

@@ -44,7 +44,7 @@ internal sealed record HostOptions
     public static string Today { get; } =
         System.Environment.GetEnvironmentVariable("RAFT_TEST_HOST") is { Length: > 0 } given ? given : AppContext.BaseDirectory;
 
-    /// <summary>The directory that the host's assemblies are in: today's, or an older version's.</summary>
+    /// <summary>The directory that the host's assemblies are in.</summary>
     public string Program { get; init; } = Today;
 
     public string DataDirectory => Path.Combine(Directory, "data");
@@ -96,9 +96,6 @@ internal sealed class HostProcess : IDisposable
     /// <summary>In which environment it is started from the next start on.</summary>
     public void Configure(ImmutableDictionary<string, string> environment) =>
         Options = Options with { Environment = environment };
-
-    /// <summary>Which version it is started in from the next start on.</summary>
-    public void RunFrom(string program) => Options = Options with { Program = program };
 
     /// <summary>What it is told to be from the next start on.</summary>
     public void RunAs(string command) => Options = Options with { Command = command };

@@ -1,5 +1,3 @@
-using System.Formats.Tar;
-using System.IO.Compression;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Processes.Shop;
 using Xunit;
@@ -12,8 +10,8 @@ namespace Raft.Tests.Processes;
 [Trait("Category", ProcessGroup.Category)]
 public sealed class ReleaseTests : IDisposable
 {
-    // What the archive's group had counted.
-    private const long CountedBefore = 300;
+    // So many commands make the first release write snapshots, which the later ones must read.
+    private const int FirstCommands = 300;
 
     private static readonly string[] Servers = ["127.31.88.1:24054", "127.31.88.2:24054", "127.31.88.3:24054"];
 
@@ -53,12 +51,11 @@ public sealed class ReleaseTests : IDisposable
     [Fact]
     public async Task Four_releases_and_one_back_are_nothing_to_a_group_under_load()
     {
-        Extract();
         await RunAsync(release: 1);
-        var counted = CountedBefore;
+        var counted = 0L;
         await using (var first = new ShopLoad(1, Servers))
         {
-            await first.ProgressAsync();
+            await first.ProgressAsync(FirstCommands);
             await RunAsync(release: 2);
             await using var second = new ShopLoad(2, Servers);
             await Task.WhenAll(first.ProgressAsync(), second.ProgressAsync());
@@ -97,14 +94,6 @@ public sealed class ReleaseTests : IDisposable
           remote.log-remote-lifecycle-events = off
         }
         """;
-
-    /// <summary>What the first release wrote, as a build of its own (docs/testing.md, Data of older versions).</summary>
-    private void Extract()
-    {
-        using var file = File.OpenRead(Path.Combine(AppContext.BaseDirectory, "Data", "shop.tar.gz"));
-        using var unzipped = new GZipStream(file, CompressionMode.Decompress);
-        TarFile.ExtractToDirectory(unzipped, _directory.Path, overwriteFiles: true);
-    }
 
     /// <summary>Starts each server, or replaces its release while the others go on.</summary>
     private async Task RunAsync(int release)

@@ -89,16 +89,16 @@ public sealed class HostileBytesTests
             var manifest = Serializer.Manifest(message);
             var read = Enumerable.Range(0, bytes.Length).Where(length => ReadsOrRefuses(bytes[..length], manifest)).ToArray();
 
-            // What an older version wrote ends earlier (VersionTests): before the identities, and before what stands behind them.
+            // A message may end before optional fields at its end.
             var earlierEnds = message switch
             {
                 HeartbeatResponse { State: not null } => 4,
                 HeartbeatResponse { Abilities.StateMachineVersion: > 0 } or HeartbeatResponse { NotServing: not null } => 3,
-                ConfigurationInfo { Members.IsEmpty: false } or SessionRegistered { MaxAnswers: > 0 } => 1,
-                RaftStatus { Failure: not null } or Apply { TraceParent: not null } => 1,
-                AppendEntries { TraceParent: not null } or RaftStatus { CommandTimes: not null } => 2,
+                ConfigurationInfo { Members.IsEmpty: false } => 1,
+                RaftStatus { CommandTimes: not null } or Apply { TraceParent: not null } => 1,
+                AppendEntries { TraceParent: not null } => 2,
                 Heartbeat { KnownAbilities: not null } or HeartbeatResponse { AbilitiesDigest: not null } => 2,
-                RaftStatus or IPeerMessage { Header.Identity: not null } or MembershipRequest { Force: true } => 1,
+                IPeerMessage { Header.Identity: not null } or MembershipRequest { Force: true } => 1,
                 _ => 0,
             };
             Assert.True(

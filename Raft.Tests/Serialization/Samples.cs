@@ -48,7 +48,7 @@ internal static class Samples
         new(131, 300, EntryKind.Barrier, EncodedPayload.None, default, long.MaxValue),
     ];
 
-    /// <summary>The default limits of sessions, in format 1.</summary>
+    /// <summary>The default limits of sessions, in format 1: an entry carries them, and the table refuses them.</summary>
     public static readonly EncodedPayload FirstSessionLimits =
         new(PayloadFormat.Bytes, Convert.FromHexString("01C0CF24904E800280800480808020"));
 
@@ -96,8 +96,7 @@ internal static class Samples
         ("RegisterSession", new RegisterSession { EnqueueTimeout = TimeSpan.FromSeconds(1) }),
         ("KeepSessionAlive", new KeepSessionAlive(127, 3)),
         ("CloseSession", new CloseSession(127)),
-        ("SessionRegistered", new SessionRegistered(127, TimeSpan.FromMinutes(10))),
-        ("SessionRegistered/answers", new SessionRegistered(127, TimeSpan.FromMinutes(10)) { MaxAnswers = 256 }),
+        ("SessionRegistered", new SessionRegistered(127, TimeSpan.FromMinutes(10), MaxAnswers: 256)),
         ("SessionKeptAlive", new SessionKeptAlive(127)),
         ("SessionClosed", new SessionClosed(127)),
         ("SessionExpired", new SessionExpired(127)),

@@ -37,41 +37,19 @@ public sealed class VersionTests
         Assert.Equal(identified, Serializer.Read(bytes, "p.vr"));
     }
 
-    /// <summary>
-    /// As versions without identities write it, and as they read what later ones write: they stop behind the last field that
-    /// they know.
-    /// </summary>
+    /// <summary>A later version appends its fields behind all of today's, the optional ones too.</summary>
     [Fact]
-    public void The_identities_stand_behind_what_an_older_version_reads()
+    public void Each_request_and_answer_may_carry_fields_of_a_later_version()
     {
-        var without = new Heartbeat(Header, 1);
-        var identity = new PeerIdentity(new GroupIdentity(7), new JournalIdentity(8), default);
-        var with = without with { Header = Header with { Identity = identity } };
-        Assert.Equal(
-            Serializer.ToBinary(without), Serializer.ToBinary(with).AsSpan(0, Serializer.ToBinary(without).Length).ToArray());
-        Assert.Null(((Heartbeat)Serializer.Read(Serializer.ToBinary(without), "p.hb")).Header.Identity);
-    }
+        var kinds = Samples.All.Select(static sample => sample.Message).GroupBy(Serializer.Manifest)
+            .Where(static kind => kind.Key[0] is 'q' or 'r' or 'f');
 
-    [Fact]
-    public void A_status_of_an_older_version_is_read_without_the_later_fields()
-    {
-        var status = (RaftStatus)Samples.All.Single(static sample => sample.Name == "RaftStatus").Message;
-        var bytes = Serializer.ToBinary(status);
-        var older = Enumerable.Range(0, bytes.Length).Select(length => bytes[..length]).Single(IsRead);
-        Assert.Equal(Dump.Of(status), Dump.Of(Serializer.Read(older, "r.s")));
-
-        static bool IsRead(byte[] bytes)
+        Assert.All(kinds, static kind => Assert.Contains(kind, message =>
         {
-            try
-            {
-                Serializer.Read(bytes, "r.s");
-                return true;
-            }
-            catch (MalformedMessageException)
-            {
-                return false;
-            }
-        }
+            var whole = message is MembershipRequest change ? change with { Force = true } : message;
+            byte[] longer = [.. Serializer.ToBinary(whole), 0, 2, 3];
+            return Dump.Of(Serializer.Read(longer, kind.Key)) == Dump.Of(whole);
+        }));
     }
 
     [Fact]
@@ -120,7 +98,7 @@ public sealed class VersionTests
     }
 
     [Fact]
-    public void A_configuration_is_written_in_the_oldest_format_that_can_hold_it()
+    public void A_configuration_is_written_in_the_shortest_form_that_can_hold_it()
     {
         Server[] servers = [new(new ServerId("a"), "akka.tcp://raft@a:1")];
         var identified = new Configuration([.. servers], new GroupIdentity(7));

@@ -39,10 +39,11 @@ public sealed class SessionTableTests
 
     /// <summary>Under another id, a server that reads its log again would leave out all commands of the session.</summary>
     [Fact]
-    public void A_session_that_an_earlier_build_registered_keeps_its_id()
+    public void A_session_that_a_build_before_the_first_release_registered_is_refused()
     {
         var entry = new LogEntry(127, 5, EntryKind.RegisterSession, Samples.FirstSessionLimits, default, _world.Now);
-        Assert.Equal(127, Assert.IsType<SessionRegistered>(_world.Table.Decide(entry).Answer).SessionId);
+        var refused = Assert.Throws<MalformedMessageException>(() => _world.Table.Decide(entry));
+        Assert.Contains("a build before 0.1.0", refused.Message, StringComparison.Ordinal);
     }
 
     [Fact]

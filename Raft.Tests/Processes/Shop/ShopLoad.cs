@@ -55,9 +55,9 @@ internal sealed class ShopLoad : IAsyncDisposable
     }
 
     /// <summary>Waits until some more commands are answered.</summary>
-    public Task ProgressAsync()
+    public Task ProgressAsync(int commands = Some)
     {
-        var goal = Interlocked.Read(ref _answers) + Some;
+        var goal = Interlocked.Read(ref _answers) + commands;
         return UntilAsync(() => Interlocked.Read(ref _answers) >= goal);
     }
 
