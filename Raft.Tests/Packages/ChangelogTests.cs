@@ -1,0 +1,21 @@
+using Raft.Tests.Documentation;
+using Raft.Tests.Processes;
+using Xunit;
+
+namespace Raft.Tests.Packages;
+
+public sealed class ChangelogTests
+{
+    /// <summary>A version counts as released unless its heading says otherwise, so no form of a date slips through.</summary>
+    [Fact]
+    public void Each_release_has_recorded_data()
+    {
+        var headings = RepositoryFiles.Lines("CHANGELOG.md").Where(static line => line is ['#', '#', ' ', ..]).ToArray();
+        var released = headings.Where(static heading => !heading.EndsWith("(not released yet)", StringComparison.Ordinal));
+
+        Assert.NotEmpty(headings);
+        Assert.All(released, static heading => Assert.True(
+            RecordedRelease.Versions.Contains(heading.Split(' ')[1]),
+            $"CHANGELOG.md has '{heading}', and its data are not recorded (docs/testing.md, Data of releases)"));
+    }
+}

@@ -1,0 +1,169 @@
+using System.Formats.Tar;
+using System.IO.Compression;
+using System.Text.Json;
+using Raft.Actors.Serialization;
+using Raft.Tests.Documentation;
+using Raft.Tests.Serialization;
+using Xunit;
+using Xunit.Abstractions;
+
+namespace Raft.Tests.Processes;
+
+/// <summary>A folder with all that one release writes (docs/testing.md, Data of releases).</summary>
+internal sealed class RecordedRelease(string folder, ITestOutputHelper output)
+{
+    private const string SessionKey = "by-a-session";
+
+    private static readonly RaftMessageSerializer Serializer = new(null!, Samples.Codec);
+
+    public static string Root { get; } = Path.Combine(RepositoryFiles.Root, "Raft.Tests", "Data", "Releases");
+
+    /// <summary>The versions that have a folder.</summary>
+    public static string[] Versions =>
+        [.. new DirectoryInfo(Root).GetDirectories().Select(static release => release.Name).Order(StringComparer.Ordinal)];
+
+    private string Servers => Path.Combine(folder, "servers.tar.gz");
+
+    private string Exported => Path.Combine(folder, "exported.raftsnap");
+
+    private string Messages => Path.Combine(folder, "messages.txt");
+
+    private string Facts => Path.Combine(folder, "facts.json");
+
+    /// <summary>Has today's hosts write into their snapshots, and then into the log behind them.</summary>
+    public async Task RecordAsync()
+    {
+        Directory.CreateDirectory(folder);
+        await File.WriteAllLinesAsync(Messages, Samples.All.Select(static sample =>
+            $"{sample.Name} {Serializer.Manifest(sample.Message)} {Convert.ToHexString(Serializer.ToBinary(sample.Message))}"));
+
+        using var group = Group();
+        await group.StartAsync();
+        var first = group.Hosts[0];
+        var inSnapshot = await WriteAsync(group, "early");
+        foreach (var host in group.Hosts)
+        {
+            await EventuallyAsync(group, host, HttpMethod.Post, "/snapshots");
+            await EventuallyAsync(group, host, HttpMethod.Post, "/groups/locks/snapshots");
+        }
+
+        Run(first, "snapshot", "export", Exported, $"--url={first.Options.Http}");
+        var inLog = await WriteAsync(group, "late");
+        await File.WriteAllTextAsync(Facts, JsonSerializer.Serialize(new Written(inSnapshot, inLog)));
+        foreach (var host in group.Hosts)
+        {
+            Assert.Equal(0, await host.TerminateAsync());
+
+            // A server refuses a copy of its directory that still has this file.
+            Array.ForEach(Directory.GetFiles(host.Options.Directory, "origin", SearchOption.AllDirectories), File.Delete);
+        }
+
+        await using var zipped = new GZipStream(File.Create(Servers), CompressionLevel.SmallestSize);
+        await TarFile.CreateFromDirectoryAsync(group.Path(string.Empty), zipped, includeBaseDirectory: false);
+    }
+
+    /// <summary>Has today's build read all of it.</summary>
+    public async Task ReadAsync()
+    {
+        var messages = await File.ReadAllLinesAsync(Messages);
+        Assert.NotEmpty(messages);
+        Assert.All(messages.Select(static line => line.Split(' ')), static words => Assert.Equal(
+            Dump.Of(Samples.All.Single(sample => sample.Name == words[0]).Message),
+            Dump.Of(Serializer.Read(Convert.FromHexString(words[2]), words[1]))));
+
+        var (inSnapshot, inLog) = JsonSerializer.Deserialize<Written>(await File.ReadAllTextAsync(Facts))!;
+        using var group = Group();
+        await using (var unzipped = new GZipStream(File.OpenRead(Servers), CompressionMode.Decompress))
+        {
+            await TarFile.ExtractToDirectoryAsync(unzipped, group.Path(string.Empty), overwriteFiles: false);
+        }
+
+        // Each kind of storage alone first: a leader would fill up a server that cannot read its snapshot.
+        foreach (var host in group.Hosts.Take(2))
+        {
+            host.Start();
+            await HoldsAsync(group, host, inSnapshot.Keys);
+            Assert.Equal(0, await host.TerminateAsync());
+        }
+
+        await group.StartAsync();
+        await group.ConvergedAsync(inLog.SessionWrite);
+        var first = group.Hosts[0];
+        await HoldsAsync(group, first, [.. inSnapshot.Keys, .. inLog.Keys]);
+        foreach (var round in new[] { inSnapshot, inLog })
+        {
+            Assert.Equal(round.SessionWrite, await PutAsync(group, SessionKey, (round.Session, 1)));
+            await EventuallyAsync(group, first, HttpMethod.Put, $"/locks/{round.Lock}?owner={round.Lock}&token={round.Token}");
+        }
+
+        Run(first, "snapshot", "import", Exported, "--yes", $"--url={first.Options.Http}");
+        await HoldsAsync(group, first, inSnapshot.Keys);
+    }
+
+    private static async Task<Round> WriteAsync(HostCluster group, string name)
+    {
+        var host = group.Hosts[0];
+        var held = await EventuallyAsync(group, host, HttpMethod.Post, $"/locks/{name}?owner={name}&ttl-ms=600000");
+        string[] keys = [.. Enumerable.Range(10, 20).Select(number => $"key-{name}-{number}")];
+        foreach (var key in keys)
+        {
+            await PutAsync(group, key);
+        }
+
+        var session = (await EventuallyAsync(group, host, HttpMethod.Post, "/sessions")).GetProperty("session").GetInt64();
+        var index = await PutAsync(group, SessionKey, (session, 1));
+        await group.ConvergedAsync(index);
+        return new Round(keys, session, index, name, held.GetProperty("token").GetInt64());
+    }
+
+    private static async Task<long> PutAsync(HostCluster group, string key, (long, long)? session = null)
+    {
+        var index = 0L;
+        await group.EventuallyAsync(async () =>
+        {
+            var answer = await group.Hosts[0].Client.PutAsync(key, $"value of {key}", session: session);
+            Assert.Equal(Known.Done, answer.Outcome);
+            index = answer.Index;
+        });
+        return index;
+    }
+
+    private static Task<TimeSpan> HoldsAsync(HostCluster group, HostProcess host, string[] keys) =>
+        group.EventuallyAsync(async () =>
+        {
+            foreach (var key in keys)
+            {
+                Assert.Equal($"value of {key}", (await host.Client.GetAsync(key, stale: true)).Text);
+            }
+
+            Assert.Equal(keys, (await host.Client.ListAsync("key-")).Keys.Keys);
+        });
+
+    private static async Task<JsonElement> EventuallyAsync(HostCluster group, HostProcess host, HttpMethod method, string target)
+    {
+        JsonElement body = default;
+        await group.EventuallyAsync(async () =>
+        {
+            var answer = await host.Client.AdministerAsync(method, target);
+            Assert.True(answer.Status is 200 or 201, $"{method} {target}: {answer.Status} {answer.Text}");
+            body = JsonSerializer.Deserialize<JsonElement>(answer.Text);
+        });
+        return body;
+    }
+
+    private static void Run(HostProcess host, params string[] arguments)
+    {
+        var (code, text) = host.Run(arguments);
+        Assert.True(code == 0, text);
+    }
+
+    /// <summary>n2 keeps its data in SQLite, the others in files. The journals name these addresses, so they stay.</summary>
+    private HostCluster Group() => new(output, static number => $"127.31.89.{number}", static options => options with
+    {
+        Files = [Path.Combine(RepositoryFiles.Root, "hocon", "locks.conf")],
+    });
+
+    private sealed record Written(Round InSnapshot, Round InLog);
+
+    private sealed record Round(string[] Keys, long Session, long SessionWrite, string Lock, long Token);
+}

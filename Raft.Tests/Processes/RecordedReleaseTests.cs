@@ -1,0 +1,34 @@
+using Raft.Actors.Protocol;
+using Raft.Tests.Infrastructure;
+using Xunit;
+using Xunit.Abstractions;
+
+namespace Raft.Tests.Processes;
+
+/// <summary>Every build reads what every release wrote (docs/testing.md, Data of releases).</summary>
+[Collection(ProcessGroup.Name)]
+[Trait("Category", ProcessGroup.Category)]
+public sealed class RecordedReleaseTests(ITestOutputHelper output)
+{
+    /// <summary>This build is recorded afresh each time, so that recording still works on the day of a release.</summary>
+    [Fact]
+    public async Task The_data_of_every_release_and_of_this_build_are_read()
+    {
+        using var fresh = new TemporaryDirectory();
+        await new RecordedRelease(fresh.Path, output).RecordAsync();
+
+        foreach (var folder in Directory.GetDirectories(RecordedRelease.Root).Append(fresh.Path))
+        {
+            output.WriteLine($"reading {folder}");
+            await new RecordedRelease(folder, output).ReadAsync();
+        }
+
+        if (Environment.GetEnvironmentVariable("RAFT_TEST_RECORD_RELEASE") == "1")
+        {
+            var kept = Path.Combine(RecordedRelease.Root, Abilities.OwnSoftware.Split('+')[0]);
+            Assert.False(Directory.Exists(kept), $"{kept} exists, and the data of a release never change");
+            Directory.CreateDirectory(kept);
+            Array.ForEach(Directory.GetFiles(fresh.Path), file => File.Copy(file, Path.Combine(kept, Path.GetFileName(file))));
+        }
+    }
+}
