@@ -4,69 +4,38 @@ using Raft.Actors.Protocol;
 
 namespace Raft.Actors.Serialization;
 
-/// <summary>
-/// The requests for changes of the configuration and of the leader, and their answers; see <see cref="RequestFormat"/> and
-/// <see cref="ReplyFormat"/>.
-/// </summary>
+/// <summary>The messages about members that are too long for a row of <see cref="MessageTable"/>.</summary>
 internal static class MembershipFormat
 {
     // An id, no texts, a kind, a version and two counts.
     private const int MinimumMemberSize = 8;
 
-    public static void Write(ref WireWriter writer, Bootstrap message) =>
-        ConfigurationCodec.Write(ref writer, message.Configuration);
-
-    public static Bootstrap ReadBootstrap(ref WireReader reader) => new(ConfigurationCodec.Read(ref reader));
-
-    public static void Write(ref WireWriter writer, AddVoter message)
+    public static AddVoter AddVoter(ref Fields f, AddVoter? m)
     {
-        Write(ref writer, message as MembershipRequest);
-        writer.Text(message.Address);
-        writer.Duration(message.CatchUpTimeout);
-        WriteForce(ref writer, message);
-    }
-
-    public static AddVoter ReadAddVoter(ref WireReader reader)
-    {
-        var (server, previous) = (reader.Server(), reader.Index());
-        return new AddVoter(server, reader.Text())
+        var (server, previous) = (f.Server(m?.Server), f.Index(m?.PreviousIndex));
+        return new(server, f.Text(m?.Address))
         {
             PreviousIndex = previous,
-            CatchUpTimeout = reader.Duration(),
-            Force = ReadForce(ref reader),
+            CatchUpTimeout = f.OptionalTime(m?.CatchUpTimeout),
+            Force = f.LastFlag(m?.Force),
         };
     }
 
-    public static void Write(ref WireWriter writer, AddNonvoter message)
+    public static AddNonvoter AddNonvoter(ref Fields f, AddNonvoter? m)
     {
-        Write(ref writer, message as MembershipRequest);
-        writer.Text(message.Address);
-        WriteForce(ref writer, message);
+        var (server, previous) = (f.Server(m?.Server), f.Index(m?.PreviousIndex));
+        return new(server, f.Text(m?.Address)) { PreviousIndex = previous, Force = f.LastFlag(m?.Force) };
     }
 
-    public static AddNonvoter ReadAddNonvoter(ref WireReader reader)
+    public static ServerDescription Description(ref Fields f, ServerDescription? m) => new(
+        f.Server(m?.ServerId),
+        f.Text(m?.Address),
+        f.Int(m?.BootstrapExpect),
+        f.Bool(m?.IsEmpty),
+        f.Configuration(m?.Configuration))
     {
-        var (server, previous) = (reader.Server(), reader.Index());
-        return new AddNonvoter(server, reader.Text()) { PreviousIndex = previous, Force = ReadForce(ref reader) };
-    }
-
-    public static void Write(ref WireWriter writer, DemoteVoter message)
-    {
-        Write(ref writer, message as MembershipRequest);
-        WriteForce(ref writer, message);
-    }
-
-    public static DemoteVoter ReadDemoteVoter(ref WireReader reader) =>
-        new(reader.Server()) { PreviousIndex = reader.Index(), Force = ReadForce(ref reader) };
-
-    public static void Write(ref WireWriter writer, RemoveServer message)
-    {
-        Write(ref writer, message as MembershipRequest);
-        WriteForce(ref writer, message);
-    }
-
-    public static RemoveServer ReadRemoveServer(ref WireReader reader) =>
-        new(reader.Server()) { PreviousIndex = reader.Index(), Force = ReadForce(ref reader) };
+        PledgedTo = f.Server(m?.PledgedTo),
+    };
 
     public static void Write(ref WireWriter writer, ConfigurationInfo message)
     {
@@ -133,57 +102,4 @@ internal static class MembershipFormat
 
         return ImmutableCollectionsMarshal.AsImmutableArray(names);
     }
-
-    public static void Write(ref WireWriter writer, ConfigurationChanged message)
-    {
-        writer.Index(message.Index);
-        ConfigurationCodec.Write(ref writer, message.Configuration);
-    }
-
-    public static ConfigurationChanged ReadConfigurationChanged(ref WireReader reader) =>
-        new(reader.Index(), ConfigurationCodec.Read(ref reader));
-
-    public static void Write(ref WireWriter writer, TransferLeadership message) => writer.Server(message.To);
-
-    public static TransferLeadership ReadTransferLeadership(ref WireReader reader) => new(reader.Server());
-
-    public static void Write(ref WireWriter writer, LeadershipTransferred message)
-    {
-        writer.Server(message.LeaderId);
-        writer.Index(message.Term);
-    }
-
-    public static LeadershipTransferred ReadLeadershipTransferred(ref WireReader reader) => new(reader.Server(), reader.Index());
-
-    public static void Write(ref WireWriter writer, LeadershipTransferFailed message)
-    {
-        writer.Text(message.Reason);
-        writer.Byte((byte)message.Outcome);
-    }
-
-    public static LeadershipTransferFailed ReadLeadershipTransferFailed(ref WireReader reader) =>
-        new(reader.Text(), (Outcome)reader.Choice((byte)Outcome.Unknown, "outcome"));
-
-    public static void Write(ref WireWriter writer, ConfigurationRefused message) => writer.Text(message.Reason);
-
-    public static ConfigurationRefused ReadConfigurationRefused(ref WireReader reader) => new(reader.Text());
-
-    private static void Write(ref WireWriter writer, MembershipRequest message)
-    {
-        writer.Server(message.Server);
-        writer.Index(message.PreviousIndex);
-    }
-
-    /// <summary>
-    /// Appended in a later version, after all other fields, and only if it is set: an older leader ignores it.
-    /// </summary>
-    private static void WriteForce(ref WireWriter writer, MembershipRequest message)
-    {
-        if (message.Force)
-        {
-            writer.Bool(true);
-        }
-    }
-
-    private static bool ReadForce(ref WireReader reader) => reader.Remaining > 0 && reader.Bool();
 }

@@ -124,6 +124,11 @@ internal sealed class MessageFormat
         where T : IRaftRequest =>
         Request<T>(manifest, (ref writer, message, _) => write(ref writer, message), (ref reader, _) => read(ref reader));
 
+    /// <summary>A request of plain fields.</summary>
+    public static MessageFormat Request<T>(string manifest, Layout<T> layout)
+        where T : class, IRaftRequest =>
+        Request(manifest, Fields.WriterOf(layout), Fields.ReaderOf(layout));
+
     /// <summary>A request without fields.</summary>
     public static MessageFormat Request<T>(string manifest)
         where T : IRaftRequest, new() =>
@@ -136,6 +141,11 @@ internal sealed class MessageFormat
     public static MessageFormat Reply<T>(string manifest, WriteMessage<T> write, ReadMessage read)
         where T : notnull =>
         Reply<T>(manifest, (ref writer, message, _) => write(ref writer, message), (ref reader, _) => read(ref reader));
+
+    /// <summary>An answer of plain fields.</summary>
+    public static MessageFormat Reply<T>(string manifest, Layout<T> layout)
+        where T : class =>
+        Reply(manifest, Fields.WriterOf(layout), Fields.ReaderOf(layout));
 
     /// <summary>An answer without fields.</summary>
     public static MessageFormat Reply<T>(string manifest)

@@ -3,6 +3,7 @@ using System.Text;
 using Raft.Actors.LogLines;
 using Raft.Actors.Model;
 using Raft.Actors.Protocol;
+using static Raft.Actors.Serialization.MessageFormat;
 using ApplyBarrier = Raft.Actors.Protocol.ApplyBarrier;
 
 namespace Raft.Actors.Serialization;
@@ -12,6 +13,10 @@ namespace Raft.Actors.Serialization;
 /// versions. Its first letter says what kind of message it is, so that one that a later version added can still be refused in
 /// the right way: p between servers, q a request, r an answer, f a failure, j a journal event, s a row of the snapshot store.
 /// </summary>
+/// <remarks>
+/// A plain request or answer names its fields in its row (<see cref="Layout{T}"/>). The others are written by hand: messages
+/// between servers, those with payloads or lists, and all that is stored.
+/// </remarks>
 internal static class MessageTable
 {
     /// <summary>What the manifests of messages between servers begin with.</summary>
@@ -35,127 +40,129 @@ internal static class MessageTable
 
     public static readonly IReadOnlyList<MessageFormat> All =
     [
-        MessageFormat.Peer<RequestPreVote>("p.pv", PeerFormat.Write, PeerFormat.ReadRequestPreVote),
-        MessageFormat.Peer<PreVoteResponse>("p.pvr", PeerFormat.Write, PeerFormat.ReadPreVoteResponse),
-        MessageFormat.Peer<RequestVote>("p.v", PeerFormat.Write, PeerFormat.ReadRequestVote),
-        MessageFormat.Peer<VoteResponse>("p.vr", PeerFormat.Write, PeerFormat.ReadVoteResponse),
-        MessageFormat.PeerWithOptionalFields<AppendEntries>(
+        Peer<RequestPreVote>("p.pv", PeerFormat.Write, PeerFormat.ReadRequestPreVote),
+        Peer<PreVoteResponse>("p.pvr", PeerFormat.Write, PeerFormat.ReadPreVoteResponse),
+        Peer<RequestVote>("p.v", PeerFormat.Write, PeerFormat.ReadRequestVote),
+        Peer<VoteResponse>("p.vr", PeerFormat.Write, PeerFormat.ReadVoteResponse),
+        PeerWithOptionalFields<AppendEntries>(
             "p.ae", PeerFormat.Write, PeerFormat.ReadAppendEntries,
             static (ref writer, message) => writer.TraceParent(message.TraceParent),
             static (ref reader, message) => (AppendEntries)message with { TraceParent = reader.TraceParent() },
             static message => EntryFormat.SizeHint(message.Entries) + 256),
-        MessageFormat.Peer<AppendEntriesResponse>("p.aer", PeerFormat.Write, PeerFormat.ReadAppendEntriesResponse),
-        MessageFormat.Peer<RequestFounding>("p.rf", FoundingFormat.Write, FoundingFormat.ReadRequestFounding),
-        MessageFormat.Peer<RequestPledge>("p.rp", FoundingFormat.Write, FoundingFormat.ReadRequestPledge),
-        MessageFormat.Peer<PledgeResponse>("p.rpr", FoundingFormat.Write, FoundingFormat.ReadPledgeResponse),
-        MessageFormat.Peer<BeginGroup>("p.bg", FoundingFormat.Write, FoundingFormat.ReadBeginGroup),
-        MessageFormat.PeerWithOptionalFields<Heartbeat>(
+        Peer<AppendEntriesResponse>("p.aer", PeerFormat.Write, PeerFormat.ReadAppendEntriesResponse),
+        Peer<RequestFounding>("p.rf", FoundingFormat.Write, FoundingFormat.ReadRequestFounding),
+        Peer<RequestPledge>("p.rp", FoundingFormat.Write, FoundingFormat.ReadRequestPledge),
+        Peer<PledgeResponse>("p.rpr", FoundingFormat.Write, FoundingFormat.ReadPledgeResponse),
+        Peer<BeginGroup>("p.bg", FoundingFormat.Write, FoundingFormat.ReadBeginGroup),
+        PeerWithOptionalFields<Heartbeat>(
             "p.hb", PeerFormat.Write, PeerFormat.ReadHeartbeat, AbilitiesFormat.Write, AbilitiesFormat.ReadAsked),
-        MessageFormat.PeerWithOptionalFields<HeartbeatResponse>(
+        PeerWithOptionalFields<HeartbeatResponse>(
             "p.hbr", PeerFormat.Write, PeerFormat.ReadHeartbeatResponse, AbilitiesFormat.Write, AbilitiesFormat.ReadAnnounced),
-        MessageFormat.Peer<TimeoutNow>("p.tn", static (ref _, _) => { }, static (ref _, header) => new TimeoutNow(header)),
-        MessageFormat.PeerWithPayload<ForwardedRequest>("p.fw", WriteForwarded, ReadForwarded),
-        MessageFormat.Peer<InstallSnapshot>(
+        Peer<TimeoutNow>("p.tn", static (ref _, _) => { }, static (ref _, header) => new TimeoutNow(header)),
+        PeerWithPayload<ForwardedRequest>("p.fw", WriteForwarded, ReadForwarded),
+        Peer<InstallSnapshot>(
             "p.is", SnapshotFormat.Write, SnapshotFormat.ReadInstallSnapshot, static message => message.Bytes.Length + 1024),
-        MessageFormat.Peer<InstallSnapshotResponse>("p.isr", SnapshotFormat.Write, SnapshotFormat.ReadInstallSnapshotResponse),
-        MessageFormat.Peer<RequestReadIndex>("p.ri", ReadFormat.Write, ReadFormat.ReadRequestReadIndex),
-        MessageFormat.Peer<ReadIndexResponse>("p.rir", ReadFormat.Write, ReadFormat.ReadReadIndexResponse),
+        Peer<InstallSnapshotResponse>("p.isr", SnapshotFormat.Write, SnapshotFormat.ReadInstallSnapshotResponse),
+        Peer<RequestReadIndex>("p.ri", ReadFormat.Write, ReadFormat.ReadRequestReadIndex),
+        Peer<ReadIndexResponse>("p.rir", ReadFormat.Write, ReadFormat.ReadReadIndexResponse),
 
-        MessageFormat.Request<Apply>("q.a", RequestFormat.Write, RequestFormat.ReadApply),
-        MessageFormat.Request<ApplyBarrier>("q.b", RequestFormat.Write, RequestFormat.ReadBarrier),
-        MessageFormat.Request<VerifyLeader>("q.v"),
-        MessageFormat.Request<Read>("q.r", RequestFormat.Write, RequestFormat.ReadRead),
-        MessageFormat.Request<GetLeader>("q.l"),
-        MessageFormat.Request<GetStatus>("q.s"),
-        MessageFormat.Request<Shutdown>(
+        Request<Apply>("q.a", RequestFormat.Write, RequestFormat.ReadApply),
+        Request<ApplyBarrier>("q.b", (ref f, m) => new() { EnqueueTimeout = f.OptionalTime(m?.EnqueueTimeout) }),
+        Request<VerifyLeader>("q.v"),
+        Request<Read>("q.r", RequestFormat.Write, RequestFormat.ReadRead),
+        Request<GetLeader>("q.l"),
+        Request<GetStatus>("q.s"),
+        Request<Shutdown>(
             "q.x", static (ref _, _) => { }, static (ref _) => new Shutdown { CameOverTheWire = true }),
-        MessageFormat.Request<RegisterSession>("q.sr", SessionFormat.Write, SessionFormat.ReadRegister),
-        MessageFormat.Request<KeepSessionAlive>("q.sk", SessionFormat.Write, SessionFormat.ReadKeepAlive),
-        MessageFormat.Request<CloseSession>("q.sc", SessionFormat.Write, SessionFormat.ReadClose),
-        MessageFormat.Request<GetConfiguration>("q.c"),
-        MessageFormat.Request<TransferLeadership>("q.t", MembershipFormat.Write, MembershipFormat.ReadTransferLeadership),
-        MessageFormat.Request<Bootstrap>("q.bs", MembershipFormat.Write, MembershipFormat.ReadBootstrap),
-        MessageFormat.Request<AddVoter>("q.av", MembershipFormat.Write, MembershipFormat.ReadAddVoter),
-        MessageFormat.Request<AddNonvoter>("q.an", MembershipFormat.Write, MembershipFormat.ReadAddNonvoter),
-        MessageFormat.Request<DemoteVoter>("q.dv", MembershipFormat.Write, MembershipFormat.ReadDemoteVoter),
-        MessageFormat.Request<RemoveServer>("q.rm", MembershipFormat.Write, MembershipFormat.ReadRemoveServer),
-        MessageFormat.Request<TakeSnapshot>("q.ts"),
-        MessageFormat.Request<DescribeServer>("q.ds"),
-        MessageFormat.Request<PledgeBootstrap>("q.pb", DiscoveryFormat.Write, DiscoveryFormat.ReadPledge),
-        MessageFormat.Request<ReloadSettings>("q.rs", SettingsFormat.Write, SettingsFormat.ReadReload),
-        MessageFormat.Request<BeginRestore>("q.rb", RestoreFormat.Write, RestoreFormat.ReadBegin),
-        MessageFormat.Request<RestoreBlock>("q.rp", RestoreFormat.Write, RestoreFormat.ReadBlock),
-        MessageFormat.Request<CompleteRestore>("q.rc", RestoreFormat.Write, RestoreFormat.ReadComplete),
-        MessageFormat.Request<ReadSnapshot>("q.rd", SnapshotFormat.Write, SnapshotFormat.ReadRead),
-        MessageFormat.Request<ReadChanges>("q.w", WatchFormat.Write, WatchFormat.ReadRead),
-        MessageFormat.Request<SkipEntry>("q.se", SkipFormat.Write, SkipFormat.ReadSkip),
+        Request<RegisterSession>("q.sr", (ref f, m) => new() { EnqueueTimeout = f.OptionalTime(m?.EnqueueTimeout) }),
+        Request<KeepSessionAlive>("q.sk", (ref f, m) => new(f.Index(m?.SessionId), f.Index(m?.LowestUnanswered))),
+        Request<CloseSession>("q.sc", (ref f, m) => new(f.Index(m?.SessionId))),
+        Request<GetConfiguration>("q.c"),
+        Request<TransferLeadership>("q.t", (ref f, m) => new(f.Server(m?.To))),
+        Request<Bootstrap>("q.bs", (ref f, m) => new(f.Configuration(m?.Configuration))),
+        Request<AddVoter>("q.av", MembershipFormat.AddVoter),
+        Request<AddNonvoter>("q.an", MembershipFormat.AddNonvoter),
+        Request<DemoteVoter>("q.dv", (ref f, m) =>
+            new(f.Server(m?.Server)) { PreviousIndex = f.Index(m?.PreviousIndex), Force = f.LastFlag(m?.Force) }),
+        Request<RemoveServer>("q.rm", (ref f, m) =>
+            new(f.Server(m?.Server)) { PreviousIndex = f.Index(m?.PreviousIndex), Force = f.LastFlag(m?.Force) }),
+        Request<TakeSnapshot>("q.ts"),
+        Request<DescribeServer>("q.ds"),
+        Request<PledgeBootstrap>("q.pb", (ref f, m) => new(f.Server(m?.Coordinator), f.Configuration(m?.Configuration))),
+        Request<ReloadSettings>("q.rs", SettingsFormat.Reload),
+        Request<BeginRestore>("q.rb", RestoreFormat.Write, RestoreFormat.ReadBegin),
+        Request<RestoreBlock>("q.rp", RestoreFormat.Write, RestoreFormat.ReadBlock),
+        Request<CompleteRestore>("q.rc", RestoreFormat.Write, RestoreFormat.ReadComplete),
+        Request<ReadSnapshot>("q.rd", (ref f, m) => new(f.Index(m?.Number), f.Index(m?.Offset))),
+        Request<ReadChanges>("q.w", (ref f, m) => new(f.Index(m?.From), f.Bytes(m?.Prefix)) { Wait = f.Time(m?.Wait) }),
+        Request<SkipEntry>("q.se", (ref f, m) => new(f.Index(m?.Index), f.Index(m?.Term))),
 
-        MessageFormat.Reply<Applied>("r.a", ReplyFormat.Write, ReplyFormat.ReadApplied),
-        MessageFormat.Reply<ReadResult>("r.r", ReplyFormat.Write, ReplyFormat.ReadReadResult),
-        MessageFormat.Reply<LeaderVerified>("r.v", ReplyFormat.Write, ReplyFormat.ReadLeaderVerified),
-        MessageFormat.Reply<LeaderInfo>("r.l", ReplyFormat.Write, ReplyFormat.ReadLeaderInfo),
-        MessageFormat.Reply<RaftStatus>("r.s", ReplyFormat.Write, ReplyFormat.ReadRaftStatus),
-        MessageFormat.Reply<ShutdownComplete>("r.x"),
-        MessageFormat.Reply<SessionRegistered>("r.sr", SessionFormat.Write, SessionFormat.ReadRegistered),
-        MessageFormat.Reply<SessionKeptAlive>("r.sk", SessionFormat.Write, SessionFormat.ReadKeptAlive),
-        MessageFormat.Reply<SessionClosed>("r.sc", SessionFormat.Write, SessionFormat.ReadClosed),
-        MessageFormat.Reply<LeadershipTransferred>("r.t", MembershipFormat.Write, MembershipFormat.ReadLeadershipTransferred),
-        MessageFormat.Reply<ConfigurationInfo>("r.c", MembershipFormat.Write, MembershipFormat.ReadConfigurationInfo),
-        MessageFormat.Reply<ConfigurationChanged>("r.cc", MembershipFormat.Write, MembershipFormat.ReadConfigurationChanged),
-        MessageFormat.Reply<SnapshotTaken>("r.ts", SnapshotFormat.Write, SnapshotFormat.ReadSnapshotTaken),
-        MessageFormat.Reply<ServerDescription>("r.ds", DiscoveryFormat.Write, DiscoveryFormat.ReadDescription),
-        MessageFormat.Reply<BootstrapPledged>("r.pb", DiscoveryFormat.Write, DiscoveryFormat.ReadPledged),
-        MessageFormat.Reply<SettingsReloaded>("r.rs", SettingsFormat.Write, SettingsFormat.ReadReloaded),
-        MessageFormat.Reply<RestoreBegun>("r.rb", RestoreFormat.Write, RestoreFormat.ReadBegun),
-        MessageFormat.Reply<RestoreBlockTaken>("r.rp", RestoreFormat.Write, RestoreFormat.ReadBlockTaken),
-        MessageFormat.Reply<SnapshotRestored>("r.rc", RestoreFormat.Write, RestoreFormat.ReadRestored),
-        MessageFormat.Reply<SnapshotPiece>("r.rd", SnapshotFormat.Write, SnapshotFormat.ReadPiece),
-        MessageFormat.Reply<ChangesRead>("r.w", WatchFormat.Write, WatchFormat.ReadChangesRead),
-        MessageFormat.Reply<EntrySkipped>("r.se", SkipFormat.Write, SkipFormat.ReadSkipped),
+        Reply<Applied>("r.a", ReplyFormat.Write, ReplyFormat.ReadApplied),
+        Reply<ReadResult>("r.r", ReplyFormat.Write, ReplyFormat.ReadReadResult),
+        Reply<LeaderVerified>("r.v", (ref f, m) => new(f.Index(m?.Term), f.Index(m?.CommitIndex))),
+        Reply<LeaderInfo>("r.l", (ref f, m) => new(f.Index(m?.Term), f.Server(m?.LeaderId), f.OptionalText(m?.LeaderAddress))),
+        Reply<RaftStatus>("r.s", ReplyFormat.Write, ReplyFormat.ReadRaftStatus),
+        Reply<ShutdownComplete>("r.x"),
+        Reply<SessionRegistered>("r.sr", (ref f, m) => new(f.Index(m?.SessionId), f.Time(m?.Timeout), f.Int(m?.MaxAnswers))),
+        Reply<SessionKeptAlive>("r.sk", (ref f, m) => new(f.Index(m?.SessionId))),
+        Reply<SessionClosed>("r.sc", (ref f, m) => new(f.Index(m?.SessionId))),
+        Reply<LeadershipTransferred>("r.t", (ref f, m) => new(f.Server(m?.LeaderId), f.Index(m?.Term))),
+        Reply<ConfigurationInfo>("r.c", MembershipFormat.Write, MembershipFormat.ReadConfigurationInfo),
+        Reply<ConfigurationChanged>("r.cc", (ref f, m) => new(f.Index(m?.Index), f.Configuration(m?.Configuration))),
+        Reply<SnapshotTaken>("r.ts", (ref f, m) => new(f.Index(m?.Index), f.Index(m?.Term), f.Index(m?.Size))),
+        Reply<ServerDescription>("r.ds", MembershipFormat.Description),
+        Reply<BootstrapPledged>("r.pb", (ref f, m) => new(f.Server(m?.ServerId), f.Server(m?.Coordinator))),
+        Reply<SettingsReloaded>("r.rs", (ref f, m) => new(SettingsFormat.Reload(ref f, m?.InForce))),
+        Reply<RestoreBegun>("r.rb", (ref f, m) => new(f.Index(m?.RestoreId), f.Index(m?.Offset))),
+        Reply<RestoreBlockTaken>("r.rp", (ref f, m) => new(f.Index(m?.RestoreId), f.Index(m?.Offset))),
+        Reply<SnapshotRestored>("r.rc", RestoreFormat.Write, RestoreFormat.ReadRestored),
+        Reply<SnapshotPiece>("r.rd", (ref f, m) =>
+            new(f.Index(m?.Number), f.Snapshot(m?.Content), f.Index(m?.Offset), f.Bytes(m?.Bytes))),
+        Reply<ChangesRead>("r.w", WatchFormat.Write, WatchFormat.ReadChangesRead),
+        Reply<EntrySkipped>("r.se", (ref f, m) => new(f.Index(m?.Index), f.Index(m?.Term), f.Index(m?.At))),
 
-        MessageFormat.Reply<NotLeader>("f.nl", FailureFormat.Write, FailureFormat.ReadNotLeader),
-        MessageFormat.Reply<EnqueueTimedOut>("f.et", FailureFormat.Write, FailureFormat.ReadEnqueueTimedOut),
-        MessageFormat.Reply<Overloaded>("f.ol", FailureFormat.Write, FailureFormat.ReadOverloaded),
-        MessageFormat.Reply<TooLarge>("f.tl", FailureFormat.Write, FailureFormat.ReadTooLarge),
-        MessageFormat.Reply<InvalidRequest>("f.ir", FailureFormat.Write, FailureFormat.ReadInvalidRequest),
-        MessageFormat.Reply<LeadershipLost>("f.ll", FailureFormat.Write, FailureFormat.ReadLeadershipLost),
-        MessageFormat.Reply<LeaderGone>("f.lg", FailureFormat.Write, FailureFormat.ReadLeaderGone),
-        MessageFormat.Reply<LeadershipTransferInProgress>("f.lt"),
-        MessageFormat.Reply<StorageFailed>("f.st", FailureFormat.Write, FailureFormat.ReadStorageFailed),
-        MessageFormat.Reply<StateMachineFailed>("f.sm", FailureFormat.Write, FailureFormat.ReadStateMachineFailed),
-        MessageFormat.Reply<ShuttingDown>("f.sd", FailureFormat.Write, FailureFormat.ReadShuttingDown),
-        MessageFormat.Reply<Unavailable>("f.un", FailureFormat.Write, FailureFormat.ReadUnavailable),
-        MessageFormat.Reply<SessionExpired>("f.se", SessionFormat.Write, SessionFormat.ReadExpired),
-        MessageFormat.Reply<SessionLimitReached>("f.sl", SessionFormat.Write, SessionFormat.ReadLimitReached),
-        MessageFormat.Reply<DeadlinePassed>("f.dp", FailureFormat.Write, FailureFormat.ReadDeadlinePassed),
-        MessageFormat.Reply<AnswerNotKept>("f.an", SessionFormat.Write, SessionFormat.ReadNotKept),
-        MessageFormat.Reply<LeadershipTransferFailed>(
-            "f.tf", MembershipFormat.Write, MembershipFormat.ReadLeadershipTransferFailed),
-        MessageFormat.Reply<ConfigurationRefused>("f.cr", MembershipFormat.Write, MembershipFormat.ReadConfigurationRefused),
-        MessageFormat.Reply<SnapshotNotTaken>("f.ns", SnapshotFormat.Write, SnapshotFormat.ReadSnapshotNotTaken),
-        MessageFormat.Reply<SettingsRefused>("f.sf", SettingsFormat.Write, SettingsFormat.ReadRefused),
-        MessageFormat.Reply<RestoreRefused>("f.rr", RestoreFormat.Write, RestoreFormat.ReadRefused),
-        MessageFormat.Reply<ReadTimedOut>("f.rt", ReadFormat.Write, ReadFormat.ReadReadTimedOut),
-        MessageFormat.Reply<TooStale>("f.ts", ReadFormat.Write, ReadFormat.ReadTooStale),
-        MessageFormat.Reply<SnapshotNotFound>("f.nf", SnapshotFormat.Write, SnapshotFormat.ReadNotFound),
-        MessageFormat.Reply<ChangesForgotten>("f.cf", WatchFormat.Write, WatchFormat.ReadForgotten),
-        MessageFormat.Reply<SkipRefused>("f.sr", SkipFormat.Write, SkipFormat.ReadRefused),
-        MessageFormat.Reply<CommandSkipped>("f.cs", SkipFormat.Write, SkipFormat.ReadCommandSkipped),
+        Reply<NotLeader>("f.nl", (ref f, m) => new(f.Server(m?.LeaderId), f.OptionalText(m?.LeaderAddress))),
+        Reply<EnqueueTimedOut>("f.et", (ref f, m) => new(f.Time(m?.Waited))),
+        Reply<Overloaded>("f.ol", (ref f, m) => new(f.SignedInt(m?.InFlight), f.Time(m?.RetryAfter))),
+        Reply<TooLarge>("f.tl", (ref f, m) => new(f.Signed(m?.Size), f.Signed(m?.Limit))),
+        Reply<InvalidRequest>("f.ir", (ref f, m) => new(f.Text(m?.Reason))),
+        Reply<LeadershipLost>("f.ll", (ref f, m) => new(f.Index(m?.Index), f.Index(m?.Term))),
+        Reply<LeaderGone>("f.lg", (ref f, m) => new(f.Server(m?.Leader), f.Index(m?.Term))),
+        Reply<LeadershipTransferInProgress>("f.lt"),
+        Reply<StorageFailed>("f.st", (ref f, m) => new(f.Text(m?.Reason), f.Outcome(m?.Outcome))),
+        Reply<StateMachineFailed>("f.sm", (ref f, m) => new(f.Index(m?.Index), f.Text(m?.Reason), f.Outcome(m?.Outcome))),
+        Reply<ShuttingDown>("f.sd", (ref f, m) => new(f.Outcome(m?.Outcome))),
+        Reply<Unavailable>("f.un", (ref f, m) => new(f.Text(m?.Reason))),
+        Reply<SessionExpired>("f.se", (ref f, m) => new(f.Index(m?.SessionId))),
+        Reply<SessionLimitReached>("f.sl", (ref f, m) => new(f.Text(m?.Reason))),
+        Reply<DeadlinePassed>("f.dp", (ref f, m) => new(f.Outcome(m?.Outcome), f.Int(m?.Attempts), f.Text(m?.Reason))),
+        Reply<AnswerNotKept>("f.an", (ref f, m) => new(f.Index(m?.SessionId), f.Index(m?.Sequence), f.Outcome(m?.Outcome))),
+        Reply<LeadershipTransferFailed>("f.tf", (ref f, m) => new(f.Text(m?.Reason), f.Outcome(m?.Outcome))),
+        Reply<ConfigurationRefused>("f.cr", (ref f, m) => new(f.Text(m?.Reason))),
+        Reply<SnapshotNotTaken>("f.ns", (ref f, m) => new(f.Text(m?.Reason))),
+        Reply<SettingsRefused>("f.sf", (ref f, m) => new(f.Text(m?.Reason))),
+        Reply<RestoreRefused>("f.rr", (ref f, m) => new(f.Text(m?.Reason), f.Outcome(m?.Outcome))),
+        Reply<ReadTimedOut>("f.rt", (ref f, m) => new(f.Time(m?.Waited))),
+        Reply<TooStale>("f.ts", (ref f, m) => new(f.OptionalTime(m?.Staleness), f.Time(m?.MaxStaleness))),
+        Reply<SnapshotNotFound>("f.nf", (ref f, m) => new(f.Text(m?.Reason))),
+        Reply<ChangesForgotten>("f.cf", (ref f, m) => new(f.Index(m?.Forgotten))),
+        Reply<SkipRefused>("f.sr", (ref f, m) => new(f.Text(m?.Reason))),
+        Reply<CommandSkipped>("f.cs", (ref f, m) => new(f.Index(m?.Index))),
 
-        MessageFormat.JournalEvent<HardStateChanged>(
+        JournalEvent<HardStateChanged>(
             "j.h", JournalFormat.Write, JournalFormat.ReadHardStateChanged, static _ => 0),
-        MessageFormat.JournalEvent<JournalIdentified>(
+        JournalEvent<JournalIdentified>(
             "j.id", JournalFormat.Write, JournalFormat.ReadJournalIdentified, static _ => 0),
-        MessageFormat.JournalEvent<EntriesAppended>(
+        JournalEvent<EntriesAppended>(
             "j.e", JournalFormat.Write, JournalFormat.ReadEntriesAppended,
             static message => EntryFormat.SizeHint(message.Entries)),
-        MessageFormat.JournalEvent<SafetyBroken>(
+        JournalEvent<SafetyBroken>(
             "j.x", JournalFormat.Write, JournalFormat.ReadSafetyBroken, static message => message.Reason.Length),
-        MessageFormat.JournalEvent<SafetyRestored>("j.xr", JournalFormat.Write, JournalFormat.ReadSafetyRestored, static _ => 0),
-        MessageFormat.JournalEvent<SnapshotBegun>("j.sb", SnapshotFormat.Write, SnapshotFormat.ReadBegun, static _ => 0),
-        MessageFormat.JournalEvent<SnapshotCompleted>("j.sc", SnapshotFormat.Write, SnapshotFormat.ReadCompleted, static _ => 0),
+        JournalEvent<SafetyRestored>("j.xr", JournalFormat.Write, JournalFormat.ReadSafetyRestored, static _ => 0),
+        JournalEvent<SnapshotBegun>("j.sb", SnapshotFormat.Write, SnapshotFormat.ReadBegun, static _ => 0),
+        JournalEvent<SnapshotCompleted>("j.sc", SnapshotFormat.Write, SnapshotFormat.ReadCompleted, static _ => 0),
 
-        MessageFormat.SnapshotRecord<SnapshotChunk>(
+        SnapshotRecord<SnapshotChunk>(
             "s.c", SnapshotFormat.Write, SnapshotFormat.ReadChunk, static message => message.Bytes.Length + 64),
     ];
 

@@ -2,7 +2,7 @@ using Raft.Actors.Protocol;
 
 namespace Raft.Actors.Serialization;
 
-/// <summary>What reads on other servers than the leader need: the messages between servers, and the failures.</summary>
+/// <summary>The messages by which a follower gets a read index from its leader.</summary>
 internal static class ReadFormat
 {
     public static void Write(ref WireWriter writer, RequestReadIndex message) => writer.Index(message.Sequence);
@@ -17,16 +17,4 @@ internal static class ReadFormat
 
     public static ReadIndexResponse ReadReadIndexResponse(ref WireReader reader, PeerHeader header) =>
         new(header, reader.Index(), reader.Index());
-
-    public static void Write(ref WireWriter writer, ReadTimedOut message) => writer.Signed(message.Waited.Ticks);
-
-    public static ReadTimedOut ReadReadTimedOut(ref WireReader reader) => new(TimeSpan.FromTicks(reader.Signed()));
-
-    public static void Write(ref WireWriter writer, TooStale message)
-    {
-        writer.Duration(message.Staleness);
-        writer.Signed(message.MaxStaleness.Ticks);
-    }
-
-    public static TooStale ReadTooStale(ref WireReader reader) => new(reader.Duration(), TimeSpan.FromTicks(reader.Signed()));
 }

@@ -55,24 +55,6 @@ internal static class ReplyFormat
             : new ReadResult(index, result) { Staleness = reader.Duration() };
     }
 
-    public static void Write(ref WireWriter writer, LeaderVerified message)
-    {
-        writer.Index(message.Term);
-        writer.Index(message.CommitIndex);
-    }
-
-    public static LeaderVerified ReadLeaderVerified(ref WireReader reader) => new(reader.Index(), reader.Index());
-
-    public static void Write(ref WireWriter writer, LeaderInfo message)
-    {
-        writer.Index(message.Term);
-        writer.Server(message.LeaderId);
-        writer.OptionalText(message.LeaderAddress);
-    }
-
-    public static LeaderInfo ReadLeaderInfo(ref WireReader reader) =>
-        new(reader.Index(), reader.Server(), reader.OptionalText());
-
     public static void Write(ref WireWriter writer, RaftStatus message)
     {
         writer.Text(message.Group);

@@ -1,6 +1,5 @@
 using Raft.Actors.Model;
 using Raft.Actors.Protocol;
-using ApplyBarrier = Raft.Actors.Protocol.ApplyBarrier;
 
 namespace Raft.Actors.Serialization;
 
@@ -88,10 +87,6 @@ internal static class RequestFormat
             ? new Read(query, consistency) { MaxStaleness = maxStaleness, Timeout = timeout }
             : new UnreadableRequest("the query is null");
     }
-
-    public static void Write(ref WireWriter writer, ApplyBarrier message) => writer.Duration(message.EnqueueTimeout);
-
-    public static ApplyBarrier ReadBarrier(ref WireReader reader) => new() { EnqueueTimeout = reader.Duration() };
 
     private static bool WritePayload(ref WireWriter writer, object? value, PayloadCodec codec)
     {

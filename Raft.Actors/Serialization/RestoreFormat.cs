@@ -29,22 +29,6 @@ internal static class RestoreFormat
 
     public static CompleteRestore ReadComplete(ref WireReader reader) => new(reader.Index());
 
-    public static void Write(ref WireWriter writer, RestoreBegun message)
-    {
-        writer.Index(message.RestoreId);
-        writer.Index(message.Offset);
-    }
-
-    public static RestoreBegun ReadBegun(ref WireReader reader) => new(reader.Index(), reader.Index());
-
-    public static void Write(ref WireWriter writer, RestoreBlockTaken message)
-    {
-        writer.Index(message.RestoreId);
-        writer.Index(message.Offset);
-    }
-
-    public static RestoreBlockTaken ReadBlockTaken(ref WireReader reader) => new(reader.Index(), reader.Index());
-
     public static void Write(ref WireWriter writer, SnapshotRestored message)
     {
         writer.Index(message.Index);
@@ -53,15 +37,6 @@ internal static class RestoreFormat
     }
 
     public static SnapshotRestored ReadRestored(ref WireReader reader) => new(reader.Index(), reader.Index(), reader.Index());
-
-    public static void Write(ref WireWriter writer, RestoreRefused message)
-    {
-        writer.Text(message.Reason);
-        writer.Byte((byte)message.Outcome);
-    }
-
-    public static RestoreRefused ReadRefused(ref WireReader reader) =>
-        new(reader.Text(), (Outcome)reader.Choice((byte)Outcome.Unknown, "outcome"));
 
     /// <summary>A step as the data of its log entry, whose kind says which step it is.</summary>
     public static EncodedPayload Encode(RestoreRequest step)

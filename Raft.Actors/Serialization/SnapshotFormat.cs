@@ -137,42 +137,6 @@ internal static class SnapshotFormat
             (InstallStatus)reader.Choice((byte)InstallStatus.Refused, "status of an installation"),
             reader.Index());
 
-    public static void Write(ref WireWriter writer, SnapshotTaken message)
-    {
-        writer.Index(message.Index);
-        writer.Index(message.Term);
-        writer.Index(message.Size);
-    }
-
-    public static SnapshotTaken ReadSnapshotTaken(ref WireReader reader) => new(reader.Index(), reader.Index(), reader.Index());
-
-    public static void Write(ref WireWriter writer, ReadSnapshot message)
-    {
-        writer.Index(message.Number);
-        writer.Index(message.Offset);
-    }
-
-    public static ReadSnapshot ReadRead(ref WireReader reader) => new(reader.Index(), reader.Index());
-
-    public static void Write(ref WireWriter writer, SnapshotPiece message)
-    {
-        writer.Index(message.Number);
-        Write(ref writer, message.Content);
-        writer.Index(message.Offset);
-        writer.Bytes(message.Bytes.Span);
-    }
-
-    public static SnapshotPiece ReadPiece(ref WireReader reader) =>
-        new(reader.Index(), ReadDescriptor(ref reader), reader.Index(), reader.Bytes());
-
-    public static void Write(ref WireWriter writer, SnapshotNotFound message) => writer.Text(message.Reason);
-
-    public static SnapshotNotFound ReadNotFound(ref WireReader reader) => new(reader.Text());
-
-    public static void Write(ref WireWriter writer, SnapshotNotTaken message) => writer.Text(message.Reason);
-
-    public static SnapshotNotTaken ReadSnapshotNotTaken(ref WireReader reader) => new(reader.Text());
-
     public static void Write(ref WireWriter writer, SnapshotDescriptor content)
     {
         writer.Index(content.Index);

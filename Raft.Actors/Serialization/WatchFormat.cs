@@ -4,19 +4,9 @@ using Raft.Actors.Protocol;
 
 namespace Raft.Actors.Serialization;
 
-/// <summary>The requests and answers of watching keys.</summary>
+/// <summary>The changes that a watcher of keys is told.</summary>
 internal static class WatchFormat
 {
-    public static void Write(ref WireWriter writer, ReadChanges message)
-    {
-        writer.Index(message.From);
-        writer.Bytes(message.Prefix.Span);
-        writer.Signed(message.Wait.Ticks);
-    }
-
-    public static ReadChanges ReadRead(ref WireReader reader) =>
-        new(reader.Index(), reader.Bytes()) { Wait = TimeSpan.FromTicks(reader.Signed()) };
-
     public static void Write(ref WireWriter writer, ChangesRead message)
     {
         writer.Index(message.Next);
@@ -45,8 +35,4 @@ internal static class WatchFormat
 
         return new ChangesRead(next, changes.MoveToImmutable());
     }
-
-    public static void Write(ref WireWriter writer, ChangesForgotten message) => writer.Index(message.Forgotten);
-
-    public static ChangesForgotten ReadForgotten(ref WireReader reader) => new(reader.Index());
 }
