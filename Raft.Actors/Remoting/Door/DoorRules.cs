@@ -27,8 +27,12 @@ internal sealed class DoorRules(DoorSettings settings, HolderRules? holders = nu
     /// <summary>Why a frame is refused; null: it is let in.</summary>
     /// <param name="frame">The frame.</param>
     /// <param name="peer">The holder of the peer's certificate; null if certificates do not matter.</param>
-    public Refusal? Check(ReadOnlySpan<byte> frame, CertificateHolder? peer = null)
+    public Refusal? Check(ReadOnlySpan<byte> frame, CertificateHolder? peer = null) => Check(frame, peer, out _);
+
+    /// <summary>The same, and gives the parts of a frame that may take the shortcut once it is let in.</summary>
+    public Refusal? Check(ReadOnlySpan<byte> frame, CertificateHolder? peer, out PeerFrame parts)
     {
+        parts = default;
         var reader = new ProtobufReader(frame);
         ReadOnlySpan<byte> payload = default, instruction = default;
         var (hasPayload, hasInstruction) = (false, false);
@@ -49,13 +53,14 @@ internal sealed class DoorRules(DoorSettings settings, HolderRules? holders = nu
         }
 
         return reader.IsMalformed || hasPayload == hasInstruction ? new Refusal(RefusalKind.Malformed)
-            : hasPayload ? CheckContainer(payload, peer)
+            : hasPayload ? CheckContainer(payload, peer, out parts)
             : !InstructionRules.TryRead(instruction, out var host, out var port) ? new Refusal(RefusalKind.Malformed)
             : peer is null || host.IsEmpty ? null : holders?.CheckHandshake(peer, host, port);
     }
 
-    private Refusal? CheckContainer(ReadOnlySpan<byte> container, CertificateHolder? peer)
+    private Refusal? CheckContainer(ReadOnlySpan<byte> container, CertificateHolder? peer, out PeerFrame parts)
     {
+        parts = default;
         var reader = new ProtobufReader(container);
         ReadOnlySpan<byte> envelope = default, receipt = default;
         var (hasEnvelope, hasReceipt) = (false, false);
@@ -76,7 +81,7 @@ internal sealed class DoorRules(DoorSettings settings, HolderRules? holders = nu
 
         return reader.IsMalformed ? new Refusal(RefusalKind.Malformed)
             : hasReceipt && !settings.LetsWatchesIn && !IsOfNothing(receipt) ? new Refusal(RefusalKind.SystemMessage)
-            : hasEnvelope ? CheckEnvelope(envelope, peer) : null;
+            : hasEnvelope ? CheckEnvelope(envelope, hasReceipt, peer, out parts) : null;
     }
 
     /// <summary>
@@ -102,8 +107,9 @@ internal sealed class DoorRules(DoorSettings settings, HolderRules? holders = nu
         return !reader.IsMalformed && !misses && received == NoSequence;
     }
 
-    private Refusal? CheckEnvelope(ReadOnlySpan<byte> envelope, CertificateHolder? peer)
+    private Refusal? CheckEnvelope(ReadOnlySpan<byte> envelope, bool hasReceipt, CertificateHolder? peer, out PeerFrame parts)
     {
+        parts = default;
         var reader = new ProtobufReader(envelope);
         ReadOnlySpan<byte> recipient = default, payload = default, sender = default;
         var (hasRecipient, hasPayload, sequence) = (false, false, 0UL);
@@ -134,14 +140,29 @@ internal sealed class DoorRules(DoorSettings settings, HolderRules? holders = nu
         }
 
         // Only system messages are numbered. Akka.Remote keeps room for each number that is missing before one.
-        return sequence != NoSequence && !settings.LetsWatchesIn
-            ? new Refusal(RefusalKind.SystemMessage)
-            : CheckRecipient(recipient) ?? CheckPath(sender, out _) ?? _payloads.Check(payload, peer);
+        if (sequence != NoSequence && !settings.LetsWatchesIn)
+        {
+            return new Refusal(RefusalKind.SystemMessage);
+        }
+
+        ReadOnlySpan<byte> from = default;
+        PeerFrame found = default;
+        var refusal = CheckRecipient(recipient, out var to)
+            ?? CheckPath(sender, out from)
+            ?? _payloads.Check(payload, peer, out found);
+
+        // Numbers and receipts are Akka.Remote's business.
+        if (sequence == NoSequence && !hasReceipt && !to.IsEmpty && !found.Message.IsEmpty)
+        {
+            parts = found with { Recipient = to, Sender = from };
+        }
+
+        return refusal;
     }
 
     /// <summary>An actor of this system. Akka.NET writes an error in the log for each message to another's.</summary>
-    private Refusal? CheckRecipient(ReadOnlySpan<byte> actor) =>
-        CheckPath(actor, out var path)
+    private Refusal? CheckRecipient(ReadOnlySpan<byte> actor, out ReadOnlySpan<byte> path) =>
+        CheckPath(actor, out path)
         ?? (path.StartsWith(_self) ? null : new Refusal(RefusalKind.Elsewhere, Text: Refusal.Clean(path)));
 
     private static Refusal? CheckPath(ReadOnlySpan<byte> actor, out ReadOnlySpan<byte> path)

@@ -2,6 +2,7 @@ using Akka.Actor;
 using Akka.Event;
 using Akka.Remote.Transport;
 using Raft.Actors.LogLines;
+using Raft.Actors.Remoting.Frames;
 using Raft.Actors.Remoting.Identity;
 using Raft.Actors.Remoting.Shortcut;
 using Remoting.Sockets;
@@ -69,9 +70,9 @@ internal sealed class FrontDoor
         : (connection as SocketConnection)?.Peer as CertificateHolder ?? CertificateHolder.Nobody;
 
     /// <summary>Whether a frame is read. One that is not is dropped, and the connection goes on.</summary>
-    public bool LetsIn(ReadOnlySpan<byte> frame, Address from, CertificateHolder? peer)
+    public bool LetsIn(ReadOnlySpan<byte> frame, Address from, CertificateHolder? peer, out PeerFrame parts)
     {
-        if (_rules.Check(frame, peer) is not { } refusal)
+        if (_rules.Check(frame, peer, out parts) is not { } refusal)
         {
             return true;
         }

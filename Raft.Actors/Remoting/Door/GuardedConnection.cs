@@ -118,8 +118,8 @@ internal sealed class GuardedConnection : AssociationHandle, IShortcut
             }
 
             _batchBytes += frame.Payload.Length;
-            if (connection._door.LetsIn(frame.Payload.Span, connection.RemoteAddress, connection._peer)
-                && !(connection._hasAnswered && _shortcut.Deliver(frame.Payload.Memory)))
+            if (connection._door.LetsIn(frame.Payload.Span, connection.RemoteAddress, connection._peer, out var parts)
+                && !(connection._hasAnswered && _shortcut.Deliver(frame.Payload.Memory, parts)))
             {
                 WorkChain.Run(static letter => letter.Reader.Notify(letter.Event), (Reader: reader, Event: ev));
             }

@@ -37,10 +37,13 @@ internal sealed class PayloadRules(DoorSettings settings, HolderRules? holders =
     /// <summary>Why a message is refused; null: it is let in.</summary>
     /// <param name="payload">The message as Akka.Remote wraps it: its bytes, its serializer and its manifest.</param>
     /// <param name="peer">The holder of the peer's certificate; null if certificates do not matter.</param>
-    public Refusal? Check(ReadOnlySpan<byte> payload, CertificateHolder? peer = null) => Check(payload, Place.Message, peer);
+    /// <param name="parts">Its manifest and bytes, if it is itself a message between servers.</param>
+    public Refusal? Check(ReadOnlySpan<byte> payload, CertificateHolder? peer, out PeerFrame parts) =>
+        Check(payload, Place.Message, peer, out parts);
 
-    private Refusal? Check(ReadOnlySpan<byte> payload, Place place, CertificateHolder? peer)
+    private Refusal? Check(ReadOnlySpan<byte> payload, Place place, CertificateHolder? peer, out PeerFrame parts)
     {
+        parts = default;
         var reader = new ProtobufReader(payload);
         ReadOnlySpan<byte> message = default, manifest = default;
         var serializer = 0;
@@ -68,6 +71,11 @@ internal sealed class PayloadRules(DoorSettings settings, HolderRules? holders =
         if (manifest.Length > MaxManifestBytes)
         {
             return new Refusal(RefusalKind.TooLong, serializer, Refusal.Clean(manifest));
+        }
+
+        if (serializer == RaftMessageSerializer.FixedIdentifier && MessageTable.IsOfPeers(manifest))
+        {
+            parts = new PeerFrame { Manifest = manifest, Message = message };
         }
 
         // What is sent to a selection is looked at also where all selections are let in. By a manifest there Akka.NET would
@@ -130,7 +138,7 @@ internal sealed class PayloadRules(DoorSettings settings, HolderRules? holders =
 
         return !reader.IsMalformed
             && path.Length <= MaxPathBytes
-            && Check(correlation, Place.Correlation, peer: null) is null;
+            && Check(correlation, Place.Correlation, peer: null, out _) is null;
     }
 
     private Refusal? CheckSelection(ReadOnlySpan<byte> message, CertificateHolder? peer)
@@ -172,7 +180,7 @@ internal sealed class PayloadRules(DoorSettings settings, HolderRules? holders =
 
         var selected = path[..length];
         return settings.Serializers.Contains(AkkaSerializers.Selection) || (isPlain && IsKnown(selected))
-            ? Check(payload, Place.Selected, peer)
+            ? Check(payload, Place.Selected, peer, out _)
             : new Refusal(
                 RefusalKind.Selection,
                 AkkaSerializers.Selection,
