@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using Raft.Actors.Model;
 
 namespace Raft.Actors.Log;
@@ -97,15 +96,6 @@ internal sealed class RaftLog
         LastTerm = entry.Term;
         _view = null;
         Skips.Append(entry);
-    }
-
-    /// <summary>Appends entries after the last one.</summary>
-    public void Append(ImmutableArray<LogEntry> entries)
-    {
-        foreach (var entry in entries)
-        {
-            Append(entry);
-        }
     }
 
     /// <summary>Removes the entry at an index and all after it (figure 3.1, receiver's rule 3).</summary>

@@ -155,9 +155,7 @@ internal static class StepsOfAnApply
 
     private static Action Slice(int bytes)
     {
-        var log = new RaftLog();
-        log.Append(SampleEntries.Of(4 * Batch, bytes));
-        var view = log.View;
+        var view = SampleEntries.View(4 * Batch, bytes);
         return () => view.Slice(Batch, Batch, 1024 * 1024);
     }
 

@@ -17,12 +17,7 @@ public class LogBenchmarks
     public int Entries { get; set; }
 
     [GlobalSetup]
-    public void SetUp()
-    {
-        var log = new RaftLog();
-        log.Append(SampleEntries.Of(2 * Entries, 256));
-        _view = log.View;
-    }
+    public void SetUp() => _view = SampleEntries.View(2 * Entries, 256);
 
     /// <summary>Appends a batch, shows it once, and lets go of what is old now and then.</summary>
     [Benchmark]

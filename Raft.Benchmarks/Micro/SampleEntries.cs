@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Raft.Actors.Log;
 using Raft.Actors.Model;
 using Raft.Actors.Protocol;
 
@@ -17,6 +18,17 @@ internal static class SampleEntries
     {
         var data = Payload(bytes);
         return [.. Enumerable.Range(1, count).Select(index => Entry(index, data))];
+    }
+
+    public static LogView View(int count, int bytes)
+    {
+        var log = new RaftLog();
+        foreach (var entry in Of(count, bytes))
+        {
+            log.Append(entry);
+        }
+
+        return log.View;
     }
 
     public static AppendEntries Append(ImmutableArray<LogEntry> entries) =>

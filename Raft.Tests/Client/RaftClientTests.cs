@@ -360,6 +360,22 @@ public sealed class RaftClientTests : Akka.TestKit.Xunit2.TestKit
         Assert.False(RetryRule.IsWorthARetry((RaftFailure)failure, isRepeatable: true));
     }
 
+    [Fact]
+    public async Task A_bounded_read_takes_its_bound_to_another_server_if_one_is_too_stale()
+    {
+        var bound = TimeSpan.FromMilliseconds(500);
+        var reading = new RaftClient(Start(exactlyOnce: false)).ReadBoundedAsync("q", bound);
+        var first = await Asked();
+        first.Answer(new TooStale(2 * bound, bound));
+        var second = await Asked();
+        second.Answer(new ReadResult(7, "a"));
+
+        Assert.NotEqual(first.Address, second.Address);
+        var read = Assert.IsType<Read>(second.Request);
+        Assert.Equal((ReadConsistency.Bounded, bound), (read.Consistency, read.MaxStaleness));
+        Assert.Equal("a", (await reading).Result);
+    }
+
     /// <summary>They hung for 15 seconds when the actor system ended.</summary>
     [Fact]
     public async Task What_a_client_has_taken_is_answered_when_it_stops_and_what_comes_later_at_once()

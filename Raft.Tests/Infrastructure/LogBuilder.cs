@@ -33,6 +33,14 @@ internal static class LogBuilder
     public static ImmutableArray<LogEntry> Entries(long firstIndex, params long[] terms) =>
         [.. terms.Select((term, place) => Entry(firstIndex + place, term))];
 
+    public static void Append(this RaftLog log, ImmutableArray<LogEntry> entries)
+    {
+        foreach (var entry in entries)
+        {
+            log.Append(entry);
+        }
+    }
+
     /// <summary>A log whose entries have these terms.</summary>
     public static RaftLog LogOf(params long[] terms)
     {
