@@ -1,9 +1,7 @@
 using System.Collections.Immutable;
 using Raft.Actors.StateMachine;
 using Raft.Coordination.Messages;
-using Raft.Coordination.Owners;
-using Raft.Coordination.Resources;
-using Raft.Coordination.Snapshots;
+using Raft.Coordination.State;
 
 namespace Raft.Coordination;
 

@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using Akka.Configuration;
 using Raft.Actors.Model;
-using Raft.Actors.Packages;
 using Raft.Actors.Protocol;
 using Raft.Actors.Settings;
 

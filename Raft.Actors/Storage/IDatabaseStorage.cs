@@ -1,6 +1,6 @@
 using Akka.Actor.Setup;
 using Raft.Actors.Model;
-using Raft.Actors.Packages;
+using Raft.Actors.Settings;
 using Raft.Actors.Storage.Files;
 
 namespace Raft.Actors.Storage;

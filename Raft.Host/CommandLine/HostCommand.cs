@@ -47,11 +47,11 @@ internal static class HostCommand
     {
         var below = NodeConfiguration.Development().WithFallback(NodeConfiguration.Defaults());
         var config = WithOption(NodeConfiguration.WithFiles(below, files), isInsecure);
-        var configurations = DevelopmentCluster.Configurations(config);
+        var configurations = DevelopmentGroup.Configurations(config);
         await RequireProtectionAsync(configurations);
         RunningNode.RequireFreePorts(configurations);
-        Console.WriteLine(DevelopmentCluster.Starting(configurations));
-        return await RunAsync(configurations, DevelopmentCluster.Welcome(configurations));
+        Console.WriteLine(DevelopmentGroup.Starting(configurations));
+        return await RunAsync(configurations, DevelopmentGroup.Welcome(configurations));
     }
 
     private static Config WithOption(Config config, bool isInsecure) =>

@@ -31,7 +31,7 @@ internal sealed record NodeConfiguration(
     /// <summary>The host's defaults: hocon/defaults.conf and <see cref="RaftRemoting.Defaults"/>.</summary>
     public static Config Defaults() => Resource("Raft.Host.defaults.conf").WithFallback(RaftRemoting.Defaults);
 
-    /// <summary>The development cluster's file: hocon/dev.conf.</summary>
+    /// <summary>The development group's file: hocon/dev.conf.</summary>
     public static Config Development() => Resource("Raft.Host.dev.conf");
 
     /// <summary>Reads configuration files. Each wins over the files before it and over <paramref name="below"/>.</summary>

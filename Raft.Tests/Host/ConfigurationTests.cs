@@ -232,7 +232,7 @@ public sealed class ConfigurationTests
     [Fact]
     public void The_development_cluster_has_three_servers_that_know_each_other()
     {
-        var servers = DevelopmentCluster.Configurations(
+        var servers = DevelopmentGroup.Configurations(
             NodeConfiguration.Development().WithFallback(NodeConfiguration.Defaults()));
 
         Assert.Equal(["n1", "n2", "n3"], servers.Select(static server => server.Raft.ServerId.Value));
@@ -247,7 +247,7 @@ public sealed class ConfigurationTests
     [InlineData("host.development.http-ports = [1, 2, x]")]
     [InlineData("host.development.http-ports = [1, 2, 70000]")]
     public void Development_ports_must_fit(string hocon) => Assert.Throws<RaftConfigurationException>(
-        () => DevelopmentCluster.Configurations(
+        () => DevelopmentGroup.Configurations(
         ConfigurationFactory.ParseString(hocon).WithFallback(NodeConfiguration.Development())
             .WithFallback(NodeConfiguration.Defaults())));
 

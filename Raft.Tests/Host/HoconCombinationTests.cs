@@ -68,7 +68,7 @@ public sealed class HoconCombinationTests
         string[] all = [.. Split(files).Where(static file => file is not ("tls.conf" or "postgres.conf"))];
         var config = NodeConfiguration.WithFiles(
             NodeConfiguration.Development().WithFallback(NodeConfiguration.Defaults()), all.Select(HoconFiles.PathOf));
-        Assert.All(DevelopmentCluster.Configurations(config), node => Check(node, all));
+        Assert.All(DevelopmentGroup.Configurations(config), node => Check(node, all));
     }
 
     private static void Check(NodeConfiguration node, string[] files)

@@ -1,4 +1,3 @@
-using Raft.Actors.Packages;
 using Raft.Actors.Serialization;
 using Raft.Actors.Settings;
 using Xunit;

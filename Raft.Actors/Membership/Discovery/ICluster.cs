@@ -1,5 +1,4 @@
 using Akka.Actor;
-using Raft.Actors.Packages;
 using Raft.Actors.Settings;
 
 namespace Raft.Actors.Membership.Discovery;

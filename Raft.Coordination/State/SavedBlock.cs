@@ -1,6 +1,6 @@
 using Raft.Coordination.Messages;
 
-namespace Raft.Coordination.Snapshots;
+namespace Raft.Coordination.State;
 
 /// <summary>A part of the state in a snapshot. The first one has the clock and the last token.</summary>
 internal sealed record SavedBlock

@@ -7,7 +7,7 @@ using Raft.Host.Hosting;
 namespace Raft.Host.Running;
 
 /// <summary>The configurations of a whole group in one process, to try things out.</summary>
-internal static class DevelopmentCluster
+internal static class DevelopmentGroup
 {
     private const string RemotePorts = "host.development.remote-ports";
     private const string HttpPorts = "host.development.http-ports";

@@ -1,6 +1,6 @@
 using Raft.Actors.StateMachine;
 
-namespace Raft.Coordination.Snapshots;
+namespace Raft.Coordination.State;
 
 /// <summary>Writes a state in blocks of some hundred names each.</summary>
 internal sealed class CoordinationSnapshot(CoordinationState state) : IStateMachineSnapshot

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 
-namespace Raft.Coordination.Owners;
+namespace Raft.Coordination.State;
 
 /// <summary>The owners that live, and which of them expires next.</summary>
 internal sealed class OwnerTable

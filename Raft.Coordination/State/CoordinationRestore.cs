@@ -1,8 +1,6 @@
 using Raft.Actors.StateMachine;
-using Raft.Coordination.Owners;
-using Raft.Coordination.Resources;
 
-namespace Raft.Coordination.Snapshots;
+namespace Raft.Coordination.State;
 
 /// <summary>Puts a state together from a snapshot's blocks.</summary>
 /// <param name="complete">Takes the state when it is whole.</param>

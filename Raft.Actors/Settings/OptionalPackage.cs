@@ -1,6 +1,4 @@
-using Raft.Actors.Settings;
-
-namespace Raft.Actors.Packages;
+namespace Raft.Actors.Settings;
 
 /// <summary>
 /// What packages of ours add to this one: an application that does not need them has neither them nor what they depend on. The

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using Raft.Coordination.Messages;
 
-namespace Raft.Coordination.Resources;
+namespace Raft.Coordination.State;
 
 /// <summary>A resource that somebody holds.</summary>
 /// <param name="Permits">How many may hold it at a time.</param>

@@ -1,8 +1,6 @@
 using System.Collections.Immutable;
-using Raft.Coordination.Owners;
-using Raft.Coordination.Resources;
 
-namespace Raft.Coordination.Snapshots;
+namespace Raft.Coordination.State;
 
 /// <summary>All that a coordinator knows at one moment. It never changes, so that a snapshot can be written while commands go
 /// on.</summary>

@@ -1,7 +1,7 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
 
-namespace Raft.Coordination.Snapshots;
+namespace Raft.Coordination.State;
 
 /// <summary>The blocks of a snapshot as JSON, in the form that commands have too.</summary>
 [JsonSourceGenerationOptions(

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 
-namespace Raft.Coordination.Owners;
+namespace Raft.Coordination.State;
 
 /// <summary>An owner that lives.</summary>
 /// <param name="ExpiresAt">When its life ends, in log time.</param>
