@@ -153,6 +153,33 @@ public sealed class DoorRulesTests
     }
 
     [Fact]
+    public void Only_a_bare_message_between_servers_is_handed_to_the_shortcut()
+    {
+        var heartbeat = Payload(RaftMessageSerializer.FixedIdentifier, "p.hb", [1, 2, 3]);
+        Assert.Null(Rules().Check(Message("/user/to", "/user/from", heartbeat), null, out var parts));
+        Assert.Equal("/user/to"u8, parts.Recipient);
+        Assert.Equal("/user/from"u8, parts.Sender);
+        Assert.Equal("p.hb"u8, parts.Manifest);
+        Assert.Equal([1, 2, 3], parts.Message.ToArray());
+
+        var receipt = Field(1, Fixed64(1, 5));
+        byte[][] others =
+        [
+            Frame(Envelope(Payload(RaftMessageSerializer.FixedIdentifier, "q.s", [1]))),
+            Frame(Envelope(Payload(22, "p.hb", [1]))),
+            Frame(Envelope(Payload(6, string.Empty, Selection(heartbeat, "user", "raft-kv")))),
+            Frame(Envelope(heartbeat, sequence: 7)),
+            Field(1, [.. receipt, .. Field(2, Envelope(heartbeat))]),
+            Field(1, [.. Field(2, Envelope(heartbeat)), .. receipt]),
+        ];
+        Assert.All(others, static frame =>
+        {
+            Assert.Null(Rules(22).Check(frame, null, out var none));
+            Assert.True(none.Message.IsEmpty);
+        });
+    }
+
+    [Fact]
     public void Numbered_messages_and_receipts_are_refused_until_watches_are_opened()
     {
         var numbered = Frame(Envelope(Status, sequence: 8_000_000_000));
