@@ -9,7 +9,7 @@ using Raft.Benchmarks.Peers;
 using Raft.Benchmarks.Processes;
 using Raft.Benchmarks.Snapshots;
 
-// Whatever ends this process, the servers that it started end with it.
+// The servers that this process started end with it, however it ends.
 using var end = args is ["node" or "dotnext-node" or "kommander-node" or "hog", ..] ? null : ProcessGroup.EndWithThisProcess();
 try
 {

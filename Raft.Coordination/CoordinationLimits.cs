@@ -1,6 +1,6 @@
 namespace Raft.Coordination;
 
-/// <summary>What bounds the memory of a <see cref="Coordinator"/>. All servers must have the same.</summary>
+/// <summary>The bounds on the memory of a <see cref="Coordinator"/>. All servers must have the same.</summary>
 public sealed record CoordinationLimits
 {
     /// <summary>How many owners may live at a time.</summary>

@@ -10,7 +10,7 @@ namespace Raft.Coordination;
 /// before it (Hazelcast's FencedLock, Chubby's sequencer). Owners expire by the time in the log, which no step of a wall clock
 /// moves; what they held goes to the next in line, in the order in which they came.
 /// </summary>
-/// <param name="limits">What bounds its memory; null: the defaults.</param>
+/// <param name="limits">The bounds on its memory; null: the defaults.</param>
 public sealed class Coordinator(CoordinationLimits? limits = null) : IStateMachine, ITimedStateMachine, IRestoreObserver
 {
     // Tokens after an import go on from the time, in microseconds: so many are not given out in it.
@@ -68,9 +68,9 @@ public sealed class Coordinator(CoordinationLimits? limits = null) : IStateMachi
     public void OnRestored(long index) => _replaced = CoordinationState.Empty;
 
     /// <summary>
-    /// Who holds a lock now goes on counting on it, so it stays where it is; only the counters are those of the backup. A group
-    /// that was lost may have given out higher tokens after the backup. What the locks protect would refuse the new holders, or
-    /// take two for one.
+    /// A lock's present holder goes on counting on it, so the lock stays where it is; only the counters are those of the backup.
+    /// A group that was lost may have given out higher tokens after the backup. The protected resources would refuse the new
+    /// holders, or take two for one.
     /// </summary>
     /// <param name="timestamp">When the state was imported.</param>
     public void OnImported(long timestamp)
@@ -176,7 +176,7 @@ public sealed class Coordinator(CoordinationLimits? limits = null) : IStateMachi
             return new Expired();
         }
 
-        // Whatever the answer is: the same message may come once more, later than the claim's end.
+        // After any answer the same message may come once more, later than the claim's end.
         var isNew = acquire.Ticket == 0 || acquire.Ticket > owner.LastTicket;
         owner = acquire.Ticket == 0 ? owner.Remember(_now) : owner.Use(acquire.Ticket);
         _owners.Set(acquire.Owner, owner);

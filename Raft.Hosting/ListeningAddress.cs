@@ -17,8 +17,8 @@ internal static class ListeningAddress
     public static bool IsIn(Config config) => Has(config, "hostname") || Has(config, "port");
 
     /// <summary>
-    /// What a configuration leaves open of <c>akka.remote</c>. Behind a public address there may be another one to listen at,
-    /// which only the application knows.
+    /// The settings of <c>akka.remote</c> that a configuration leaves open. Behind a public address there may be another one to
+    /// listen at, which only the application knows.
     /// </summary>
     public static Config WhatIsOpenIn(Config config, Address? own)
     {

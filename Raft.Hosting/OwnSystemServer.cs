@@ -111,7 +111,7 @@ internal sealed class OwnSystemServer : IHostedLifecycleService
         }
         catch
         {
-            // Whoever tries again needs the port and the files.
+            // The next attempt needs the port and the files.
             system.Terminate().Wait();
             throw;
         }

@@ -135,8 +135,10 @@ public static class RaftHostingExtensions
     /// injected.
     /// </summary>
     /// <param name="services">The services.</param>
-    /// <param name="config">What <see cref="WithRaft(AkkaConfigurationBuilder, Config, Func{IStateMachine}, ChangeFeed?)"/>
-    /// takes, and <c>akka.remote</c> for where it listens if that is not what <c>raft.servers</c> says.</param>
+    /// <param name="config">
+    /// The settings that <see cref="WithRaft(AkkaConfigurationBuilder, Config, Func{IStateMachine}, ChangeFeed?)"/> takes, and
+    /// <c>akka.remote</c> for where it listens if that is not what <c>raft.servers</c> says.
+    /// </param>
     /// <param name="stateMachine">Makes a state machine without any state; called again after each restart of the node.</param>
     /// <param name="changes">The feed of the state machine's changes, for watchers; null: changes cannot be watched.</param>
     /// <remarks>

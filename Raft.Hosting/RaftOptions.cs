@@ -6,9 +6,9 @@ using Raft.Actors.Storage;
 namespace Raft.Hosting;
 
 /// <summary>
-/// The settings of a group that applications set most often, for <see cref="RaftHostingExtensions"/>. What is null stays as HOCON
-/// says. Values are checked together with HOCON's, and an error names the HOCON path. The class can be bound to a section of
-/// appsettings.json.
+/// The settings of a group that applications set most often, for <see cref="RaftHostingExtensions"/>. An option that is null
+/// stays as HOCON says. Values are checked together with HOCON's, and an error names the HOCON path. The class can be bound to a
+/// section of appsettings.json.
 /// </summary>
 public sealed class RaftOptions
 {

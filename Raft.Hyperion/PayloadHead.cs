@@ -4,7 +4,7 @@ using Raft.Actors.Serialization;
 namespace Raft.Hyperion;
 
 /// <summary>
-/// What stands in front of an object: a byte with the number of types with fields in it, and eight bytes for each.
+/// The head of an object: a byte with the number of types with fields in it, and eight bytes for each.
 /// </summary>
 internal readonly ref struct PayloadHead
 {

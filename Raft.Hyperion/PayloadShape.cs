@@ -9,7 +9,7 @@ using Raft.Actors.Serialization;
 namespace Raft.Hyperion;
 
 /// <summary>
-/// What Hyperion 0.12.2 writes after the name of a type: its fields in a row, or a count and that many values.
+/// The data that Hyperion 0.12.2 writes after the name of a type: its fields in a row, or a count and that many values.
 /// </summary>
 /// <param name="Type">The type.</param>
 /// <param name="Name">The type's name as Hyperion writes it.</param>

@@ -3,7 +3,7 @@ using System.Runtime.CompilerServices;
 namespace Raft.Hyperion;
 
 /// <summary>
-/// What Hyperion writes into: keeps up to a limit, counts on beyond it, and stops a walk through an object that goes
+/// The stream that Hyperion writes into: keeps up to a limit, counts on beyond it, and stops a walk through an object that goes
 /// in circles before it overflows the stack.
 /// </summary>
 internal sealed class PayloadStream(int limit) : Stream
@@ -13,7 +13,7 @@ internal sealed class PayloadStream(int limit) : Stream
     /// <summary>How many bytes were written in all, those beyond the limit included.</summary>
     public long Written { get; private set; }
 
-    /// <summary>What was written, up to the limit.</summary>
+    /// <summary>The written bytes, up to the limit.</summary>
     public ReadOnlyMemory<byte> Bytes => _buffer.AsMemory(0, (int)Math.Min(Written, limit));
 
     /// <inheritdoc />

@@ -60,7 +60,7 @@ internal sealed class PayloadTypes : ITypeFilter
     public IEnumerable<Type> Types => _shapes.Values.Select(static shape => shape.Type);
 
     /// <summary>
-    /// The types with fields. What has a count and values instead can be read by everyone who has the types of the values.
+    /// The types with fields. A collection has a count and values instead, and needs only the types of its values.
     /// </summary>
     public IEnumerable<PayloadShape> WithFields => _withFields.Values;
 

@@ -63,7 +63,7 @@ internal sealed class FrameBuffer(int maxFrame, bool littleEndian)
     }
 
     /// <summary>Takes the next frame if all of it is there.</summary>
-    /// <exception cref="InvalidDataException">What has been read is no frame, or too long.</exception>
+    /// <exception cref="InvalidDataException">The bytes are no frame, or the frame is too long.</exception>
     public bool TryTake(out ByteString payload)
     {
         payload = ByteString.Empty;
@@ -151,7 +151,7 @@ internal sealed class FrameBuffer(int maxFrame, bool littleEndian)
             return;
         }
 
-        // What waits is the beginning of a frame below LargeFrame, so it fits into the full size with room to spare.
+        // The waiting bytes are the beginning of a frame below LargeFrame, so it fits into the full size with room to spare.
         var isSmall = _end == _bytes.Length || waiting > FirstSize / 2;
         var bytes = isSmall && _bytes.Length < FullSize ? new byte[FullSize] : _bytes;
         _bytes.AsSpan(_start, waiting).CopyTo(bytes);

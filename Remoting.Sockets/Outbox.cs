@@ -2,13 +2,13 @@ using System.Buffers;
 
 namespace Remoting.Sockets;
 
-/// <summary>What became of a payload that was put into an <see cref="Outbox"/>.</summary>
+/// <summary>The fate of a payload that was put into an <see cref="Outbox"/>.</summary>
 internal enum Posting
 {
     /// <summary>Too much waits, or the connection ends.</summary>
     Refused,
 
-    /// <summary>Whoever is sending takes it along.</summary>
+    /// <summary>The thread that is sending takes it along.</summary>
     Taken,
 
     /// <summary>Nobody is sending: the caller must, until <see cref="Outbox.TryTake"/> has no more.</summary>
@@ -16,8 +16,8 @@ internal enum Posting
 }
 
 /// <summary>
-/// What a connection has yet to send. Any thread may post. One at a time sends; what is posted meanwhile leaves together.
-/// Frames wait in arrays of the pool: fresh memory costs many times more than a copy.
+/// The frames that a connection has yet to send. Any thread may post. One at a time sends; what is posted meanwhile leaves
+/// together. Frames wait in arrays of the pool: fresh memory costs many times more than a copy.
 /// </summary>
 /// <param name="maxBytes">So much may wait; then payloads are refused.</param>
 /// <param name="littleEndian">The order of the bytes of a frame's length.</param>

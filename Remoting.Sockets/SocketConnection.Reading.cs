@@ -127,7 +127,7 @@ public sealed partial class SocketConnection
     {
         while (_frames.TryTake(out var payload))
         {
-            // What comes after our own end is still read, so that the peer's writes are not answered by a reset.
+            // Bytes that come after our own end are still read, so that the peer's writes are not answered by a reset.
             if (!_isClosing && payload.Length > 0)
             {
                 listener.Notify(new InboundPayload(payload));

@@ -10,7 +10,7 @@ namespace Remoting.Sockets;
 
 /// <summary>
 /// A connection with another actor system. A message that is written while nothing is on its way is sent at once, on the
-/// writer's own thread. What is written meanwhile leaves together.
+/// writer's own thread. Frames that are written meanwhile leave together.
 /// </summary>
 public sealed partial class SocketConnection : AssociationHandle, IThreadPoolWorkItem
 {
@@ -67,7 +67,7 @@ public sealed partial class SocketConnection : AssociationHandle, IThreadPoolWor
     /// <summary>Whether anything has come from the peer.</summary>
     internal bool HasHeard => _hasHeard;
 
-    /// <summary>What it goes over.</summary>
+    /// <summary>Its socket.</summary>
     internal Socket Socket => _socket;
 
     /// <summary>Done when the connection has ended.</summary>
@@ -215,7 +215,7 @@ public sealed partial class SocketConnection : AssociationHandle, IThreadPoolWor
     }
 
     /// <summary>
-    /// What the peer's end of a connection means, if anything. It comes before the abort, which ends the rest.
+    /// The meaning of the peer's end of a connection, if it has one. It comes before the abort, which ends the rest.
     /// </summary>
     private void Explain(Exception? failure)
     {

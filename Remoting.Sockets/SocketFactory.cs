@@ -9,7 +9,7 @@ internal sealed class SocketFactory(SocketSettings settings)
 {
     /// <summary>A host as it stands in an address of Akka's: IPv6 in brackets.</summary>
     /// <param name="ip">Where the socket is.</param>
-    /// <param name="host">What it is called instead; null or empty for its own number.</param>
+    /// <param name="host">The name to use instead; null or empty for its own number.</param>
     public static string HostOf(IPAddress ip, string? host) =>
         string.IsNullOrEmpty(host) ? Text(ip) : IPAddress.TryParse(host, out var number) ? Text(number) : host;
 

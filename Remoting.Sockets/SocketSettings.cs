@@ -5,7 +5,7 @@ using Remoting.Sockets.Tls;
 
 namespace Remoting.Sockets;
 
-/// <summary>What <see cref="SocketTransport"/> takes from the section <c>akka.remote.dot-netty.tcp</c>.</summary>
+/// <summary>The settings that <see cref="SocketTransport"/> takes from the section <c>akka.remote.dot-netty.tcp</c>.</summary>
 internal sealed record SocketSettings
 {
     private const int SmallestFrame = 32_000;

@@ -49,7 +49,7 @@ public sealed class SocketTransport : Transport
     /// <summary>For an application that asks more of its peers' certificates.</summary>
     /// <param name="system">The actor system.</param>
     /// <param name="config">The section <c>akka.remote.dot-netty.tcp</c>.</param>
-    /// <param name="policy">What it asks; null: nothing.</param>
+    /// <param name="policy">Its demands; null: none.</param>
     /// <exception cref="ConfigurationException">A setting cannot be used; the message names it and says why.</exception>
     public SocketTransport(ActorSystem system, Config config, IPeerPolicy? policy)
     {
@@ -236,7 +236,7 @@ public sealed class SocketTransport : Transport
         }
         else if (failure is InvalidDataException)
         {
-            // Who sends no frames may come again and again, from ever new ports and with ever new lengths.
+            // A peer that sends no frames may come again and again, from ever new ports and with ever new lengths.
             var peer = connection.IsOutgoing ? remote.ToString() : $"from {remote.Host}";
             Tell(peer, $"the connection with {NameOf(remote)} is given up: {failure.Message}", kind: "no frames");
         }

@@ -5,7 +5,7 @@ using Raft.Actors.StateMachine;
 
 namespace Raft.Actors.Applying;
 
-/// <summary>What the state machine and its clients are given of payloads: bytes as they are, objects decoded.</summary>
+/// <summary>Reads payloads for the state machine and its clients: bytes as they are, objects decoded.</summary>
 /// <param name="codec">Decodes them.</param>
 internal sealed class PayloadReading(PayloadCodec codec)
 {

@@ -172,7 +172,7 @@ internal sealed partial class StateMachineActor(
             {
                 if (lastIndex > _lastApplied)
                 {
-                    // What stands before it is applied first.
+                    // The entries before it are applied first.
                     break;
                 }
 
@@ -184,7 +184,7 @@ internal sealed partial class StateMachineActor(
 
             if (entry.Kind == EntryKind.CompleteRestore && lastIndex > _lastApplied)
             {
-                // What stands before it is applied first, here too.
+                // The entries before it are applied first, here too.
                 break;
             }
 

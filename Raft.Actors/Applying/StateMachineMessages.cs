@@ -38,7 +38,7 @@ internal sealed record RunQueries(ImmutableArray<ClientQuery> Queries)
         new([new ClientQuery(query, client, staleness)]);
 }
 
-/// <summary>What a client wants to know.</summary>
+/// <summary>The client's query.</summary>
 /// <param name="Query">The query.</param>
 /// <param name="Client">The client.</param>
 /// <param name="Staleness">How old the answer may be, as the client is told.</param>
@@ -68,7 +68,7 @@ internal sealed record CommandDue(Apply Command);
 /// <param name="Index">The entry at which it threw, or the first one of the batch.</param>
 /// <param name="Term">The term of that entry.</param>
 /// <param name="LastIndex">The same entry, or the last one of the batch.</param>
-/// <param name="Cause">What it threw.</param>
+/// <param name="Cause">The exception.</param>
 internal sealed record StateMachineFault(long Index, long Term, long LastIndex, Exception Cause)
 {
     /// <summary>Which entry it is, for people and for <see cref="SkipEntry"/>.</summary>

@@ -12,7 +12,7 @@ namespace Raft.Actors.Client;
 /// <param name="number">Counts the client's requests.</param>
 /// <param name="request">The request.</param>
 /// <param name="way">By which way it goes.</param>
-/// <param name="user">Who gets the answer; null: the client's actor itself.</param>
+/// <param name="user">The actor that gets the answer; null: the client's actor itself.</param>
 /// <param name="deadline">When its time is over.</param>
 internal sealed class ClientCall(long number, IRaftRequest request, CallWay way, IActorRef? user, TimeSpan deadline)
 {
@@ -111,7 +111,7 @@ internal sealed class ClientCall(long number, IRaftRequest request, CallWay way,
             ? failure with { Outcome = Outcome.Unknown }
             : failure;
 
-    /// <summary>What is answered when the time is over.</summary>
+    /// <summary>The answer when the time is over.</summary>
     public DeadlinePassed OnDeadline()
     {
         var reason = _lastFailure?.Message ?? (Sent > 0 ? "no server answered"

@@ -7,7 +7,7 @@ namespace Raft.Actors.Client;
 /// The session keeps an answer until the client waits for nothing up to it, and it keeps only so many
 /// (<c>raft.sessions.max-answers</c>). So the client has no number under way that is so far above the lowest one. The answer
 /// that begins a session says how many it keeps. That may change while the session lives, and all sessions share one bound for
-/// bytes. Whoever is refused all the same takes half, and then one more for each round that went well, as TCP does.
+/// bytes. A client that is refused all the same takes half, and then one more for each round that went well, as TCP does.
 /// </remarks>
 internal sealed class ClientSessionState
 {

@@ -3,8 +3,8 @@ using Raft.Actors.Protocol;
 namespace Raft.Actors.Client;
 
 /// <summary>A group whose commands are of one type and are answered by another.</summary>
-/// <typeparam name="TCommand">What its state machine applies; listed in <c>raft.types</c>, or bytes.</typeparam>
-/// <typeparam name="TResult">What its state machine returns.</typeparam>
+/// <typeparam name="TCommand">The type of its commands; listed in <c>raft.types</c>, or bytes.</typeparam>
+/// <typeparam name="TResult">The type of its results.</typeparam>
 public interface IRaftGroup<in TCommand, TResult>
     where TCommand : notnull
 {

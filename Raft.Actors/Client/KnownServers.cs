@@ -15,7 +15,7 @@ internal sealed class KnownServers(Func<ImmutableArray<string>> contacts, int ne
     /// <summary>The leader's address; null: it is not known.</summary>
     public string? Leader { get; private set; }
 
-    /// <summary>Whom to ask; null: no server is known.</summary>
+    /// <summary>The server to ask; null: no server is known.</summary>
     public string? For(ClientCall call)
     {
         if (Leader is not null && call.IsForLeader)
@@ -27,7 +27,7 @@ internal sealed class KnownServers(Func<ImmutableArray<string>> contacts, int ne
         return all.IsEmpty ? null : all[_next++ % all.Length];
     }
 
-    /// <summary>Whoever does what only a leader can is the leader, whichever server was asked.</summary>
+    /// <summary>A server that does what only a leader can is the leader, whichever server was asked.</summary>
     public void LearnFromAnswer(ClientCall call, IActorRef sender)
     {
         if (!call.ProvesLeader || sender.IsNobody())
@@ -44,7 +44,7 @@ internal sealed class KnownServers(Func<ImmutableArray<string>> contacts, int ne
 
     /// <summary>A server has not done what it was asked, or is silent.</summary>
     /// <param name="address">The server.</param>
-    /// <param name="failure">What it said; null: nothing.</param>
+    /// <param name="failure">Its answer; null: nothing.</param>
     public void LearnFromFailure(string address, RaftFailure? failure)
     {
         if (failure is NotLeader { LeaderAddress: { } leader })

@@ -18,13 +18,13 @@ public sealed partial class RaftClient
     /// </summary>
     /// <param name="subscriber">The actor that is told; it belongs to this process.</param>
     /// <param name="from">The lowest index that is wanted; 0: what changes from now on.</param>
-    /// <param name="prefix">What the keys that are wanted begin with; empty: all.</param>
+    /// <param name="prefix">The prefix of the wanted keys; empty: all.</param>
     public void Watch(IActorRef subscriber, long from, ReadOnlyMemory<byte> prefix = default) =>
         Actor.Tell(new Watch(subscriber, from, prefix));
 
     /// <summary>Committed changes, as they come; ends by an exception, or when it is cancelled.</summary>
     /// <param name="from">The lowest index that is wanted; 0: what changes from now on.</param>
-    /// <param name="prefix">What the keys that are wanted begin with; empty: all.</param>
+    /// <param name="prefix">The prefix of the wanted keys; empty: all.</param>
     /// <param name="cancellation">Ends it.</param>
     /// <exception cref="RaftRequestException">
     /// The changes are forgotten (<see cref="ChangesForgotten"/>), or the group tells none (<see cref="InvalidRequest"/>).

@@ -222,10 +222,10 @@ public sealed partial class RaftClient
 /// <summary>A request was not carried out, or it is not known whether it was.</summary>
 public sealed class RaftRequestException(RaftFailure failure, Exception? cause = null) : Exception(failure.Message, cause)
 {
-    /// <summary>What the group, or the client, said.</summary>
+    /// <summary>The failure that the group, or the client, reported.</summary>
     public RaftFailure Failure { get; } = failure;
 
-    /// <summary>What may be concluded about the command.</summary>
+    /// <summary>The command's outcome, as far as it is known.</summary>
     public Outcome Outcome => Failure.Outcome;
 
     /// <summary>Whether the very same request can never succeed.</summary>

@@ -113,7 +113,7 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
         }
     }
 
-    // Who watches changes asks all the time, and waits for most of it at the server.
+    // A watcher asks all the time, and spends most of it waiting at the server.
     private CallWay WayOf(ClientRequest request) => request switch
     {
         { IsIdempotent: true } or { Request: ReadChanges } => CallWay.AtOnce,
@@ -124,7 +124,7 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
     /// <param name="request">The request.</param>
     /// <param name="way">By which way it goes.</param>
     /// <param name="timeout">How long it may take.</param>
-    /// <param name="user">Who gets the answer; null: this client.</param>
+    /// <param name="user">The actor that gets the answer; null: this client.</param>
     private void Start(IRaftRequest request, CallWay way, TimeSpan timeout, IActorRef? user)
     {
         var call = new ClientCall(++_lastNumber, request, way, user, Now + timeout);
@@ -237,7 +237,9 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
         SetAlarm(_calls.FindNext());
     }
 
-    /// <summary>No answer: the server may be cut off. What may not be sent twice goes on waiting for its answer.</summary>
+    /// <summary>
+    /// No answer: the server may be cut off. A request that may not be sent twice goes on waiting for its answer.
+    /// </summary>
     private void OnSilence(ClientCall call)
     {
         _servers.LearnFromFailure(call.Address, null);

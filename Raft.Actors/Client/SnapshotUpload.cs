@@ -3,8 +3,8 @@ using Raft.Actors.Protocol;
 namespace Raft.Actors.Client;
 
 /// <summary>
-/// Brings a snapshot's content to a group, which takes it as its state: begins, sends piece after piece, and completes. Who
-/// carries the steps to the group, repeats them and keeps the time is the caller's affair.
+/// Brings a snapshot's content to a group, which takes it as its state: begins, sends piece after piece, and completes. The
+/// caller carries the steps to the group, repeats them and keeps the time.
 /// </summary>
 internal static class SnapshotUpload
 {
@@ -12,7 +12,9 @@ internal static class SnapshotUpload
     public const int PieceBytes = 64 * 1024;
 
     /// <summary>Sends all steps, or those up to the first one that is not answered as it should be.</summary>
-    /// <param name="content">The content. What an earlier attempt has brought to the group is read as well, and left out.</param>
+    /// <param name="content">
+    /// The content. The bytes that an earlier attempt has brought to the group are read as well, and left out.
+    /// </param>
     /// <param name="bytes">How many bytes it has.</param>
     /// <param name="checksum">Its CRC-32C.</param>
     /// <param name="send">Carries a step to the group and gives its answer.</param>

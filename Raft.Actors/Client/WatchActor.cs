@@ -21,7 +21,7 @@ internal sealed class WatchActor(Watch watch, RaftClientSettings settings)
     public ITimerScheduler Timers { get; set; } = null!;
 
     /// <summary>Why a watch cannot begin; null: it can.</summary>
-    /// <param name="watch">What is asked for.</param>
+    /// <param name="watch">The request.</param>
     /// <param name="others">How many watches the client has.</param>
     /// <param name="settings">The client's settings.</param>
     public static string? WhyNot(Watch watch, int others, RaftClientSettings settings) => watch switch
@@ -129,7 +129,7 @@ internal sealed class WatchActor(Watch watch, RaftClientSettings settings)
     {
         if (_held is { } held && end.End != WatchEnd.TooSlow)
         {
-            // What is known is told first; the subscriber has room for it, as it has for the last word.
+            // The held changes go first; the subscriber has room for them, as it has for the last word.
             watch.Subscriber.Tell(new KeysChanged(held.Changes, held.Next), Self);
         }
 

@@ -12,7 +12,7 @@ namespace Raft.Actors.Client;
 /// <param name="Subscriber">The actor that is told. It belongs to this process, because nothing remote is ever watched; other
 /// processes have clients of their own. The watch ends when it stops.</param>
 /// <param name="From">The lowest index that is wanted; 0: what changes from now on.</param>
-/// <param name="Prefix">What the keys that are wanted begin with; empty: all.</param>
+/// <param name="Prefix">The prefix of the wanted keys; empty: all.</param>
 public sealed record Watch(IActorRef Subscriber, long From, ReadOnlyMemory<byte> Prefix = default);
 
 /// <summary>From a watch to its subscriber: it has begun.</summary>
@@ -51,7 +51,7 @@ public sealed record WatchEnded(long Next, WatchEnd End, string Reason)
 /// <summary>Why a watch has ended.</summary>
 public enum WatchEnd : byte
 {
-    /// <summary>What it would have told next is not remembered any more: compacted away, or too long ago.</summary>
+    /// <summary>Its next changes are forgotten: compacted away, or too long ago.</summary>
     Forgotten = 0,
 
     /// <summary>

@@ -3,7 +3,7 @@ using Akka.Actor;
 namespace Raft.Actors.Dispatch;
 
 /// <summary>To an actor that asked something: what was answered.</summary>
-/// <param name="Question">What it called the question.</param>
+/// <param name="Question">The asker's name for the question.</param>
 /// <param name="Answer">The answer. Its sender is this message's.</param>
 internal sealed record Answered(object Question, object Answer);
 
@@ -11,10 +11,10 @@ internal sealed record Answered(object Question, object Answer);
 /// Where the answers to one question of an actor come in. Servers' answers do not say what they answer, so each question has an
 /// address of its own, as with <c>Ask</c>. An actor for each would cost more than all the rest.
 /// </summary>
-/// <param name="asker">Who is told the answers.</param>
-/// <param name="question">What the asker calls the question.</param>
+/// <param name="asker">The actor that gets the answer.</param>
+/// <param name="question">The asker's name for the question.</param>
 /// <param name="client">For whom it asks (<see cref="NameClient"/>).</param>
-/// <param name="task">What waits in this process for what the asker will make of the answer; null: nothing.</param>
+/// <param name="task">The task in this process that waits for the asker's result; null: none.</param>
 internal sealed class AnswerRef(IActorRef asker, object question, ActorPath client, AnswerTask? task = null) : MinimalActorRef
 {
     private readonly Lock _gate = new();
@@ -43,7 +43,7 @@ internal sealed class AnswerRef(IActorRef asker, object question, ActorPath clie
     public static ActorPath NameClient(IActorRef asker, string name) =>
         ((IInternalActorRef)asker).Provider.TempContainer.Path / $"~{name}";
 
-    /// <summary>What comes from now on comes too late.</summary>
+    /// <summary>Any further answer comes too late.</summary>
     public void Close()
     {
         lock (_gate)

@@ -6,7 +6,7 @@ namespace Raft.Actors.Dispatch;
 /// The answer of an actor of this process, as a task. Akka's <c>Ask</c> gives each question a path that other systems can find.
 /// Nobody looks for this one.
 /// </summary>
-/// <param name="asked">Who is asked.</param>
+/// <param name="asked">The actor to ask.</param>
 /// <param name="isFinal">Whether something that others told whom was asked is the answer, whatever that one makes of it.</param>
 internal sealed class AnswerTask(IActorRef asked, Predicate<object> isFinal) : MinimalActorRef
 {
@@ -21,7 +21,7 @@ internal sealed class AnswerTask(IActorRef asked, Predicate<object> isFinal) : M
     /// <inheritdoc />
     public override IActorRefProvider Provider => ((IInternalActorRef)asked).Provider;
 
-    /// <summary>Who was asked has been told this, and may take a while until its turn comes.</summary>
+    /// <summary>The asked actor has been told this, and may take a while until its turn comes.</summary>
     public void Overhear(object message)
     {
         if (isFinal(message))

@@ -5,8 +5,8 @@ namespace Raft.Actors.Dispatch;
 
 /// <summary>
 /// An executor for Akka's dispatchers on .NET's thread pool (<c>executor = "Raft.Actors.Dispatch.ChainedExecutor,
-/// Raft.Actors"</c>). What an actor on it has others on it do is done after it, by the same thread, where Akka's own executor
-/// wakes another thread. It is for actors whose work is short.
+/// Raft.Actors"</c>). When an actor on it gives work to others on it, the same thread does that work next, where Akka's own
+/// executor wakes another thread. It is for actors whose work is short.
 /// </summary>
 internal sealed class ChainedExecutor(Config config, IDispatcherPrerequisites prerequisites)
     : ExecutorServiceConfigurator(config, prerequisites)

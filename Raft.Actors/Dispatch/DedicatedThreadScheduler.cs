@@ -211,7 +211,7 @@ internal sealed class DedicatedThreadScheduler : SchedulerBase, IDisposable
                     _timers.Dequeue();
                     if (timer.Interval is { } interval)
                     {
-                        // What was missed in a long pause is not made up for.
+                        // Runs that a long pause has missed are not made up for.
                         var next = key.Due + interval;
                         Add(timer, next > MonotonicClock ? next : Beat(MonotonicClock + interval, interval));
                     }

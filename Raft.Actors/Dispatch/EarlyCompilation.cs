@@ -28,7 +28,7 @@ internal static class EarlyCompilation
         "Akka.Actor", "Akka.Dispatch", "Akka.Event", "Akka.Remote",
     ];
 
-    /// <summary>What the compiler adds to each record, and elections do not call.</summary>
+    /// <summary>The methods that the compiler adds to each record, and elections do not call.</summary>
     private static readonly HashSet<string> Unused =
         ["ToString", "PrintMembers", "Equals", "GetHashCode", "op_Equality", "op_Inequality"];
 

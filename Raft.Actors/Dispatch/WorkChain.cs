@@ -4,8 +4,9 @@ using Akka.Dispatch;
 namespace Raft.Actors.Dispatch;
 
 /// <summary>
-/// What one thread does in a row. A message between servers sets off a chain of short work: the actor that it is for tells the
-/// node, the node its replicators. To wake a thread for each takes longer than the work. So the same thread does it all.
+/// The work that one thread does in a row. A message between servers sets off a chain of short work: the actor that it is for
+/// tells the node, the node its replicators. To wake a thread for each takes longer than the work. So the same thread does it
+/// all.
 /// </summary>
 /// <remarks>
 /// Work that may block (a journal's, a state machine's) has threads of its own, and comes last. A thread that another one can

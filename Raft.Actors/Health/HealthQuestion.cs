@@ -1,6 +1,6 @@
 namespace Raft.Actors.Health;
 
-/// <summary>What can be asked about a server's health.</summary>
+/// <summary>The questions about a server's health.</summary>
 internal enum HealthQuestion
 {
     /// <summary>Should the process go on? Not if only a restart can help. Quorum, disk and load do not matter.</summary>

@@ -2,7 +2,7 @@ using Raft.Actors.Protocol;
 
 namespace Raft.Actors.Health;
 
-/// <summary>What is wrong with a server, by its status, in words; null if nothing is.</summary>
+/// <summary>Words a server's problem from its status; null if it has none.</summary>
 internal static class HealthRules
 {
     public static string? WhyNotReady(RaftStatus status) => status switch

@@ -69,7 +69,7 @@ internal sealed class ServerHealth(ActorSystem system, string group, HealthLimit
         (HealthQuestion.Ready, RaftFailure failure) => failure.Message,
         (HealthQuestion.Ready, _) => $"the node answers with {answer.GetType().Name}, which is not a status",
 
-        // Whoever has no status is not ready, and that is told there.
+        // A server without a status is not ready, and the check of readiness says so.
         _ => null,
     };
 

@@ -67,7 +67,7 @@ internal sealed class JsonContract
     public static IEnumerable<Type> DerivedTypes(Type type) =>
         type.GetCustomAttributes<JsonDerivedTypeAttribute>(inherit: false).Select(static derived => derived.DerivedType);
 
-    /// <summary>What .NET says of an object that does not fit, without the place in the bytes.</summary>
+    /// <summary>The message of .NET about an object that does not fit, without the place in the bytes.</summary>
     public static string ReasonOf(Exception cause) => cause.Message.Split(" Path: ")[0];
 
     /// <summary>How a type is written and read.</summary>
@@ -266,7 +266,7 @@ internal sealed class JsonContract
             return;
         }
 
-        // What is only computed from the rest need not be in the log.
+        // A property that is only computed from the rest need not be in the log.
         for (var i = info.Properties.Count - 1; i >= 0; i--)
         {
             info.Properties[i].IsRequired = false;

@@ -5,8 +5,8 @@ using Raft.Actors.Telemetry;
 namespace Raft.Actors.Log;
 
 /// <summary>
-/// What a node still has to make durable, in order: one write is in flight, and what gathers meanwhile becomes the next (group
-/// commit). It also holds what may happen only afterwards: a vote's answer, a success to the leader.
+/// The events that a node still has to make durable, in order: one write is in flight, and the events that gather meanwhile
+/// become the next (group commit). It also holds what may happen only afterwards: a vote's answer, a success to the leader.
 /// </summary>
 /// <remarks>
 /// Events keep the order in which the node decided. Consecutive appends are merged into events of bounded size; the append that
@@ -196,8 +196,8 @@ internal sealed class JournalQueue(int maxEntriesPerEvent, long maxBytesPerEvent
     private readonly record struct Waiting(Action Action, object? Key);
 }
 
-/// <summary>What waits for a node's journal.</summary>
+/// <summary>The work that waits for a node's journal.</summary>
 /// <param name="Entries">Log entries that are not durable yet.</param>
 /// <param name="Others">Events without entries: changes of term or vote, snapshots.</param>
-/// <param name="Actions">What may happen only when they are durable, answers above all.</param>
+/// <param name="Actions">The actions that may happen only when they are durable, answers above all.</param>
 internal readonly record struct JournalQueueSize(int Entries, int Others, int Actions);

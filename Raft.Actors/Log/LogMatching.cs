@@ -21,7 +21,7 @@ internal static class LogMatching
             return LogMatch.Mismatch(conflictTerm: 0, conflictIndex: log.LastIndex + 1);
         }
 
-        // What lies below the base was committed before it was compacted away, and so equals the leader's.
+        // The entries below the base were committed before they were compacted away, and so equal the leader's.
         if (prevLogIndex >= log.BaseIndex && log.TermAt(prevLogIndex) is { } term && term != prevLogTerm)
         {
             return LogMatch.Mismatch(term, Math.Max(log.FirstIndexOfTermAtLeast(term), log.FirstIndex));
@@ -57,12 +57,12 @@ internal static class LogMatching
             }
         }
 
-        // Whatever the hint says, each mismatch moves the leader back, and never below the first index.
+        // Each mismatch moves the leader back, whatever the hint says, and never below the first index.
         return Math.Clamp(Math.Min(next, rejectedIndex), 1, log.LastIndex + 1);
     }
 }
 
-/// <summary>What <see cref="LogMatching.Check"/> found.</summary>
+/// <summary>The result of <see cref="LogMatching.Check"/>.</summary>
 /// <param name="IsMatch">Whether the log matches at the previous entry.</param>
 /// <param name="MatchIndex">On a match, the last index of the message: the logs are equal up to it once its entries are
 /// appended.</param>

@@ -10,7 +10,7 @@ internal sealed class LinePace(TimeSpan interval)
     private TimeSpan? _toldAt;
     private long _inSilence;
 
-    /// <summary>What a line adds about those that were left out; nothing if there were none.</summary>
+    /// <summary>The note that a line adds about those that were left out; nothing if there were none.</summary>
     public static string Others(long inSilence) =>
         inSilence == 0 ? string.Empty : $" ({inSilence} more of this kind since the last line)";
 

@@ -1,6 +1,6 @@
 namespace Raft.Actors.LogLines;
 
-/// <summary>What another process wrote, as a part of a line in the log: it harms no terminal and fills no disk.</summary>
+/// <summary>Another process's text, as a part of a line in the log: it harms no terminal and fills no disk.</summary>
 internal static class LogText
 {
     /// <summary>The longest text that is shown whole, in characters.</summary>

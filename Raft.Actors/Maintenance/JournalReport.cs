@@ -6,7 +6,7 @@ namespace Raft.Actors.Maintenance;
 /// <summary>An entry of a stored log, without its data.</summary>
 /// <param name="Index">Its place in the log.</param>
 /// <param name="Term">Its term.</param>
-/// <param name="Kind">What it means.</param>
+/// <param name="Kind">Its kind.</param>
 /// <param name="DataBytes">The length of its data, in bytes.</param>
 /// <param name="ExtensionBytes">The length of its extensions, in bytes.</param>
 /// <param name="Timestamp">When its leader appended it, in milliseconds since 1970 (UTC); 0 if no leader stamped it.</param>
@@ -27,10 +27,10 @@ public sealed record StoredConfiguration(long Index, Configuration Configuration
 
 /// <summary>Something in a journal that is not as it should be. A node that finds it takes no part in its group.</summary>
 /// <param name="SequenceNr">The event where it was found; 0 if it concerns the journal as a whole.</param>
-/// <param name="Description">What is wrong.</param>
+/// <param name="Description">The problem.</param>
 public sealed record JournalProblem(long SequenceNr, string Description);
 
-/// <summary>What the journal of a stopped server says, as far as it can be read.</summary>
+/// <summary>The content of a stopped server's journal, as far as it can be read.</summary>
 public sealed record JournalReport
 {
     /// <summary>The first event that is stored; 0 in an empty journal.</summary>
@@ -67,11 +67,11 @@ public sealed record JournalReport
     public ImmutableArray<StoredSnapshot> Snapshots { get; init; } = [];
 
     /// <summary>
-    /// What the server has found that keeps it out of its group until an operator decides; null if it takes part.
+    /// The finding that keeps the server out of its group until an operator decides; null if it takes part.
     /// </summary>
     public SafetyBroken? BrokenSafety { get; init; }
 
-    /// <summary>What is wrong with the journal, in its order.</summary>
+    /// <summary>The journal's problems, in its order.</summary>
     public required ImmutableArray<JournalProblem> Problems { get; init; }
 
     /// <summary>

@@ -10,7 +10,7 @@ namespace Raft.Actors.Maintenance;
 public sealed class RecoveryRefusedException(string message) : Exception(message);
 
 /// <summary>
-/// What is appended to the journal of a stopped server, so that it begins again as a member of another configuration
+/// The events to append to the journal of a stopped server, so that it begins again as a member of another configuration
 /// (hashicorp/raft's RecoverCluster): that configuration, as the log's next entry, in a later term. It is in force from when it
 /// is appended, and wins over each earlier one, in the log or in a snapshot. Everything in the log before it will be committed
 /// with it.
@@ -53,7 +53,7 @@ public sealed record RecoveryPlan
 
     /// <summary>Plans the recovery of a server.</summary>
     /// <param name="server">The server, whose log will be the group's.</param>
-    /// <param name="journal">What its journal holds.</param>
+    /// <param name="journal">The content of its journal.</param>
     /// <param name="next">The new configuration. The server must be one of its voters.</param>
     /// <exception cref="RecoveryRefusedException">The journal is empty or damaged, or the configuration cannot be.</exception>
     public static RecoveryPlan Make(ServerId server, JournalReport journal, Configuration next)

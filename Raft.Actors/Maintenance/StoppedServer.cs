@@ -56,7 +56,7 @@ public sealed class StoppedServer : IDisposable
         return new StoppedServer(storage, journal, isReadOnly: true);
     }
 
-    /// <summary>What a reader should know of how the journal was opened; null if there is nothing to say.</summary>
+    /// <summary>A note for the reader on how the journal was opened; null if there is nothing to say.</summary>
     public string? Note => _journal.Note;
 
     /// <summary>
@@ -105,7 +105,7 @@ public sealed class StoppedServer : IDisposable
     /// Appends a new configuration by way of the journal plugin that the server itself uses. When this returns it is durable,
     /// and the server may be started.
     /// </summary>
-    /// <param name="plan">What to append.</param>
+    /// <param name="plan">The events to append.</param>
     /// <param name="clock">Says when that was.</param>
     /// <exception cref="Exception">
     /// The journal failed. As it is one write, it was made or it was not: read the journal again.
@@ -122,7 +122,7 @@ public sealed class StoppedServer : IDisposable
     /// Lets the server take part again that has found the group's safety broken. When this returns it is durable, and the server
     /// may be started.
     /// </summary>
-    /// <param name="journal">What its journal holds.</param>
+    /// <param name="journal">The content of its journal.</param>
     /// <exception cref="Exception">The journal failed. As it is one write, it was made or it was not: read the journal
     /// again.</exception>
     public Task ReadmitAsync(JournalReport journal)
@@ -140,7 +140,7 @@ public sealed class StoppedServer : IDisposable
     /// server may be started from either.
     /// </summary>
     /// <param name="kind">How: <see cref="JournalKind.Sql"/> or <see cref="JournalKind.Segments"/>.</param>
-    /// <param name="journal">What its journal holds.</param>
+    /// <param name="journal">The content of its journal.</param>
     /// <returns>False if the journal was of that kind already.</returns>
     /// <exception cref="RaftConfigurationException">The journal is damaged, the server does not keep it in files of its own, or
     /// the disk failed. The server still has all that it had.</exception>

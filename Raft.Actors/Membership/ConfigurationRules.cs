@@ -6,16 +6,16 @@ using Raft.Actors.Protocol;
 namespace Raft.Actors.Membership;
 
 /// <summary>
-/// What a request for a change makes of a configuration (hashicorp/raft's <c>nextConfiguration</c>). Each step adds, removes,
-/// promotes or demotes at most one voter: that any majority before it and any majority after it share a server is what makes it
-/// safe (dissertation 4.1).
+/// Derives the next configuration from a request for a change (hashicorp/raft's <c>nextConfiguration</c>). Each step adds,
+/// removes, promotes or demotes at most one voter: that any majority before it and any majority after it share a server is what
+/// makes it safe (dissertation 4.1).
 /// </summary>
 internal static class ConfigurationRules
 {
     /// <summary>The first step of a change.</summary>
     /// <param name="current">The configuration in force.</param>
     /// <param name="currentIndex">The index of its entry.</param>
-    /// <param name="request">What is asked for.</param>
+    /// <param name="request">The request.</param>
     public static ConfigurationStep Step(Configuration current, long currentIndex, MembershipRequest request)
     {
         if (request.PreviousIndex > 0 && request.PreviousIndex != currentIndex)
@@ -115,7 +115,7 @@ internal static class ConfigurationRules
         : new ConfigurationStep(current.Without(id), false, null);
 }
 
-/// <summary>What comes of a request: the next configuration, nothing to change, or a refusal.</summary>
+/// <summary>The result of a request: the next configuration, nothing to change, or a refusal.</summary>
 /// <param name="Next">The configuration to append; null if the one in force has it already, or on a refusal.</param>
 /// <param name="Promotes">Whether the server will be promoted once it has caught up.</param>
 /// <param name="Refusal">Why nothing is changed; otherwise null.</param>

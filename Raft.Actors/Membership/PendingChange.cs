@@ -23,7 +23,7 @@ internal sealed class PendingChange(MembershipRequest request, IActorRef client)
     /// <summary>When the server was first seen to be close to the log; null before.</summary>
     public TimeSpan? CloseSince { get; set; }
 
-    /// <summary>What a promotion waits for, though the server has caught up; otherwise null.</summary>
+    /// <summary>The reason why a promotion waits, though the server has caught up; otherwise null.</summary>
     public string? Waits { get; set; }
 
     /// <summary>Which types of the log the server was seen to read.</summary>

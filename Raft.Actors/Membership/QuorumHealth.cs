@@ -15,7 +15,7 @@ internal static class QuorumHealth
     /// worse, and is how a group is mended.
     /// </summary>
     /// <param name="current">The configuration in force.</param>
-    /// <param name="next">What it is to become.</param>
+    /// <param name="next">The next configuration.</param>
     /// <param name="isHealthy">Whether a server can be counted on now. The leader is one of these.</param>
     public static string? WhyNot(Configuration current, Configuration next, Func<ServerId, bool> isHealthy)
     {

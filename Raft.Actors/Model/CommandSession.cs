@@ -12,7 +12,7 @@ namespace Raft.Actors.Model;
 /// </param>
 public sealed record CommandSession(long SessionId, long Sequence, long LowestUnanswered)
 {
-    /// <summary>What is wrong with the numbers; null if nothing is.</summary>
+    /// <summary>The problem with the numbers; null if there is none.</summary>
     internal string? Flaw =>
         SessionId <= 0 ? $"{SessionId} is no session's id"
         : Sequence <= 0 ? $"the sequence {Sequence} is not above zero"

@@ -2,7 +2,9 @@ using System.Collections.Immutable;
 
 namespace Raft.Actors.Model;
 
-/// <summary>What a node writes to its journal, which is its only source of truth (docs/architecture.md, Durability).</summary>
+/// <summary>
+/// An event that a node writes to its journal, which is its only source of truth (docs/architecture.md, Durability).
+/// </summary>
 internal interface IJournalEvent;
 
 /// <summary>The term changed, or a vote was cast in it (the persistent state of figure 3.1 besides the log).</summary>
@@ -37,7 +39,7 @@ internal sealed record EntriesAppended(ImmutableArray<LogEntry> Entries) : IJour
 /// it refuse such a journal, and so stay out too.
 /// </summary>
 /// <param name="CommitIndex">Up to here it knew entries to be committed.</param>
-/// <param name="Reason">What it has found, in words.</param>
+/// <param name="Reason">The finding, in words.</param>
 public sealed record SafetyBroken(long CommitIndex, string Reason) : IJournalEvent;
 
 /// <summary>An operator has decided that the server takes part again, whatever it knew to be committed.</summary>

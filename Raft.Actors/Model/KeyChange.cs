@@ -6,6 +6,6 @@ namespace Raft.Actors.Model;
 /// <param name="Value">The value that was set; null if the key was removed.</param>
 public sealed record KeyChange(long Index, ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte>? Value)
 {
-    /// <summary>What it takes in memory, roughly, in bytes.</summary>
+    /// <summary>Its size in memory, roughly, in bytes.</summary>
     internal int Size => 64 + Key.Length + (Value?.Length ?? 0);
 }

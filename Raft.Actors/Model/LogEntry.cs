@@ -2,7 +2,7 @@ using Raft.Actors.Log;
 
 namespace Raft.Actors.Model;
 
-/// <summary>What an entry of the log means. The numbers are part of the wire and journal formats.</summary>
+/// <summary>The meaning of an entry of the log. The numbers are part of the wire and journal formats.</summary>
 public enum EntryKind : byte
 {
     /// <summary>The entry that a leader appends at the start of its term (dissertation 6.4); it changes no state.</summary>
@@ -47,7 +47,7 @@ public enum EntryKind : byte
 /// </summary>
 /// <param name="Index">The entry's place in the log; the first is 1.</param>
 /// <param name="Term">The term of the leader that appended it.</param>
-/// <param name="Kind">What it means.</param>
+/// <param name="Kind">Its kind.</param>
 /// <param name="Data">The command, encoded; or the encoded configuration; or a step of a restore; empty for the other
 /// kinds.</param>
 /// <param name="Extensions">Bytes that travel beside a command and are not the state machine's (hashicorp's
@@ -62,13 +62,13 @@ internal sealed record LogEntry(
     ReadOnlyMemory<byte> Extensions,
     long Timestamp)
 {
-    /// <summary>What an entry costs beside its data and extensions, as an estimate for limits in bytes.</summary>
+    /// <summary>An entry's cost beside its data and extensions, as an estimate for limits in bytes.</summary>
     public const int Overhead = 48;
 
     /// <summary>The client session that a command belongs to, or that the entry is about; otherwise null.</summary>
     public CommandSession? Session { get; init; }
 
-    /// <summary>What caused it, on the leader that traces it. It is kept in memory only.</summary>
+    /// <summary>Its cause, on the leader that traces it. It is kept in memory only.</summary>
     internal string? TraceParent { get; init; }
 
     /// <summary>The entry's size as limits count it, in bytes.</summary>

@@ -1,7 +1,7 @@
 namespace Raft.Actors.Model;
 
 /// <summary>
-/// What a majority is: more than half of the voters. Any two majorities of the same voters share one (dissertation 3.6.3).
+/// A majority: more than half of the voters. Any two majorities of the same voters share one (dissertation 3.6.3).
 /// </summary>
 internal static class Quorum
 {

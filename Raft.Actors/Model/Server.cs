@@ -1,6 +1,6 @@
 namespace Raft.Actors.Model;
 
-/// <summary>What a server may do in a configuration (hashicorp/raft's <c>ServerSuffrage</c>).</summary>
+/// <summary>A server's rights in a configuration (hashicorp/raft's <c>ServerSuffrage</c>).</summary>
 public enum Suffrage : byte
 {
     /// <summary>Votes in elections and counts towards the quorum that commits an entry.</summary>

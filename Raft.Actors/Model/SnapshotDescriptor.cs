@@ -1,7 +1,7 @@
 namespace Raft.Actors.Model;
 
 /// <summary>
-/// What a snapshot holds, wherever it is stored: the state as it was when everything up to an index had been applied.
+/// A snapshot's content, wherever it is stored: the state as it was when everything up to an index had been applied.
 /// </summary>
 /// <param name="Index">The last entry that is in it.</param>
 /// <param name="Term">That entry's term.</param>
@@ -13,7 +13,7 @@ public sealed record SnapshotDescriptor(
     long Index, long Term, Configuration Configuration, long ConfigurationIndex, long Bytes, uint Checksum);
 
 /// <summary>A snapshot in this server's snapshot store, in chunks of equal length (the last one may be shorter).</summary>
-/// <param name="Content">What it holds.</param>
+/// <param name="Content">Its content.</param>
 /// <param name="Number">Counts this server's snapshots, the failed ones too, so that no two share a key in the store.</param>
 /// <param name="Chunks">How many chunks it has.</param>
 /// <param name="ChunkBytes">How long a chunk is, in bytes.</param>
@@ -23,7 +23,7 @@ public sealed record StoredSnapshot(SnapshotDescriptor Content, long Number, int
     public long Index => Content.Index;
 }
 
-/// <summary>What the library puts into the snapshot store; its own serializer writes it.</summary>
+/// <summary>A record that the library puts into the snapshot store; its own serializer writes it.</summary>
 internal interface ISnapshotRecord;
 
 /// <summary>A piece of a snapshot's content, as a row of the snapshot store. It is stored with a checksum.</summary>

@@ -13,7 +13,7 @@ internal sealed class ObserverList(string group, ServerId server, int limit, Ser
 {
     private readonly List<(IActorRef Observer, ObservationKinds Kinds)> _observers = [];
 
-    /// <summary>What is known to have happened, all in all.</summary>
+    /// <summary>The state after all known events.</summary>
     public ObservedState State { get; private set; } = ObservedState.Unknown(group, server);
 
     public int Count => _observers.Count;

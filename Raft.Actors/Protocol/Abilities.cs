@@ -6,8 +6,8 @@ using System.Text;
 namespace Raft.Actors.Protocol;
 
 /// <summary>
-/// What a server can read: it announces this to its leader, which takes no command that a voter is known not to read. Types are
-/// announced by a hash of their names, so that a long list stays far below a frame.
+/// The things that a server can read: it announces them to its leader, which takes no command that a voter is known not to read.
+/// Types are announced by a hash of their names, so that a long list stays far below a frame.
 /// </summary>
 internal sealed class Abilities
 {

@@ -74,7 +74,7 @@ public enum ReadConsistency : byte
     /// </summary>
     Linearizable = 0,
 
-    /// <summary>Whatever this node has applied; any node answers, at once, a partitioned one too.</summary>
+    /// <summary>The state that this node has applied; any node answers, at once, a partitioned one too.</summary>
     Stale = 1,
 
     /// <summary>
@@ -145,7 +145,7 @@ public sealed record Shutdown : IRaftRequest
 /// <summary>The command (or barrier) is committed and applied: done.</summary>
 /// <param name="Index">Its log index.</param>
 /// <param name="Term">The term it was appended in.</param>
-/// <param name="Result">What the state machine returned.</param>
+/// <param name="Result">The state machine's result.</param>
 public sealed record Applied(long Index, long Term, object? Result) : IRaftReply
 {
     /// <summary>As <see cref="Apply.ToString"/>.</summary>
@@ -154,7 +154,7 @@ public sealed record Applied(long Index, long Term, object? Result) : IRaftReply
 
 /// <summary>The answer to a <see cref="Read"/>.</summary>
 /// <param name="Index">The state that answered had applied the log up to here at least.</param>
-/// <param name="Result">What the state machine's query returned.</param>
+/// <param name="Result">The query's result.</param>
 public sealed record ReadResult(long Index, object? Result) : IRaftReply
 {
     /// <summary>As <see cref="Apply.ToString"/>.</summary>
@@ -302,5 +302,5 @@ public sealed record FollowerStatus(
 /// Stands for a request that arrived and could not be read: a type that is not listed, bytes that make no sense. The
 /// node logs it, answers <see cref="InvalidRequest"/> and changes nothing. Never sent.
 /// </summary>
-/// <param name="Reason">What was wrong with it.</param>
+/// <param name="Reason">The problem.</param>
 internal sealed record UnreadableRequest(string Reason) : IRaftRequest;

@@ -8,7 +8,7 @@ namespace Raft.Actors.Protocol;
 /// </summary>
 public sealed record DescribeServer : IRaftRequest;
 
-/// <summary>Who a server is, for discovery. It is a hint: nothing rests on it.</summary>
+/// <summary>A server's description of itself, for discovery. It is a hint: nothing rests on it.</summary>
 /// <param name="ServerId">The server.</param>
 /// <param name="Address">Its address, as it says.</param>
 /// <param name="BootstrapExpect">Its <c>raft.discovery.bootstrap-expect</c>.</param>

@@ -13,7 +13,7 @@ public sealed record ReadSnapshot(long Number, long Offset) : IRaftRequest;
 
 /// <summary>A piece of a snapshot's content.</summary>
 /// <param name="Number">The snapshot's number, for the next piece.</param>
-/// <param name="Content">What the snapshot holds.</param>
+/// <param name="Content">The snapshot's content.</param>
 /// <param name="Offset">Where in the content the piece begins, in bytes.</param>
 /// <param name="Bytes">The piece; empty only at the end.</param>
 public sealed record SnapshotPiece(long Number, SnapshotDescriptor Content, long Offset, ReadOnlyMemory<byte> Bytes) : IRaftReply;

@@ -2,7 +2,7 @@ using Raft.Actors.Model;
 
 namespace Raft.Actors.Protocol;
 
-/// <summary>What a client may conclude from an answer about its command.</summary>
+/// <summary>The conclusion that a client may draw from an answer about its command.</summary>
 public enum Outcome : byte
 {
     /// <summary>The command is committed and applied.</summary>
@@ -19,7 +19,7 @@ public enum Outcome : byte
 /// <param name="Outcome">Which of the two.</param>
 public abstract record RaftFailure(Outcome Outcome) : IRaftReply
 {
-    /// <summary>What was wrong and what to do, in one sentence.</summary>
+    /// <summary>The problem and its remedy, in one sentence.</summary>
     public abstract string Message { get; }
 
     /// <summary>
@@ -78,7 +78,7 @@ public sealed record TooLarge(long Size, long Limit) : RaftFailure(Outcome.NotDo
 }
 
 /// <summary>The request itself is at fault: a type that is not listed, bytes that cannot be read, a null.</summary>
-/// <param name="Reason">What is wrong with it.</param>
+/// <param name="Reason">The problem.</param>
 public sealed record InvalidRequest(string Reason) : RaftFailure(Outcome.NotDone)
 {
     /// <inheritdoc />
@@ -128,7 +128,7 @@ public sealed record ConfigurationRefused(string Reason) : RaftFailure(Outcome.N
 }
 
 /// <summary>The node's journal failed, refused a write or hangs.</summary>
-/// <param name="Reason">What the journal said.</param>
+/// <param name="Reason">The journal's error.</param>
 /// <param name="Outcome">Unknown for a command that was in the log already.</param>
 public sealed record StorageFailed(string Reason, Outcome Outcome) : RaftFailure(Outcome)
 {
@@ -138,7 +138,7 @@ public sealed record StorageFailed(string Reason, Outcome Outcome) : RaftFailure
 
 /// <summary>The state machine threw, on a command (which is committed) or on a query.</summary>
 /// <param name="Index">The command's index; 0 for a query.</param>
-/// <param name="Reason">What it said.</param>
+/// <param name="Reason">Its error.</param>
 /// <param name="Outcome">Unknown for a command; not done for a query.</param>
 public sealed record StateMachineFailed(long Index, string Reason, Outcome Outcome) : RaftFailure(Outcome)
 {
@@ -173,7 +173,7 @@ public sealed record Unavailable(string Reason) : RaftFailure(Outcome.NotDone)
 /// <summary>A client's time was over before the group had answered. Only a client says so, never a node.</summary>
 /// <param name="Outcome">Not done if every copy that was sent was refused, or no copy was sent; otherwise unknown.</param>
 /// <param name="Attempts">How often the request was sent.</param>
-/// <param name="Reason">What was heard last.</param>
+/// <param name="Reason">The last answer that was heard.</param>
 public sealed record DeadlinePassed(Outcome Outcome, int Attempts, string Reason) : RaftFailure(Outcome)
 {
     /// <inheritdoc />

@@ -65,13 +65,13 @@ public sealed record GetConfiguration : IRaftRequest;
 public sealed record ConfigurationInfo(long Index, Configuration Configuration, bool IsCommitted) : IRaftReply
 {
     /// <summary>
-    /// What the node knows of the members: of itself, and of the others if it leads. Empty from a version that says nothing of
+    /// The node's view of the members: of itself, and of the others if it leads. Empty from a version that says nothing of
     /// them.
     /// </summary>
     public ImmutableArray<MemberStatus> Members { get; init; } = [];
 }
 
-/// <summary>What a member has announced to its leader.</summary>
+/// <summary>A member's announcement to its leader.</summary>
 /// <param name="ServerId">The member.</param>
 public sealed record MemberStatus(ServerId ServerId)
 {
@@ -100,7 +100,7 @@ public sealed record MemberStatus(ServerId ServerId)
     /// <summary>Why it serves no client; null if it serves, or if nothing is known.</summary>
     public string? NotServing { get; init; }
 
-    /// <summary>What the promotion of a server waits for that has caught up and will vote; otherwise null.</summary>
+    /// <summary>The reason why a server that has caught up still waits for its vote; otherwise null.</summary>
     public string? WaitsToVote { get; init; }
 }
 

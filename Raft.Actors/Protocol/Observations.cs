@@ -4,7 +4,7 @@ using Raft.Actors.Model;
 
 namespace Raft.Actors.Protocol;
 
-/// <summary>What an observer wants to be told of.</summary>
+/// <summary>The kinds of events that an observer wants.</summary>
 [Flags]
 public enum ObservationKinds
 {
@@ -41,7 +41,7 @@ public enum ObservationKinds
 /// own to ask.
 /// </remarks>
 /// <param name="Observer">The actor that is told; it belongs to this actor system.</param>
-/// <param name="Kinds">What it is told of.</param>
+/// <param name="Kinds">The kinds of events that it gets.</param>
 public sealed record Observe(IActorRef Observer, ObservationKinds Kinds = ObservationKinds.All)
     : INoSerializationVerificationNeeded;
 
@@ -53,12 +53,12 @@ public sealed record StopObserving(IActorRef Observer) : INoSerializationVerific
 /// <param name="Reason">Why.</param>
 public sealed record ObservationRefused(string Reason) : INoSerializationVerificationNeeded;
 
-/// <summary>What an observer is told. It is sent when the node has done it, which does not mean that it is durable.</summary>
+/// <summary>A message to an observer. It is sent when the node has done it, which does not mean that it is durable.</summary>
 /// <param name="Group">The group.</param>
 /// <param name="ServerId">The server at which it was seen.</param>
 public abstract record RaftObservation(string Group, ServerId ServerId) : INoSerializationVerificationNeeded
 {
-    /// <summary>What kind it is; <see cref="ObservationKinds.None"/> for the present state.</summary>
+    /// <summary>Its kind; <see cref="ObservationKinds.None"/> for the present state.</summary>
     public abstract ObservationKinds Kind { get; }
 }
 
@@ -127,7 +127,7 @@ public sealed record HeartbeatResumed(string Group, ServerId ServerId, ServerId 
     public override ObservationKinds Kind => ObservationKinds.Heartbeats;
 }
 
-/// <summary>What is being done with a snapshot.</summary>
+/// <summary>The work that is under way on a snapshot.</summary>
 public enum SnapshotActivity : byte
 {
     /// <summary>The server has begun to take one of its own state.</summary>
@@ -157,7 +157,7 @@ public enum SnapshotActivity : byte
 /// </summary>
 /// <param name="Group">The group.</param>
 /// <param name="ServerId">The server.</param>
-/// <param name="Activity">What is done with it.</param>
+/// <param name="Activity">The work on it.</param>
 /// <param name="Peer">The server to or from which it is sent; none for a snapshot of the server's own state.</param>
 /// <param name="Index">The last entry that is in it; 0 while that is not known.</param>
 /// <param name="BytesDone">How much is done, in bytes.</param>

@@ -4,7 +4,7 @@ using Raft.Actors.Model;
 namespace Raft.Actors.Protocol;
 
 /// <summary>
-/// What every message between the servers of a group begins with. Its layout on the wire never changes, so that a receiver of
+/// The beginning of every message between the servers of a group. Its layout on the wire never changes, so that a receiver of
 /// any version can say whom it refuses and why.
 /// </summary>
 /// <param name="Version">The version of the protocol; see <see cref="ProtocolVersion"/>.</param>
@@ -60,7 +60,7 @@ internal interface IPeerAnswer : IPeerMessage;
 /// A message whose version this library does not know: only its header could be read. It is refused and logged.
 /// </summary>
 /// <param name="Header">The header.</param>
-/// <param name="Manifest">What kind of message it claims to be.</param>
+/// <param name="Manifest">The kind of message that it claims to be.</param>
 internal sealed record UnknownVersionMessage(PeerHeader Header, string Manifest) : IPeerMessage
 {
     /// <inheritdoc />
@@ -123,7 +123,7 @@ internal sealed record AppendEntries(
     ImmutableArray<LogEntry> Entries,
     long LeaderCommit) : IPeerMessage
 {
-    /// <summary>What caused one of the entries (<see cref="Apply.TraceParent"/>); null: none is traced.</summary>
+    /// <summary>The cause of one of the entries (<see cref="Apply.TraceParent"/>); null: none is traced.</summary>
     public string? TraceParent { get; init; }
 
     /// <inheritdoc />
@@ -179,7 +179,7 @@ internal sealed record HeartbeatResponse(PeerHeader Header, long Sequence) : IPe
     /// </summary>
     public ulong? AbilitiesDigest { get; init; }
 
-    /// <summary>What the follower can read, if the leader does not know it yet; otherwise null.</summary>
+    /// <summary>The follower's abilities, if the leader does not know them yet; otherwise null.</summary>
     public Abilities? Abilities { get; init; }
 
     /// <summary>Why the follower serves no client (for example, its state machine has no state); null if it serves.</summary>

@@ -30,7 +30,7 @@ public sealed record ReloadSettings : IRaftRequest
     /// <summary>As <see cref="SnapshotSettings.ThresholdBytes"/>, in bytes.</summary>
     public long? SnapshotThresholdBytes { get; init; }
 
-    /// <summary>As <see cref="SnapshotSettings.TrailingEntries"/>. What was compacted does not come back.</summary>
+    /// <summary>As <see cref="SnapshotSettings.TrailingEntries"/>. Compacted entries do not come back.</summary>
     public long? TrailingEntries { get; init; }
 
     /// <summary>As <see cref="SnapshotSettings.TrailingBytes"/>, in bytes.</summary>

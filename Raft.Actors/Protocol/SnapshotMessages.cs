@@ -28,7 +28,7 @@ public sealed record SnapshotNotTaken(string Reason) : RaftFailure(Outcome.NotDo
 /// </summary>
 /// <param name="Header">The term is the leader's.</param>
 /// <param name="Sequence">Counts the messages of one transfer; the answer repeats it.</param>
-/// <param name="Content">What the snapshot holds; the same in each of its messages.</param>
+/// <param name="Content">The snapshot's content; the same in each of its messages.</param>
 /// <param name="Offset">Where in the content the piece begins, in bytes.</param>
 /// <param name="Bytes">The piece; empty in a message that only asks how far the follower is.</param>
 internal sealed record InstallSnapshot(

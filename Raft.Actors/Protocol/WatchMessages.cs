@@ -12,7 +12,7 @@ namespace Raft.Actors.Protocol;
 /// <param name="From">The lowest index that is wanted; 0: what changes from now on. Then the answer has no changes, and its
 /// <see cref="ChangesRead.Next"/> is after everything that was committed before. The server asks the leader for that; without a
 /// leader the answer is <see cref="NotLeader"/>.</param>
-/// <param name="Prefix">What the keys that are wanted begin with; empty: all.</param>
+/// <param name="Prefix">The prefix of the wanted keys; empty: all.</param>
 public sealed record ReadChanges(long From, ReadOnlyMemory<byte> Prefix) : IRaftRequest
 {
     /// <summary>Longer waits are cut to this (a minute).</summary>
@@ -22,7 +22,7 @@ public sealed record ReadChanges(long From, ReadOnlyMemory<byte> Prefix) : IRaft
     public TimeSpan Wait { get; init; }
 }
 
-/// <summary>What has changed.</summary>
+/// <summary>The changes.</summary>
 /// <param name="Next">From where to go on: there is nothing more below it.</param>
 /// <param name="Changes">The changes, in the order of their indexes, some at a time; empty if nothing came in time.</param>
 public sealed record ChangesRead(long Next, ImmutableArray<KeyChange> Changes) : IRaftReply;

@@ -9,7 +9,9 @@ namespace Raft.Actors.Remoting;
 /// </summary>
 internal static class FrameSizeCheck
 {
-    /// <summary>What a message needs beside its entries: its own header, actor paths, the envelope of Akka.Remote.</summary>
+    /// <summary>
+    /// The room that a message needs beside its entries: its own header, actor paths, the envelope of Akka.Remote.
+    /// </summary>
     public const int Overhead = 4 * 1024;
 
     /// <summary>Compares a node's limits with the frame size of each transport of its actor system.</summary>

@@ -16,8 +16,8 @@ public static class RaftRemoting
 
     /// <summary>
     /// The settings (remoting.conf, which gives the reasons): a broken connection is soon tried again, a silent one is given
-    /// up, and each side writes on a connection of its own. What comes in passes the door (<c>raft.door</c> in reference.conf),
-    /// which lets in what a group needs. Use it as a fallback of the actor system's configuration;
+    /// up, and each side writes on a connection of its own. Each incoming frame passes the door (<c>raft.door</c> in
+    /// reference.conf), which lets in what a group needs. Use it as a fallback of the actor system's configuration;
     /// <c>WithRaft</c> of the package Raft.Hosting does so.
     /// </summary>
     /// <remarks>

@@ -82,7 +82,7 @@ internal sealed class RaftTransport : Transport
     /// <inheritdoc />
     public override Task<bool> ManagementCommand(object message) => _inner.ManagementCommand(message);
 
-    /// <summary>What <c>raft.tls</c> asks for is not passed over in silence.</summary>
+    /// <summary>No demand of <c>raft.tls</c> is passed over in silence.</summary>
     private static void Require(IdentitySettings identity, DoorSettings door, bool isSecure)
     {
         if (!identity.AuthorityFiles.IsEmpty && !isSecure)

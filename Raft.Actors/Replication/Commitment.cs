@@ -16,7 +16,7 @@ internal sealed class Commitment
     /// <summary>Begins the count of a term.</summary>
     /// <param name="voters">The voters of the configuration in force.</param>
     /// <param name="startIndex">The first index of the leader's own term.</param>
-    /// <param name="commitIndex">What the leader knew to be committed before.</param>
+    /// <param name="commitIndex">The leader's commit index so far.</param>
     public Commitment(ImmutableArray<ServerId> voters, long startIndex, long commitIndex)
     {
         StartIndex = startIndex;

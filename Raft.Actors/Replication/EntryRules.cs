@@ -51,7 +51,7 @@ internal static class EntryRules
         return null;
     }
 
-    /// <summary>What the node itself reads of an entry as soon as it is in the log.</summary>
+    /// <summary>The part of an entry that the node itself reads as soon as the entry is in the log.</summary>
     private static string? WhyUnreadable(LogEntry entry)
     {
         if (entry.Kind is not (EntryKind.Configuration or EntryKind.SkipEntry))

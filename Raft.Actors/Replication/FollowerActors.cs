@@ -39,7 +39,7 @@ internal sealed class FollowerActors(Server server, IActorRef replicator, IActor
     /// <summary>The journal that it was last heard with, by whichever answer.</summary>
     public JournalIdentity KnownJournal => Journal.IsNone ? Progress?.Journal ?? default : Journal;
 
-    /// <summary>What it has announced that it can read; null if it has announced nothing in this term.</summary>
+    /// <summary>Its announced abilities; null if it has announced nothing in this term.</summary>
     public Abilities? Abilities { get; private set; }
 
     /// <summary>Why it serves no client, as it said with its last answer; null if it does, or has not said so.</summary>
@@ -54,7 +54,7 @@ internal sealed class FollowerActors(Server server, IActorRef replicator, IActor
     /// <summary>When it last answered a heartbeat, with whatever journal; null before it did.</summary>
     public TimeSpan? HeardAt { get; private set; }
 
-    /// <summary>What the replicator said last.</summary>
+    /// <summary>The replicator's last report.</summary>
     public FollowerProgress? Progress { get; set; }
 
     /// <summary>Whether it has denied what it had confirmed, and still has its vote for that.</summary>

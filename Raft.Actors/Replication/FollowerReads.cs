@@ -47,7 +47,7 @@ internal sealed class FollowerReads<T>(long firstSequence)
     public bool IsDue(TimeSpan now, TimeSpan patience) =>
         _wanted > _answered && (_asked == _answered || _isLost || now - _sent[_asked % Remembered].SentAt >= patience);
 
-    /// <summary>What was asked will not be answered: another server leads.</summary>
+    /// <summary>The open questions will not be answered: another server leads.</summary>
     public void Lose() => _isLost = true;
 
     /// <summary>A question is sent now; returns its number.</summary>

@@ -39,7 +39,7 @@ internal sealed class LeaderLease
     /// <param name="server">The server.</param>
     /// <param name="hasConfirmed">Whether it has confirmed entries in this term.</param>
     /// <param name="now">The time.</param>
-    /// <param name="within">What counts as of late.</param>
+    /// <param name="within">The time that counts as recent.</param>
     public bool IsHeard(ServerId server, bool hasConfirmed, TimeSpan now, TimeSpan within) =>
         (LastContact(server) ?? (hasConfirmed ? _startedAt : null)) is { } contact && now - contact <= within;
 

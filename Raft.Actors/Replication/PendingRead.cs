@@ -23,9 +23,9 @@ internal sealed record PendingRead(object? Query, IActorRef Client, TimeSpan Sin
     /// <summary>The question of another server that wants to answer reads itself; null where a client asks.</summary>
     public RequestReadIndex? Asked { get; init; }
 
-    /// <summary>What a client asks.</summary>
+    /// <summary>The client's query.</summary>
     /// <param name="read">The read.</param>
-    /// <param name="client">Who is answered.</param>
+    /// <param name="client">The actor that gets the answer.</param>
     /// <param name="now">The time.</param>
     /// <param name="settings">How long it may wait, and how far behind its answer may be, where the client does not say.</param>
     public static PendingRead Of(Read read, IActorRef client, TimeSpan now, ReadSettings settings)

@@ -60,7 +60,7 @@ internal sealed class Progress
     /// Why an answer cannot be one of the follower's; null if it can. It answers what was sent, and confirms no more.
     /// </summary>
     /// <param name="sequence">The sequence that it repeats.</param>
-    /// <param name="matchIndex">What it confirms; 0 if it confirms nothing.</param>
+    /// <param name="matchIndex">The index that it confirms; 0 if it confirms nothing.</param>
     public string? WhyNot(long sequence, long matchIndex) =>
         sequence <= 0 || sequence > _sequence ? $"it answers message {sequence}, and {_sequence} were sent"
         : matchIndex < 0 || matchIndex > _lastSent
@@ -151,7 +151,7 @@ internal sealed class Progress
         }
     }
 
-    /// <summary>What is on its way counts as lost: probes again from the last index that is known to match.</summary>
+    /// <summary>The messages under way count as lost: probes again from the last index that is known to match.</summary>
     public void Lost() => Probe(MatchIndex + 1);
 
     /// <summary>
@@ -175,7 +175,7 @@ internal sealed class Progress
     private readonly record struct Message(long Sequence, long PrevLogIndex, long MatchIndex, TimeSpan SentAt);
 }
 
-/// <summary>What a follower's mismatch means.</summary>
+/// <summary>The meaning of a follower's mismatch.</summary>
 internal enum Rejection : byte
 {
     /// <summary>It answers a message that counts no more.</summary>

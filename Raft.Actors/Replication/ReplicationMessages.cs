@@ -43,7 +43,7 @@ internal sealed record HeartbeatPace(TimeSpan Interval, TimeSpan Silence);
 /// <param name="Term">The leader's term.</param>
 /// <param name="Round">The round.</param>
 /// <param name="SentAt">When the heartbeat was sent.</param>
-/// <param name="Abilities">What the follower has announced that it can read; null if it has announced nothing.</param>
+/// <param name="Abilities">The follower's announced abilities; null if it has announced nothing.</param>
 /// <param name="NotServing">Why the follower serves no client; null if it does.</param>
 /// <param name="State">How far its state machine is; null if it does not say.</param>
 internal sealed record HeartbeatAcknowledged(

@@ -158,7 +158,7 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
         SendWhatIsDue();
     }
 
-    /// <summary>What was known is known of the journal that was lost; nothing is known of the other one.</summary>
+    /// <summary>The progress so far belongs to the journal that was lost; nothing is known of the other one.</summary>
     private void NoteJournal(JournalIdentity journal)
     {
         if (_journal is { } known && known != journal)

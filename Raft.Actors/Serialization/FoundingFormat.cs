@@ -2,7 +2,7 @@ using Raft.Actors.Protocol;
 
 namespace Raft.Actors.Serialization;
 
-/// <summary>What servers say to one another before there is a group; see <see cref="PeerFormat"/>.</summary>
+/// <summary>The messages between servers before there is a group; see <see cref="PeerFormat"/>.</summary>
 internal static class FoundingFormat
 {
     public static void Write(ref WireWriter writer, RequestFounding message) =>

@@ -7,7 +7,8 @@ namespace Raft.Actors.Serialization;
 /// <summary>A type whose objects are carried by name.</summary>
 /// <param name="Name">Its name, as it stands in payloads.</param>
 /// <param name="Hash">
-/// What stands for the type in announcements (<see cref="Abilities"/>). It covers all that a reader must share with the writer.
+/// The hash that stands for the type in announcements (<see cref="Abilities"/>). It covers all that a reader must share with the
+/// writer.
 /// </param>
 internal record CarriedType(string Name, ulong Hash)
 {
@@ -18,7 +19,7 @@ internal record CarriedType(string Name, ulong Hash)
     }
 }
 
-/// <summary>What a package adds: another way to write objects.</summary>
+/// <summary>A package's addition: another way to write objects.</summary>
 internal interface IObjectFormats
 {
     /// <summary>A format for these types, and what goes without saying.</summary>
@@ -40,6 +41,6 @@ internal interface IObjectFormat
     object Read(ReadOnlyMemory<byte> bytes);
 
     /// <summary>The types that a reader of an object must have, also where they are not listed here.</summary>
-    /// <param name="bytes">What <see cref="Write"/> made, here or on another server.</param>
+    /// <param name="bytes">The bytes that <see cref="Write"/> made, here or on another server.</param>
     IReadOnlyList<CarriedType> TypesIn(ReadOnlySpan<byte> bytes);
 }

@@ -114,7 +114,7 @@ internal static class JournalFormat
         return new SafetyRestored();
     }
 
-    /// <summary>What an event says, after its version and without its checksum; both are checked.</summary>
+    /// <summary>An event's fields, after its version and without its checksum; both are checked.</summary>
     private static WireReader Body(ref WireReader reader)
     {
         CheckVersion(reader.Byte(), Version, "a journal event");

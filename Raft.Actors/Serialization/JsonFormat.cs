@@ -166,7 +166,7 @@ internal sealed class JsonFormat : IObjectFormat
     }
 
     /// <param name="Name">The type's name in payloads.</param>
-    /// <param name="Element">What is announced: the type itself, or the one that a list or an array has.</param>
+    /// <param name="Element">The announced type: the type itself, or the one that a list or an array has.</param>
     /// <param name="Info">How it is written and read.</param>
     /// <param name="HasDerived">Whether objects in it may name a derived type.</param>
     private sealed record JsonType(string Name, CarriedType Element, JsonTypeInfo Info, bool HasDerived)

@@ -4,7 +4,7 @@ using Raft.Actors.LogLines;
 
 namespace Raft.Actors.Serialization;
 
-/// <summary>What was sent in the place of a message of ours and makes no sense. No actor takes it.</summary>
+/// <summary>Stands for bytes that came as a message of ours and make no sense. No actor takes it.</summary>
 internal sealed record MalformedMessage;
 
 /// <summary>
@@ -19,8 +19,8 @@ internal sealed class MalformedMessages(ActorSystem? system)
     private readonly LineLimit<string> _limit = new(TimeProvider.System);
 
     /// <summary>The message. The line is logged if it is time for one.</summary>
-    /// <param name="manifest">What it claims to be.</param>
-    /// <param name="reason">What is wrong with it.</param>
+    /// <param name="manifest">The kind of message that it claims to be.</param>
+    /// <param name="reason">The problem.</param>
     public MalformedMessage Of(string manifest, string reason)
     {
         // A kind that is not known could be any: all of them are one.

@@ -30,7 +30,7 @@ internal sealed class MessageFormat
         SizeHint = sizeHint ?? (static _ => 0);
     }
 
-    /// <summary>What stands for the type on the wire and in the journal. Never given to another type.</summary>
+    /// <summary>The name that stands for the type on the wire and in the journal. Never given to another type.</summary>
     public string Manifest { get; }
 
     public Type Type { get; }

@@ -19,10 +19,10 @@ namespace Raft.Actors.Serialization;
 /// </remarks>
 internal static class MessageTable
 {
-    /// <summary>What the manifests of messages between servers begin with.</summary>
+    /// <summary>The prefix of the manifests of messages between servers.</summary>
     public const string PeerPrefix = "p.";
 
-    /// <summary>What the manifests of requests begin with.</summary>
+    /// <summary>The prefix of the manifests of requests.</summary>
     public const string RequestPrefix = "q.";
 
     /// <summary>

@@ -62,7 +62,7 @@ internal sealed class PayloadCodec
         ResolveTypes(config.GetStringList("raft.types", [])),
         formats: [.. config.GetStringList("raft.object-formats", []).Select(FormatOf)]);
 
-    /// <summary>What this process reads with this codec, as that version of the library.</summary>
+    /// <summary>The abilities of this process with this codec, as that version of the library.</summary>
     internal Abilities AbilitiesOf(string software) => new(
         software, (byte)Enum.GetValues<EntryKind>().Max(), [.. Types.Select(static type => type.Hash).Distinct().Order()]);
 

@@ -36,7 +36,7 @@ public sealed class PayloadException : SerializationException
         + "and client");
 
     /// <summary>One for an object that came from somewhere.</summary>
-    /// <param name="name">What it calls its type.</param>
+    /// <param name="name">The name that it gives its type.</param>
     internal static PayloadException NotListed(string name) => new(
         $"the type '{name}' is not listed in raft.types; if it was renamed, give the type its old name by [PayloadName]");
 

@@ -35,7 +35,7 @@ internal sealed class RaftMessageSerializer : SerializerWithStringManifest
     /// <inheritdoc />
     public override int Identifier => FixedIdentifier;
 
-    /// <summary>What carries the users' objects.</summary>
+    /// <summary>The codec of the users' objects.</summary>
     public PayloadCodec Codec { get; }
 
     /// <inheritdoc />
@@ -48,7 +48,7 @@ internal sealed class RaftMessageSerializer : SerializerWithStringManifest
     public PooledBytes ToPooled(object obj) => Write(obj).ToPooled();
 
     /// <summary>Reads a message. The bytes belong to the message from now on and must not be changed.</summary>
-    /// <exception cref="MalformedMessageException">What was stored makes no sense, or a later version wrote it.</exception>
+    /// <exception cref="MalformedMessageException">The stored bytes make no sense, or a later version wrote them.</exception>
     public override object FromBinary(byte[] bytes, string manifest) => FromBinary(bytes.AsMemory(), manifest);
 
     /// <inheritdoc cref="FromBinary(byte[], string)" />

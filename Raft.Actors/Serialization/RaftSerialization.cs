@@ -12,7 +12,7 @@ namespace Raft.Actors.Serialization;
 /// </summary>
 internal static class RaftSerialization
 {
-    /// <summary>What carries the users' objects in an actor system that has the library's configuration.</summary>
+    /// <summary>The codec of the users' objects in an actor system that has the library's configuration.</summary>
     public static PayloadCodec CodecOf(ActorSystem system) =>
         ((RaftMessageSerializer)system.Serialization.FindSerializerForType(typeof(IJournalEvent))).Codec;
 

@@ -5,7 +5,7 @@ using Raft.Actors.Protocol;
 namespace Raft.Actors.Serialization;
 
 /// <summary>
-/// What snapshots bring: rows of the snapshot store and journal events (each with a version and a checksum), and messages.
+/// The formats of snapshots: rows of the snapshot store and journal events (each with a version and a checksum), and messages.
 /// </summary>
 internal static class SnapshotFormat
 {

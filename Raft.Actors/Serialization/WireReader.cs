@@ -7,9 +7,9 @@ using Raft.Actors.Telemetry;
 namespace Raft.Actors.Serialization;
 
 /// <summary>
-/// Reads what <see cref="WireWriter"/> wrote. Whatever the bytes are, a method either returns a value or throws
-/// <see cref="MalformedMessageException"/>, and no length or count that they claim makes it allocate more than a small
-/// multiple of the bytes that are there. Slices refer to the array that was given: it must not be changed afterwards.
+/// Reads what <see cref="WireWriter"/> wrote. For any bytes, a method either returns a value or throws
+/// <see cref="MalformedMessageException"/>, and no length or count that they claim makes it allocate more than a small multiple
+/// of the bytes that are there. Slices refer to the array that was given: it must not be changed afterwards.
 /// </summary>
 internal ref struct WireReader
 {
@@ -30,7 +30,7 @@ internal ref struct WireReader
     /// <summary>How many bytes are still to be read.</summary>
     public readonly int Remaining => _bytes.Length - _position;
 
-    /// <summary>What stands before the checksum at the end and has not been read yet, if the checksum is right.</summary>
+    /// <summary>The unread bytes before the checksum at the end, if the checksum is right.</summary>
     public readonly WireReader CheckedBody()
     {
         var end = _bytes.Length - sizeof(uint);
@@ -153,8 +153,7 @@ internal ref struct WireReader
     public string? OptionalText() => Bool() ? Text() : null;
 
     /// <summary>
-    /// W3C's <c>traceparent</c>, as the last field. Whatever has another length is none: nobody
-    /// counts its memory.
+    /// W3C's <c>traceparent</c>, as the last field. A text of another length is none: nobody counts its memory.
     /// </summary>
     public string? TraceParent() => Remaining > 0 && OptionalText() is { Length: Traces.CauseLength } cause ? cause : null;
 

@@ -5,7 +5,7 @@ using Raft.Actors.Settings;
 namespace Raft.Actors.Sessions;
 
 /// <summary>
-/// What sessions may hold. Every replica must decide by the same numbers, so they are not each server's own: the entry that
+/// The limits of sessions. Every replica must decide by the same numbers, so they are not each server's own: the entry that
 /// registers a session carries those of the leader that appended it, and they count from there on.
 /// </summary>
 /// <param name="Timeout">A session that is not used for this long, in milliseconds of the log's time, expires.</param>

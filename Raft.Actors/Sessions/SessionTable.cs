@@ -4,8 +4,8 @@ using Raft.Actors.Serialization;
 
 namespace Raft.Actors.Sessions;
 
-/// <summary>What becomes of an entry that belongs to a session.</summary>
-/// <param name="Kind">What to do.</param>
+/// <summary>The verdict on an entry that belongs to a session.</summary>
+/// <param name="Kind">The action to take.</param>
 /// <param name="Answer">For <see cref="SessionVerdictKind.Answer"/>: the answer to the client that waits for the entry; a kept
 /// result is in its encoded form.</param>
 internal readonly record struct SessionVerdict(SessionVerdictKind Kind, IRaftReply? Answer = null)

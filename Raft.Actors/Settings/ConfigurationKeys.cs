@@ -28,14 +28,14 @@ internal static class ConfigurationKeys
         "raft.tls.servers", GroupSections.Path,
     ];
 
-    /// <summary>What all groups of an actor system share, so that a group's own section has no such key.</summary>
+    /// <summary>The keys that all groups of an actor system share, so that a group's own section has no such key.</summary>
     private static readonly ImmutableArray<string> Shared =
     [
         "group", "groups", "types", "object-formats", "remoting", "door", "tls",
         "node-dispatcher", "chained-dispatcher", "state-machine-dispatcher", "intake-mailbox",
     ];
 
-    /// <summary>What an element of <c>raft.servers</c> has. The reference's list is empty, and shows none.</summary>
+    /// <summary>The keys of an element of <c>raft.servers</c>. The reference's list is empty, and shows none.</summary>
     private static readonly ImmutableArray<string> OfServer = ["id", "address", "suffrage"];
 
     /// <summary>
@@ -86,7 +86,7 @@ internal static class ConfigurationKeys
     }
 
     /// <summary>Finds the keys of a section that its reference does not have.</summary>
-    /// <param name="config">What is looked at.</param>
+    /// <param name="config">The configuration to check.</param>
     /// <param name="reference">All keys that there are.</param>
     /// <param name="section">The section's name, at the top.</param>
     /// <param name="free">Sections that may hold any key.</param>

@@ -1,6 +1,6 @@
 namespace Raft.Actors.Settings;
 
-/// <summary>What the leader makes of an empty server that discovery finds.</summary>
+/// <summary>The role that the leader gives an empty server that discovery finds.</summary>
 public enum JoinPolicy : byte
 {
     /// <summary>A voter, once it has caught up as a nonvoter.</summary>

@@ -4,7 +4,7 @@ using Raft.Actors.Model;
 
 namespace Raft.Actors.Settings;
 
-/// <summary>What a server that does not lead does with a request that only the leader can answer.</summary>
+/// <summary>The way in which a server that does not lead treats a request that only the leader can answer.</summary>
 public enum ApplyOnFollower : byte
 {
     /// <summary>It answers <see cref="Protocol.NotLeader"/> with the leader's id and address.</summary>

@@ -15,7 +15,7 @@ internal static class HeldEntries
     /// <param name="sizeOf">The bytes of an entry.</param>
     public static long Boundary(long index, long baseIndex, IEnumerable<long> needed, long limit, Func<long, long> sizeOf)
     {
-        // What begins before the log does cannot be held any more.
+        // A range that begins before the log does cannot be held any more.
         var wanted = needed.Where(from => from >= baseIndex && from < index).Order().ToArray();
         if (wanted.Length == 0)
         {

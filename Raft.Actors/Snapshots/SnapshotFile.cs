@@ -4,10 +4,11 @@ using Raft.Actors.Serialization;
 
 namespace Raft.Actors.Snapshots;
 
-/// <summary>What the head of a snapshot file says.</summary>
+/// <summary>The head of a snapshot file.</summary>
 /// <param name="Group">The group whose state it is.</param>
-/// <param name="Content">What it holds: index, term and configuration at which it was taken, length and checksum of its
-/// content.</param>
+/// <param name="Content">
+/// Its content: index, term and configuration at which it was taken, length and checksum of its content.
+/// </param>
 public sealed record SnapshotFileHead(string Group, SnapshotDescriptor Content);
 
 /// <summary>

@@ -4,13 +4,13 @@ using Raft.Actors.StateMachine;
 
 namespace Raft.Actors.Snapshots;
 
-/// <summary>What a block of a snapshot's content belongs to. The numbers are part of the format.</summary>
+/// <summary>The owner of a block of a snapshot's content. The numbers are part of the format.</summary>
 internal enum SnapshotSection : byte
 {
     /// <summary>The first block: the format's version.</summary>
     Header = 0,
 
-    /// <summary>What the library itself keeps beside the state machine; before the state machine's blocks.</summary>
+    /// <summary>The library's own state beside the state machine; before the state machine's blocks.</summary>
     Library = 1,
 
     /// <summary>The user's state machine.</summary>
@@ -88,7 +88,7 @@ internal sealed class FrameReader
     public SnapshotSection Section { get; private set; }
 
     /// <summary>Takes bytes until a block is whole or none are left.</summary>
-    /// <param name="bytes">What is still to be looked at; it is shortened by what was taken.</param>
+    /// <param name="bytes">The remaining bytes; the call takes off those that it has used.</param>
     /// <param name="block">The block, good until the next call.</param>
     /// <exception cref="MalformedMessageException">These bytes are no snapshot of this version.</exception>
     public bool TryRead(ref ReadOnlyMemory<byte> bytes, out ReadOnlyMemory<byte> block)

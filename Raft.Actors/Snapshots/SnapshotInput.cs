@@ -18,7 +18,7 @@ internal abstract class SnapshotInput(long number, int chunkBytes) : IDisposable
     /// <summary>The next chunk to be stored; null while there is none, or no more.</summary>
     public abstract SnapshotChunk? Next();
 
-    /// <summary>What was stored, when it is at its end.</summary>
+    /// <summary>The stored snapshot, once the input is at its end.</summary>
     public abstract StoredSnapshot Describe();
 
     public virtual void Dispose()

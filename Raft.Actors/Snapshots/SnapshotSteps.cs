@@ -58,7 +58,9 @@ internal sealed record SnapshotFailed(long Number, string Reason);
 
 /// <summary>From the node to its keeper: remove all that belongs to none of these snapshots.</summary>
 /// <param name="Kept">The numbers of those that are kept.</param>
-/// <param name="Highest">The highest number so far. What is begun meanwhile has a higher one and is left alone.</param>
+/// <param name="Highest">
+/// The highest number so far. A snapshot that is begun meanwhile has a higher one and is left alone.
+/// </param>
 internal sealed record SweepSnapshots(ImmutableArray<long> Kept, long Highest);
 
 /// <summary>

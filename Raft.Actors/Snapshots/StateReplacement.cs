@@ -93,13 +93,13 @@ internal sealed class StateReplacement
         }
         catch (Exception thrown)
         {
-            // Whatever threw: nothing has changed, and nothing will.
+            // After any exception nothing has changed, and nothing will.
             return new RestoreRefused($"the state machine cannot read it: {thrown.Message}", Outcome.NotDone);
         }
     }
 
     /// <summary>
-    /// Completes a restore. What the user's restore throws comes through, and this replica can be trusted no more.
+    /// Completes a restore. An exception of the user's restore comes through, and this replica can be trusted no more.
     /// </summary>
     /// <param name="entry">The entry that says so.</param>
     /// <param name="begin">Begins the user's restore.</param>

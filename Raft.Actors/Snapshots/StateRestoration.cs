@@ -9,7 +9,7 @@ namespace Raft.Actors.Snapshots;
 /// A stored snapshot on its way into a state machine: a chunk after the other, its blocks first to the library and then to the
 /// user. The present state stays until all has proved to be whole.
 /// </summary>
-/// <param name="order">What to restore.</param>
+/// <param name="order">The order that names the snapshot.</param>
 /// <param name="library">Takes the library's own blocks.</param>
 /// <param name="stateMachine">Begins the user's restore.</param>
 internal sealed class StateRestoration(RestoreState order, IStateMachineRestore library, Func<IStateMachineRestore> stateMachine)

@@ -5,7 +5,7 @@ namespace Raft.Actors.StateMachine;
 /// <param name="Term">The term in which a leader appended it.</param>
 /// <param name="Bytes">The command, if it was sent as bytes; empty for a typed object.</param>
 /// <param name="Value">The command, if it was sent as an object of a listed type; otherwise null.</param>
-/// <param name="Extensions">What the sender put beside the command.</param>
+/// <param name="Extensions">The bytes that the sender put beside the command.</param>
 /// <param name="Timestamp">When the leader appended it, in milliseconds since 1970 (UTC). Within a term it advances by the
 /// leader's monotonic clock; a term begins with the leader's wall clock, which may be wrong, but not below the entry before.
 /// It is the same on each replica. Do not count time with it: that is what <see cref="LogTime"/> is for.</param>

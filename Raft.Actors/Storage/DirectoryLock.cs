@@ -14,7 +14,7 @@ namespace Raft.Actors.Storage;
 /// </summary>
 internal sealed class DirectoryLock : IDisposable
 {
-    // What opening a file that somebody has locked fails with: EWOULDBLOCK on Linux and on macOS, and a sharing violation.
+    // The errors of opening a file that somebody has locked: EWOULDBLOCK on Linux and on macOS, and a sharing violation.
     private static readonly int[] Locked = [11, 35, unchecked((int)0x80070020)];
 
     private readonly FileStream _file;

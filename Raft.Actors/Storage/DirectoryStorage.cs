@@ -9,7 +9,7 @@ namespace Raft.Actors.Storage;
 
 /// <summary>
 /// A server's directory, <c>{directory}/{group}/{server}</c>: its journal and its snapshots, each in files of the library's own
-/// or in SQLite. What is there already goes on as it is.
+/// or in SQLite. Existing data stay as they are.
 /// </summary>
 internal sealed class DirectoryStorage : GroupStorage
 {
@@ -78,7 +78,7 @@ internal sealed class DirectoryStorage : GroupStorage
             }
         });
 
-    /// <summary>What a stopped server has left; nothing is made.</summary>
+    /// <summary>The storage that a stopped server has left; nothing is made.</summary>
     /// <param name="settings">Where it is.</param>
     /// <param name="databases">Loads Raft.Sql, if the server has something in SQLite.</param>
     /// <param name="group">The group.</param>

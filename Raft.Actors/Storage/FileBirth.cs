@@ -5,7 +5,7 @@ using System.Text;
 namespace Raft.Actors.Storage;
 
 /// <summary>
-/// When a file was made, as its file system says. What writes to a file or renames it leaves this alone, and a copy has another.
+/// When a file was made, as its file system says. Writing to a file or renaming it leaves this alone, and a copy has another.
 /// </summary>
 internal static class FileBirth
 {

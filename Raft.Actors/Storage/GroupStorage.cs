@@ -15,7 +15,7 @@ internal abstract class GroupStorage(string group, ServerId server) : IDisposabl
     /// <summary>Where the journal is, in words, without a password.</summary>
     public abstract string Place { get; }
 
-    /// <summary>What a persistence id of this server begins with; two processes must not share it.</summary>
+    /// <summary>The prefix of this server's persistence ids; two processes must not share it.</summary>
     public string PersistenceId => PersistenceIdOf(group, server);
 
     internal static string PersistenceIdOf(string group, ServerId server) => $"raft/{group}/{server}";
@@ -40,10 +40,10 @@ internal abstract class GroupStorage(string group, ServerId server) : IDisposabl
     /// <summary>The journal's rows in their order, read one by one and only read.</summary>
     public abstract IEnumerable<JournalRow> ReadJournal();
 
-    /// <summary>What a reader should know of how the storage was opened; null if there is nothing to say.</summary>
+    /// <summary>A note for the reader on how the storage was opened; null if there is nothing to say.</summary>
     public string? Note { get; protected init; }
 
-    /// <summary>What is wrong with the journal as a whole, for which a start refuses it; null if nothing was found.</summary>
+    /// <summary>The problem of the journal as a whole, for which a start refuses it; null if nothing was found.</summary>
     public virtual string? Damage() => null;
 
     /// <summary>The other reasons for which a start would refuse the data. None of them is damage of the journal.</summary>

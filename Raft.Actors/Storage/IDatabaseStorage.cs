@@ -5,7 +5,9 @@ using Raft.Actors.Storage.Files;
 
 namespace Raft.Actors.Storage;
 
-/// <summary>What the package Raft.Sql adds: storage in databases. There is one for each <see cref="RaftStorage"/>.</summary>
+/// <summary>
+/// The part that the package Raft.Sql adds: storage in databases. There is one for each <see cref="RaftStorage"/>.
+/// </summary>
 internal interface IDatabaseStorage
 {
     /// <summary>How the plugins that were set up reach their databases.</summary>

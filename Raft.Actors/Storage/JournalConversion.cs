@@ -4,13 +4,13 @@ namespace Raft.Actors.Storage;
 
 /// <summary>
 /// Turns the journal in a server's directory into one of another kind. The events keep their numbers, bytes and writers, and so
-/// the server keeps its term, vote, log and identity. What else is in the directory stays as it is.
+/// the server keeps its term, vote, log and identity. The rest of the directory stays as it is.
 /// </summary>
 /// <remarks>
 /// The new journal is written into the directory <c>converting</c>, synced, and compared with the old one. Then that directory
-/// is renamed to <c>converted-to-…</c>: until then the old journal counts, and from then on the new one. What is left, removing
-/// the old files and moving the new ones to their place, can be done any number of times, and whoever opens the directory to
-/// write does it first. So a crash at any moment leaves one whole journal, and it is clear which.
+/// is renamed to <c>converted-to-…</c>: until then the old journal counts, and from then on the new one. The last step removes
+/// the old files and moves the new ones to their place. It can be repeated, and a process that opens the directory to write does
+/// it first. So a crash at any moment leaves one whole journal, and it is clear which.
 /// </remarks>
 internal static class JournalConversion
 {
@@ -21,10 +21,10 @@ internal static class JournalConversion
 
     /// <summary>Writes the new journal, and puts it in the place of the old one.</summary>
     /// <param name="directory">The server's directory, which is locked.</param>
-    /// <param name="kind">What the journal is to be.</param>
+    /// <param name="kind">The new kind of journal.</param>
     /// <param name="old">The old journal.</param>
     /// <param name="open">The new one, in the directory that it is given.</param>
-    /// <exception cref="InvalidDataException">What was written is not what was read.</exception>
+    /// <exception cref="InvalidDataException">The copy differs from the original.</exception>
     public static void Run(string directory, JournalKind kind, IJournalFiles old, Func<string, IJournalFiles> open)
     {
         var next = Path.Combine(directory, Unfinished);

@@ -15,7 +15,7 @@ internal static class KeptJournal
     /// entries.
     /// </summary>
     /// <param name="directory">The server's directory.</param>
-    /// <param name="wanted">What its settings say.</param>
+    /// <param name="wanted">The kind that its settings name.</param>
     /// <exception cref="RaftConfigurationException">The directory holds another kind, or both.</exception>
     public static JournalKind Choose(string directory, JournalKind wanted)
     {

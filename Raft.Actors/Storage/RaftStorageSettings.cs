@@ -7,7 +7,7 @@ namespace Raft.Actors.Storage;
 public enum StorageProvider : byte
 {
     /// <summary>
-    /// Files in a directory of the server's own. What such a directory holds in SQLite already goes on there.
+    /// Files in a directory of the server's own. Data that such a directory already holds in SQLite stay there.
     /// </summary>
     Files = 0,
 
@@ -18,11 +18,11 @@ public enum StorageProvider : byte
     Postgres = 2,
 }
 
-/// <summary>What the journal is.</summary>
+/// <summary>The kind of journal.</summary>
 public enum JournalKind : byte
 {
     /// <summary>
-    /// What the server has already. A server that has nothing yet begins with <see cref="Segments"/>, and with
+    /// The kind that the server has already. A server that has nothing yet begins with <see cref="Segments"/>, and with
     /// <see cref="Sql"/> if its provider is PostgreSQL.
     /// </summary>
     Auto = 0,

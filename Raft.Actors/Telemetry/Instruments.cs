@@ -4,7 +4,7 @@ using System.Diagnostics.Metrics;
 namespace Raft.Actors.Telemetry;
 
 /// <summary>
-/// What the library measures. The process has one meter; tags say which server a value is of. Nothing is measured while nobody
+/// The library's measurements. The process has one meter; tags say which server a value is of. Nothing is measured while nobody
 /// listens. Names are a promise to dashboards and alerts: Raft.Tests/Telemetry/Golden/metrics.txt has them all.
 /// </summary>
 internal static class Instruments

@@ -7,7 +7,7 @@ using Raft.Actors.Protocol;
 namespace Raft.Actors.Telemetry;
 
 /// <summary>
-/// What one server tells the <see cref="Instruments"/>, through all lives of its node. Its actors write here what gauges show,
+/// One server's reports to the <see cref="Instruments"/>, through all lives of its node. Its actors write here what gauges show,
 /// and gauges read it from other threads: nobody is asked. Durations are of the scheduler's clock, as all of the node's time is.
 /// Of a commit, a write and a batch the time is taken at once, but it is recorded when nobody waits any more: the recording takes
 /// microseconds where caches are cold, and a single client would feel them in each process that its command goes through.
@@ -19,7 +19,7 @@ internal sealed class ServerMetrics(string group, ServerId server)
     private const string ElectionWon = "won";
     private const string ElectionLost = "lost";
 
-    // What Refused gives as reasons.
+    // The reasons that Refused gives.
     private static readonly string[] Reasons = ["overloaded", "timeout", "leader_changes", "invalid", "unavailable"];
 
     private readonly KeyValuePair<string, object?>[] _tags = [new("group", group), new("server", server.Value)];
@@ -33,7 +33,7 @@ internal sealed class ServerMetrics(string group, ServerId server)
     private (TimeSpan Took, int Count)? _committed;
     private (TimeSpan Took, int Entries)? _written;
 
-    /// <summary>What observers of the server are told, which outlives the node.</summary>
+    /// <summary>The state that observers of the server are told, which outlives the node.</summary>
     public ObservedState State { get; private set; } = ObservedState.Unknown(group, server);
 
     public bool IsLeader => State.Role == RaftRole.Leader;
@@ -65,7 +65,9 @@ internal sealed class ServerMetrics(string group, ServerId server)
 
     private TimeSpan Now => _clock?.HighResMonotonicClock ?? TimeSpan.Zero;
 
-    /// <summary>The server runs. Whoever listens by now sees each counter at zero, and so also the first event.</summary>
+    /// <summary>
+    /// The server runs. A listener that is there by now sees each counter at zero, and so also the first event.
+    /// </summary>
     /// <param name="clock">The scheduler.</param>
     /// <param name="hasGauges">Whether gauges tell of it until <see cref="End"/>.</param>
     public void Begin(ITimeProvider clock, bool hasGauges)
@@ -104,7 +106,7 @@ internal sealed class ServerMetrics(string group, ServerId server)
     public double? AgeOf(TimeSpan? time) => time is { } known ? Math.Max(0, (Now - known).TotalSeconds) : null;
 
     /// <summary>Something happened that observers are told of.</summary>
-    /// <param name="what">What happened.</param>
+    /// <param name="what">The event.</param>
     /// <param name="state">The state after it.</param>
     public void Note(RaftObservation what, ObservedState state)
     {
@@ -201,12 +203,12 @@ internal sealed class ServerMetrics(string group, ServerId server)
     public TimeSpan? BeginApply() => Instruments.ApplyDuration.Enabled ? Now : null;
 
     /// <summary>The state machine has applied a batch.</summary>
-    /// <param name="begunAt">What <see cref="BeginApply"/> gave.</param>
+    /// <param name="begunAt">The value that <see cref="BeginApply"/> gave.</param>
     /// <returns>How long it took; null where nobody listens.</returns>
     public TimeSpan? EndApply(TimeSpan? begunAt) => begunAt is { } since ? Now - since : null;
 
     /// <summary>The clients of a batch have their answers.</summary>
-    /// <param name="took">What <see cref="EndApply"/> gave.</param>
+    /// <param name="took">The value that <see cref="EndApply"/> gave.</param>
     /// <param name="commands">How many commands it had.</param>
     public void Applied(TimeSpan? took, int commands)
     {

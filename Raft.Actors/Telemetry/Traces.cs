@@ -5,8 +5,8 @@ using Raft.Actors.Model;
 namespace Raft.Actors.Telemetry;
 
 /// <summary>
-/// Follows a command through processes. What caused it travels with it, as W3C's <c>traceparent</c>: in messages, and beside its
-/// entry in memory, but never in the log.
+/// Follows a command through processes. Its cause travels with it, as W3C's <c>traceparent</c>: in messages, and beside its entry
+/// in memory, but never in the log.
 /// </summary>
 internal static class Traces
 {
@@ -20,12 +20,12 @@ internal static class Traces
         Activity.Current is { Recorded: true, IdFormat: ActivityIdFormat.W3C } span ? span.Id : null;
 
     /// <summary>
-    /// What caused a command, for as long as it is in memory; null where nobody listens. It goes into messages to followers,
+    /// The cause of a command, for as long as it is in memory; null where nobody listens. It goes into messages to followers,
     /// which have no room for whatever else a client may send.
     /// </summary>
     public static string? Kept(string? cause) => cause is { Length: CauseLength } && Source.HasListeners() ? cause : null;
 
-    /// <summary>What caused the last of some entries that is followed; null where none is, or nobody listens.</summary>
+    /// <summary>The cause of the last of some entries that is followed; null where none is, or nobody listens.</summary>
     public static string? CauseOf(ImmutableArray<LogEntry> entries)
     {
         if (Source.HasListeners())

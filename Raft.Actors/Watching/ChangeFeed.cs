@@ -8,7 +8,7 @@ public enum FeedState
     /// <summary>There may be changes; if there are none, none is there yet.</summary>
     Current,
 
-    /// <summary>What was asked for is not remembered any more, or was never seen here.</summary>
+    /// <summary>The wanted changes are forgotten, or were never seen here.</summary>
     Forgotten,
 }
 
@@ -108,7 +108,7 @@ public sealed class ChangeFeed(long maxBytes)
 
     /// <summary>Takes changes from an index on, some at a time.</summary>
     /// <param name="from">The lowest index that is wanted.</param>
-    /// <param name="prefix">What the keys that are wanted begin with.</param>
+    /// <param name="prefix">The prefix of the wanted keys.</param>
     /// <param name="maxBytes">How many bytes of changes are enough; one that is larger is taken alone.</param>
     /// <param name="taken">Where they are put.</param>
     /// <param name="more">Completes when there may be something after <paramref name="next"/>, or something was

@@ -115,8 +115,8 @@ internal sealed class ChangesActor(ChangeFeed feed, WatchSettings settings) : Un
     }
 
     /// <summary>
-    /// Whoever waits for what comes after the group's log knows a log that is no more: the group was lost and has begun anew. It
-    /// would miss all changes until that place is reached. A server that is behind the others is another matter.
+    /// A watcher that waits beyond the end of the group's log knows a log that is no more: the group was lost and has begun anew.
+    /// It would miss all changes until that place is reached. A server that is behind the others is another matter.
     /// </summary>
     private void RefuseBeyond(long end)
     {

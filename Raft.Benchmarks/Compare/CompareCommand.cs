@@ -135,7 +135,7 @@ internal static class CompareCommand
 
     private static bool IsLeaderLost(Run run) => run.Result is not { } result || result.Failures > result.Operations / 100;
 
-    /// <summary>What a single client's commit cannot beat, measured in the same processes right behind it.</summary>
+    /// <summary>The time that a single client's commit cannot beat, measured in the same processes right behind it.</summary>
     private static async Task<FloorResult> FloorOf(NodeGroup group, NodeProcess leader, int bytes)
     {
         const int Seconds = 2;

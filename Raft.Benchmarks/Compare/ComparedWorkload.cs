@@ -4,7 +4,7 @@ namespace Raft.Benchmarks.Compare;
 
 /// <summary>A load that both sides are given.</summary>
 /// <param name="Key">How it is chosen on the command line.</param>
-/// <param name="Name">What the table calls it.</param>
+/// <param name="Name">Its name in the table.</param>
 /// <param name="Clients">So many clients, one request outstanding each.</param>
 /// <param name="Bytes">The size of a command.</param>
 /// <param name="PercentReads">So many of a hundred requests are linearizable reads.</param>
@@ -12,7 +12,7 @@ internal sealed record ComparedWorkload(string Key, string Name, int Clients, in
 {
     private const int SmallCommand = 256;
 
-    /// <summary>What is compared unless it is said otherwise.</summary>
+    /// <summary>The workloads that are compared by default.</summary>
     private static readonly ComparedWorkload[] Usual =
     [
         new("1", "1 client", 1, SmallCommand),

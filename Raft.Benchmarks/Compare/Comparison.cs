@@ -7,7 +7,7 @@ namespace Raft.Benchmarks.Compare;
 /// <summary>One load on one side, once.</summary>
 /// <param name="Side">Whose.</param>
 /// <param name="Workload">The load's key.</param>
-/// <param name="Result">What it gave; null where the run failed.</param>
+/// <param name="Result">Its result; null where the run failed.</param>
 /// <param name="Failure">Why it failed.</param>
 internal sealed record Run(string Side, string Workload, WorkloadResult? Result, string? Failure)
 {

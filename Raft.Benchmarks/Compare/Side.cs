@@ -4,7 +4,7 @@ using Raft.Benchmarks.Processes;
 namespace Raft.Benchmarks.Compare;
 
 /// <summary>One of those that are compared: how its group of servers is made.</summary>
-/// <param name="Name">What the table calls it.</param>
+/// <param name="Name">Its name in the table.</param>
 /// <param name="NewGroup">Makes its servers in a directory.</param>
 internal sealed record Side(string Name, Func<string, ProcessGroup> NewGroup)
 {
@@ -17,9 +17,9 @@ internal sealed record Side(string Name, Func<string, ProcessGroup> NewGroup)
     /// <summary>How its servers are told to make a load.</summary>
     public string Load { get; init; } = ByActors;
 
-    /// <param name="name">What the table calls it.</param>
+    /// <param name="name">Its name in the table.</param>
     /// <param name="servers">How many.</param>
-    /// <param name="hocon">What goes into each one's configuration besides.</param>
+    /// <param name="hocon">Further settings for each one.</param>
     /// <param name="executable">The build that runs the servers; null: this one.</param>
     public static Side Ours(string name, int servers, string hocon, string? executable = null) =>
         new(name, directory => new NodeGroup(directory, servers, hocon, executable));

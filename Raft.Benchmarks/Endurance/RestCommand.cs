@@ -5,7 +5,8 @@ using Raft.Benchmarks.Processes;
 namespace Raft.Benchmarks.Endurance;
 
 /// <summary>
-/// What servers take while nobody asks anything of them: three processes with one group, then with many groups each.
+/// The resources that servers take while nobody asks anything of them: three processes with one group, then with many groups
+/// each.
 /// </summary>
 internal static class RestCommand
 {

@@ -5,7 +5,7 @@ using Raft.Actors.Protocol;
 
 namespace Raft.Benchmarks.Flood;
 
-/// <summary>What a flood did to the process that it hit; sizes in bytes, times in seconds.</summary>
+/// <summary>A flood's effect on the process that it hit; sizes in bytes, times in seconds.</summary>
 internal sealed record FloodResult(
     double ToldIn,
     double AnsweredIn,

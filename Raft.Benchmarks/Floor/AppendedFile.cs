@@ -20,7 +20,7 @@ internal sealed class AppendedFile : IDisposable
         DurableFile.Sync(_file, path);
     }
 
-    /// <summary>What is appended.</summary>
+    /// <summary>The bytes to append.</summary>
     public byte[] Block { get; }
 
     public void Append()

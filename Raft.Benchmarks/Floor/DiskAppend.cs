@@ -4,8 +4,8 @@ using Raft.Benchmarks.Load;
 namespace Raft.Benchmarks.Floor;
 
 /// <summary>
-/// What one append to a file and its fdatasync take, into blocks that are there already, as in a log: no commit can be there
-/// sooner.
+/// The time that one append to a file and its fdatasync take, into blocks that are there already, as in a log: no commit can be
+/// there sooner.
 /// </summary>
 internal static class DiskAppend
 {

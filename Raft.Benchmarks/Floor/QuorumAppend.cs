@@ -7,9 +7,9 @@ using Raft.Benchmarks.Load;
 namespace Raft.Benchmarks.Floor;
 
 /// <summary>
-/// What a commit takes where there is no Raft: some processes append the same bytes to a file each and sync them, over plain
-/// sockets, and the first one waits until it is a majority with others. They share disk and cores, so that it is more than a
-/// round trip and a sync.
+/// The time that a commit takes where there is no Raft: some processes append the same bytes to a file each and sync them, over
+/// plain sockets, and the first one waits until it is a majority with others. They share disk and cores, so that it is more than
+/// a round trip and a sync.
 /// </summary>
 internal static class QuorumAppend
 {
@@ -63,7 +63,7 @@ internal static class QuorumAppend
             latencies.Add(Stopwatch.GetElapsedTime(startedAt).TotalMilliseconds);
         }
 
-        // What is not read is answered by a reset.
+        // Unread bytes would cause a reset.
         foreach (var follower in followers)
         {
             follower.Shutdown(SocketShutdown.Send);

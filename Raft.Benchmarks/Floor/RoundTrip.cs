@@ -5,7 +5,8 @@ using Raft.Benchmarks.Load;
 namespace Raft.Benchmarks.Floor;
 
 /// <summary>
-/// What one round trip through Akka.Remote takes, of bytes that nobody looks at: no answer of a follower can be there sooner.
+/// The time that one round trip through Akka.Remote takes, of bytes that nobody looks at: no answer of a follower can be there
+/// sooner.
 /// </summary>
 internal static class RoundTrip
 {

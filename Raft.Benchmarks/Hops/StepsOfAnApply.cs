@@ -12,7 +12,7 @@ using Raft.Benchmarks.Micro;
 
 namespace Raft.Benchmarks.Hops;
 
-/// <summary>What a step takes.</summary>
+/// <summary>The cost of a step.</summary>
 internal sealed record Step(string Name, double Microseconds, double Allocated);
 
 /// <summary>The steps of an Apply, each by itself and in the order in which they come.</summary>

@@ -75,5 +75,5 @@ internal sealed class ClosedLoopClient : UntypedActor, IWithTimers
     }
 }
 
-/// <summary>What one client measured.</summary>
+/// <summary>One client's measurements.</summary>
 internal sealed record ClientResult(List<double> Latencies, long Failures);

@@ -6,7 +6,7 @@ using Raft.Benchmarks.Processes;
 namespace Raft.Benchmarks.Load;
 
 /// <summary>
-/// What it costs that somebody listens to the metrics. The same three processes have a listener every other turn, so that nothing
+/// The cost of a listener to the metrics. The same three processes have a listener every other turn, so that nothing
 /// else differs: a machine whose speed changes from minute to minute changes it for both.
 /// </summary>
 internal static class MetricsCommand

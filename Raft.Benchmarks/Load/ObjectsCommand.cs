@@ -7,7 +7,7 @@ using Raft.Benchmarks.Processes;
 namespace Raft.Benchmarks.Load;
 
 /// <summary>
-/// What it costs that commands are objects: records as JSON and as Hyperion writes them, beside as many bytes as the JSON has.
+/// The cost of commands that are objects: records as JSON and as Hyperion writes them, beside as many bytes as the JSON has.
 /// </summary>
 internal static class ObjectsCommand
 {
@@ -73,7 +73,7 @@ internal static class ObjectsCommand
         }
     }
 
-    /// <param name="Result">What the clients saw.</param>
+    /// <param name="Result">The clients' measurements.</param>
     /// <param name="Microseconds">Processor time of all processes per command, that of their start left out.</param>
     private sealed record Run(WorkloadResult Result, double Microseconds);
 }

@@ -5,7 +5,7 @@ using Raft.Benchmarks.Processes;
 namespace Raft.Benchmarks.Load;
 
 /// <summary>
-/// What reads of each consistency give beside writes on the same three processes, and how reads on followers add up.
+/// The speed of reads of each consistency beside writes on the same three processes, and how reads on followers add up.
 /// </summary>
 internal static class ReadsCommand
 {

@@ -19,7 +19,7 @@ internal sealed record Workload(string Name, int Clients, int Bytes)
     ];
 }
 
-/// <summary>What a workload gave.</summary>
+/// <summary>A workload's result.</summary>
 /// <param name="Operations">Commands acknowledged.</param>
 /// <param name="Failures">Commands that were not.</param>
 /// <param name="Seconds">The time measured.</param>

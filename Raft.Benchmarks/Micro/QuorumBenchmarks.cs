@@ -5,7 +5,7 @@ using Raft.Actors.Replication;
 
 namespace Raft.Benchmarks.Micro;
 
-/// <summary>What a leader counts at each answer: the commit index, and the reads that a round has confirmed.</summary>
+/// <summary>A leader's counting at each answer: the commit index, and the reads that a round has confirmed.</summary>
 public class QuorumBenchmarks
 {
     private const int Reads = 64;

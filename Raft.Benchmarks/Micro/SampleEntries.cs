@@ -5,7 +5,7 @@ using Raft.Actors.Protocol;
 
 namespace Raft.Benchmarks.Micro;
 
-/// <summary>What the steps and parts of an Apply are measured with.</summary>
+/// <summary>The entries with which the steps and parts of an Apply are measured.</summary>
 internal static class SampleEntries
 {
     private const long SomeTime = 1_700_000_000_000;

@@ -197,7 +197,7 @@ internal sealed class BenchmarkNode
             Stopwatch.GetElapsedTime(measureFrom).TotalSeconds).Encode();
     }
 
-    /// <summary>What applications do: tasks that await their calls of a client.</summary>
+    /// <summary>The load of an application: tasks that await their calls of a client.</summary>
     private async Task<WorkloadResult> CallAsync(int clients, int bytes, int percentReads, int warmUp, int seconds)
     {
         _client ??= RaftClient.Start(_system, new RaftClientSettings

@@ -9,7 +9,7 @@ internal sealed class NodeGroup : ProcessGroup
     /// <summary>Writes the servers' files; none is started.</summary>
     /// <param name="directory">Where; made, and deleted in the end.</param>
     /// <param name="servers">How many.</param>
-    /// <param name="hocon">What goes into each one's configuration besides.</param>
+    /// <param name="hocon">Further settings for each one.</param>
     /// <param name="executable">The build of these benchmarks that runs the servers; null: this one.</param>
     public NodeGroup(string directory, int servers, string hocon, string? executable = null)
         : base(directory, servers)

@@ -81,7 +81,7 @@ internal sealed class NodeProcess : IDisposable
     }
 }
 
-/// <summary>What a server says of itself.</summary>
+/// <summary>A server's status.</summary>
 internal sealed record NodeStatus(
     string Role, long Term, long CommitIndex, long LastApplied, long SnapshotIndex, long SnapshotBytes)
 {

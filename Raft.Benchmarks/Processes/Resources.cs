@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace Raft.Benchmarks.Processes;
 
-/// <summary>What a process has used since it began.</summary>
+/// <summary>The resources that a process has used since it began.</summary>
 /// <param name="Microseconds">Processor time.</param>
 /// <param name="Allocated">Bytes allocated on the managed heap.</param>
 internal sealed record Resources(double Microseconds, double Allocated)

@@ -78,7 +78,7 @@ internal static class SnapshotCommand
         return 0;
     }
 
-    /// <summary>What is alive on the managed heap, in MiB.</summary>
+    /// <summary>The live objects on the managed heap, in MiB.</summary>
     private static async Task<double> MemoryAsync(NodeProcess node) =>
         double.Parse(await node.AskAsync("memory"), CultureInfo.InvariantCulture);
 

@@ -105,7 +105,7 @@ public sealed class CoordinationClient : IAsyncDisposable
                 }
                 catch (RaftRequestException silence) when (!silence.IsPermanent && left > TimeSpan.Zero)
                 {
-                    // Whoever waits for others also waits for the group, and keeps its place if that is back in time.
+                    // A caller that waits for others also waits for the group, and keeps its place if that is back in time.
                     await Task.Delay(_settings.PollInterval, _time, cancellation).ConfigureAwait(false);
                 }
             }
@@ -120,7 +120,7 @@ public sealed class CoordinationClient : IAsyncDisposable
         }
     }
 
-    /// <summary>Who holds a resource, and what the holders have proclaimed.</summary>
+    /// <summary>A resource's holders, and the values that they have proclaimed.</summary>
     /// <exception cref="RaftRequestException">The group did not answer.</exception>
     public Task<ResourceInfo> InspectAsync(string name, CancellationToken cancellation = default) =>
         _group.InspectAsync(name, cancellation);
@@ -166,7 +166,7 @@ public sealed class CoordinationClient : IAsyncDisposable
             return;
         }
 
-        // Whoever begins a life gives up, and nobody begins another one.
+        // A call that begins a life gives up, and nobody begins another one.
         await _stopping.CancelAsync().ConfigureAwait(false);
         await _beginning.WaitAsync().ConfigureAwait(false);
         if (_life is { } life)

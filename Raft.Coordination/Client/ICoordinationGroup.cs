@@ -21,7 +21,7 @@ internal sealed class CoordinationGroup(RaftClient client) : ICoordinationGroup
     public async Task<CoordinationAnswer> ApplyAsync(
         CoordinationCommand command, TimeSpan timeout, CancellationToken cancellation)
     {
-        // What this process holds must not hang on how many commands its users have under way.
+        // This process's holds must not depend on how many commands its users have under way.
         var bytes = CoordinationJson.Write(command);
         var applied = await (command is KeepAlive
             ? client.ApplyIdempotentAsync(bytes, timeout, cancellation)

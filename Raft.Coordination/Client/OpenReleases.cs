@@ -3,8 +3,8 @@ using System.Collections.Concurrent;
 namespace Raft.Coordination.Client;
 
 /// <summary>
-/// Claims that this process has given up, and that the group may still know. Whoever wants the same resource again waits for
-/// them, or it would find the lock held by its own process.
+/// Claims that this process has given up, and that the group may still know. A caller that wants the same resource again waits
+/// for them, or it would find the lock held by its own process.
 /// </summary>
 internal sealed class OpenReleases
 {

@@ -22,7 +22,7 @@ internal sealed class OwnerLife : IAsyncDisposable
     {
         (_group, _settings, _time, Name, Number, _confirmedFrom) = (group, settings, time, name, number, sent);
 
-        // The timer tells those who wait for the end. Whoever wants to be sure asks IsOver, which needs no timer.
+        // The timer tells those who wait for the end. A caller that wants to be sure asks IsOver, which needs no timer.
         _over = new CancellationTokenSource(Left, time);
         Over = _over.Token;
         _renewing = RenewAsync();
@@ -31,7 +31,7 @@ internal sealed class OwnerLife : IAsyncDisposable
     /// <summary>The owner's name, which no other life has.</summary>
     public string Name { get; }
 
-    /// <summary>What the group calls this life: see <see cref="Acquire.Life"/>.</summary>
+    /// <summary>The group's name for this life: see <see cref="Acquire.Life"/>.</summary>
     public long Number { get; }
 
     /// <summary>Fires at the end.</summary>
@@ -74,8 +74,8 @@ internal sealed class OwnerLife : IAsyncDisposable
     }
 
     /// <summary>
-    /// The group has said that it is over. Whoever is told of that may want the same lock again at once, and needs this client
-    /// for it. So nobody here waits for what is done then.
+    /// The group has said that it is over. A holder that is told of that may want the same lock again at once, and needs this
+    /// client for it. So nobody here waits for what is done then.
     /// </summary>
     public void End() => _ = _over.CancelAsync();
 

@@ -14,7 +14,7 @@ internal sealed class WaitingLine(ICoordinationGroup group, TimeProvider time, T
     /// </summary>
     /// <param name="name">The resource's name.</param>
     /// <param name="claim">The claim that stands in line.</param>
-    /// <param name="waiting">What it was answered.</param>
+    /// <param name="waiting">The answer that it got.</param>
     /// <param name="left">How long it waits at most.</param>
     /// <param name="cancellation">Ends the wait.</param>
     public async Task TurnAsync(string name, Claim claim, Waiting waiting, TimeSpan left, CancellationToken cancellation)

@@ -3,7 +3,7 @@ using Raft.Coordination.Client;
 
 namespace Raft.Coordination.DistributedLock;
 
-/// <summary>What <see cref="RaftLockProvider"/>'s locks and semaphores give to a holder.</summary>
+/// <summary>The handle that <see cref="RaftLockProvider"/>'s locks and semaphores give to a holder.</summary>
 public sealed class RaftLockHandle : IDistributedSynchronizationHandle
 {
     private readonly HeldResource _held;

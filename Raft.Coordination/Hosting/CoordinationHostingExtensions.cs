@@ -51,8 +51,8 @@ public static class CoordinationHostingExtensions
 
     /// <summary>
     /// Has Akka.Cluster's split brain resolver ask a Raft group which side of a partition survives (its strategy
-    /// <c>lease-majority</c>). Whoever gets the lease goes on; the others down themselves, as does a member that the others have
-    /// gone on without, such as one that stood still for long.
+    /// <c>lease-majority</c>). The side that gets the lease goes on; the others down themselves, as does a member that the others
+    /// have gone on without, such as one that stood still for long.
     /// </summary>
     /// <param name="builder">The builder of the actor system, which needs Akka.Cluster.</param>
     /// <param name="lease">

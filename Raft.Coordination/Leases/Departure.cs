@@ -17,7 +17,8 @@ internal sealed class Departure : UntypedActor
         switch (message)
         {
             case ClusterEvent.MemberRemoved removed when removed.Member.UniqueAddress == _cluster.SelfUniqueAddress:
-                // The others have agreed to see it go. Who is downed, or gives up waiting for them, was something else before.
+                // The others have agreed to see it go. A member that is downed, or gives up waiting for them, had another status
+                // before.
                 _isInGoodOrder = removed.PreviousStatus == MemberStatus.Exiting;
                 break;
             case Question:

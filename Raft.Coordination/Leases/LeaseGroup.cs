@@ -61,7 +61,9 @@ internal sealed record LeaseGroup(
         return group;
     }
 
-    /// <summary>Whom a client asks: this system's own server first, if there is one, because it needs no connection.</summary>
+    /// <summary>
+    /// The servers that a client asks: this system's own server first, if there is one, because it needs no connection.
+    /// </summary>
     public ImmutableArray<string> ContactsFrom(string own)
     {
         var all = Contacts.Split(' ', StringSplitOptions.RemoveEmptyEntries);

@@ -99,7 +99,7 @@ public sealed class RaftLease : Lease
     /// latest when its time is over.</exception>
     public override async Task<bool> Release()
     {
-        // Who releases no longer wants what is on its way.
+        // A caller that releases no longer wants a lease that is on its way.
         await Interlocked.Exchange(ref _released, new CancellationTokenSource()).CancelAsync().ConfigureAwait(false);
         await _turn.WaitAsync().ConfigureAwait(false);
         try

@@ -2,7 +2,7 @@ using System.Text.Json.Serialization;
 
 namespace Raft.Coordination.Messages;
 
-/// <summary>What a <see cref="Coordinator"/> answers.</summary>
+/// <summary>An answer of a <see cref="Coordinator"/>.</summary>
 [JsonDerivedType(typeof(Entered), "entered")]
 [JsonDerivedType(typeof(KeptAlive), "keptAlive")]
 [JsonDerivedType(typeof(Done), "done")]
@@ -46,7 +46,7 @@ internal sealed record Held(string Owner) : CoordinationAnswer;
 
 /// <summary>
 /// The owner has used a higher ticket already, and this one neither holds nor waits. It may be a claim that has ended, in a
-/// message that comes late: to grant it would give a lock to nobody. Who still wants it takes a new ticket.
+/// message that comes late: to grant it would give a lock to nobody. An owner that still wants it takes a new ticket.
 /// </summary>
 internal sealed record Outdated : CoordinationAnswer;
 
@@ -55,7 +55,7 @@ internal sealed record Outdated : CoordinationAnswer;
 internal sealed record Counted(long Value) : CoordinationAnswer;
 
 /// <summary>Nothing has changed, and the same command would be refused again.</summary>
-/// <param name="Reason">What is wrong with it, and what to do.</param>
+/// <param name="Reason">The problem and its remedy.</param>
 internal sealed record Refused(string Reason) : CoordinationAnswer;
 
 /// <summary>

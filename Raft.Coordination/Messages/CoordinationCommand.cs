@@ -3,7 +3,7 @@ using System.Text.Json.Serialization;
 namespace Raft.Coordination.Messages;
 
 /// <summary>
-/// What a <see cref="Coordinator"/> applies. An owner is a process, or a life of one: what it holds and waits for ends with it.
+/// A command of a <see cref="Coordinator"/>. An owner is a process, or a life of one: what it holds and waits for ends with it.
 /// </summary>
 [JsonDerivedType(typeof(Enter), "enter")]
 [JsonDerivedType(typeof(KeepAlive), "keepAlive")]
@@ -42,15 +42,15 @@ internal sealed record Leave(string Owner, long Life = 0) : CoordinationCommand;
 /// place in line; <see cref="Outdated"/> if it is over, or if it comes late.
 /// </summary>
 /// <param name="Name">The resource's name.</param>
-/// <param name="Owner">Who wants it, and is alive.</param>
+/// <param name="Owner">The owner that wants it, and is alive.</param>
 /// <param name="Ticket">Tells this claim from all others of the owner, of whatever resource: each has a higher one than those
 /// before. Two tasks of a process that want the same lock have two tickets, so that one waits for the other. 0: the only claim
 /// of an owner that does not count, as one behind HTTP. It gets a new token each time that it asks, so that a release that comes
 /// late does not end what was asked for after it.</param>
 /// <param name="IsWaiting">Whether to stand in line if no permit is free.</param>
 /// <param name="Permits">How many claims may hold it at a time; the same for all, as long as anybody holds it.</param>
-/// <param name="Life">What <see cref="Entered"/> said. When the <see cref="Enter"/> of a dead owner comes once more, late, the
-/// owner lives again; but none of its claims do, as they name its first life. 0: any life, which then takes nothing from
+/// <param name="Life">The number from <see cref="Entered"/>. When the <see cref="Enter"/> of a dead owner comes once more, late,
+/// the owner lives again; but none of its claims do, as they name its first life. 0: any life, which then takes nothing from
 /// whoever was at its address before.</param>
 /// <param name="TimeToLive">With a grant the owner's time to live becomes this, if it was less. Milliseconds; 0: it
 /// stays.</param>
@@ -82,5 +82,5 @@ internal sealed record Proclaim(string Name, long Token, string Value) : Coordin
 
 /// <summary>Adds to a counter, which begins with 0. Answered by <see cref="Counted"/>.</summary>
 /// <param name="Name">The counter's name.</param>
-/// <param name="Delta">What to add; 0 reads it.</param>
+/// <param name="Delta">The amount to add; 0 reads it.</param>
 internal sealed record Add(string Name, long Delta) : CoordinationCommand;

@@ -6,22 +6,22 @@ namespace Raft.Coordination.Messages;
 [JsonDerivedType(typeof(Inspect), "inspect")]
 internal abstract record CoordinationQuery;
 
-/// <summary>Who has a resource. Answered by <see cref="ResourceInfo"/>.</summary>
+/// <summary>The holders of a resource. Answered by <see cref="ResourceInfo"/>.</summary>
 /// <param name="Name">The resource's name.</param>
 internal sealed record Inspect(string Name) : CoordinationQuery;
 
 /// <summary>A resource.</summary>
-/// <param name="Holders">Who has it, in the order of their tokens; none if it is free.</param>
-/// <param name="Waiting">Who stands in line, the next one first.</param>
+/// <param name="Holders">Its holders, in the order of their tokens; none if it is free.</param>
+/// <param name="Waiting">The waiting owners, the next one first.</param>
 public sealed record ResourceInfo(IReadOnlyList<Holder> Holders, IReadOnlyList<Claim> Waiting);
 
-/// <summary>Who wants a permit.</summary>
+/// <summary>An owner that wants a permit.</summary>
 /// <param name="Owner">The owner.</param>
 /// <param name="Ticket">Which of its claims it is.</param>
 public sealed record Claim(string Owner, long Ticket);
 
-/// <summary>Who has a permit.</summary>
+/// <summary>An owner that has a permit.</summary>
 /// <param name="Claim">The claim.</param>
 /// <param name="Token">The grant's token.</param>
-/// <param name="Value">What the owner has proclaimed; null if nothing.</param>
+/// <param name="Value">The value that the owner has proclaimed; null if nothing.</param>
 public sealed record Holder(Claim Claim, long Token, string? Value = null);

@@ -7,8 +7,8 @@ namespace Raft.Coordination.State;
 /// <param name="Now">Its time, in milliseconds.</param>
 /// <param name="LogTime">The group's time when it was that.</param>
 /// <param name="LastToken">The token of the last grant.</param>
-/// <param name="Owners">Who lives.</param>
-/// <param name="Resources">What is held.</param>
+/// <param name="Owners">The living owners.</param>
+/// <param name="Resources">The held resources.</param>
 /// <param name="Counters">The counters that are not 0.</param>
 internal sealed record CoordinationState(
     long Now,

@@ -5,8 +5,8 @@ namespace Raft.Coordination.State;
 
 /// <summary>A resource that somebody holds.</summary>
 /// <param name="Permits">How many may hold it at a time.</param>
-/// <param name="Holders">Who holds it, in the order of their tokens.</param>
-/// <param name="Line">Who waits, the next one first. Nobody waits while a permit is free.</param>
+/// <param name="Holders">Its holders, in the order of their tokens.</param>
+/// <param name="Line">The waiting owners, the next one first. Nobody waits while a permit is free.</param>
 internal sealed record Resource(int Permits, ImmutableArray<Holder> Holders, ImmutableArray<Claim> Line)
 {
     public bool IsFree => Holders.IsEmpty;

@@ -31,7 +31,7 @@ internal static class AkkaFrame
         return [.. Number((ulong)(number << 3) | EightType), .. eight];
     }
 
-    /// <summary>What a serializer made: bytes, its number, and what they are.</summary>
+    /// <summary>A serializer's output: bytes, its number, and their manifest.</summary>
     public static byte[] Payload(int serializer, string manifest, ReadOnlySpan<byte> bytes) =>
         [.. Field(1, bytes), .. Varint(2, serializer), .. Field(3, manifest)];
 

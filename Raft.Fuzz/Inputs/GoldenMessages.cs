@@ -3,7 +3,7 @@ using System.Collections.Immutable;
 namespace Raft.Fuzz.Inputs;
 
 /// <summary>A message as some version wrote it.</summary>
-/// <param name="Manifest">What it says that it is.</param>
+/// <param name="Manifest">The kind of message that it claims to be.</param>
 /// <param name="Bytes">Its bytes.</param>
 internal sealed record GoldenMessage(string Manifest, byte[] Bytes);
 

@@ -3,7 +3,7 @@ using Raft.Actors.Serialization;
 
 namespace Raft.Fuzz.Inputs;
 
-/// <summary>What a stranger sends to Akka.Remote who knows how it works.</summary>
+/// <summary>The frames of a stranger who knows how Akka.Remote works.</summary>
 internal static class Hostile
 {
     private const string Stranger = "akka.tcp://stranger@127.0.0.1:1/user/x";

@@ -22,8 +22,8 @@ internal static class Mutation
     private static readonly int[] Integers = [0, 1, -1, 127, 255, 256, 65535, 65536, int.MaxValue, int.MinValue, 1 << 24];
 
     /// <summary>A damaged copy.</summary>
-    /// <param name="bytes">What was whole.</param>
-    /// <param name="other">What parts may be taken from.</param>
+    /// <param name="bytes">The undamaged bytes.</param>
+    /// <param name="other">The source of foreign parts.</param>
     /// <param name="luck">Decides how, where and how often.</param>
     public static byte[] Of(byte[] bytes, byte[] other, Random luck)
     {

@@ -48,12 +48,12 @@ internal static class Fuzzer
     private static Random LuckOf(ulong seed) => new(unchecked((int)(seed ^ (seed >> 32))));
 }
 
-/// <summary>What came of a run.</summary>
+/// <summary>The result of a run.</summary>
 /// <param name="Target">The target's name.</param>
 /// <param name="First">The seed of the first input.</param>
 /// <param name="Inputs">How many did nothing that they may not do.</param>
 /// <param name="Elapsed">How long it took.</param>
-/// <param name="Finding">What the one behind them did, or all of them together; null: nothing.</param>
+/// <param name="Finding">The harm that the next input did, or all of them together; null: none.</param>
 internal sealed record FuzzReport(string Target, ulong First, long Inputs, TimeSpan Elapsed, FuzzFindingException? Finding)
 {
     /// <inheritdoc />

@@ -9,7 +9,9 @@ using Raft.Fuzz.Running;
 
 namespace Raft.Fuzz.Targets;
 
-/// <summary>What a transport tells Akka.Remote of; here each connection finds the one that has opened it.</summary>
+/// <summary>
+/// Hears of a transport's connections in Akka.Remote's place; here each connection finds the one that has opened it.
+/// </summary>
 internal sealed class FuzzedArrivals(int port, bool isLittleEndian, int maxFrame) : IAssociationEventListener
 {
     private readonly ConcurrentDictionary<int, FuzzedLine> _expected = new();

@@ -44,7 +44,7 @@ internal sealed class HttpTarget(ServersUnderFire servers) : IFuzzTarget
         "Upgrade: websocket", "Connection: upgrade", "Content-Encoding: gzip", "Cookie: " + "c=" + "d", "X: \u0001",
     ];
 
-    /// <summary>What may be written with the right host's name: the group stays as it is.</summary>
+    /// <summary>The paths that may be written with the right host's name: the group stays as it is.</summary>
     private static readonly string[] OfClients = ["/kv", "/sessions", "/watch", "/status", "/health"];
 
     private string? _state;

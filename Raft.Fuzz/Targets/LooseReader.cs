@@ -4,7 +4,7 @@ namespace Raft.Fuzz.Targets;
 
 /// <summary>
 /// One message as Google's reader takes it, which Akka.NET uses: two of a field that holds a message are one, two of another
-/// field are the last. What it cannot read, Akka.NET does not read either.
+/// field are the last. Akka.NET reads no frame that this reader cannot read.
 /// </summary>
 internal sealed class LooseReader
 {

@@ -71,7 +71,7 @@ internal sealed class MessageTarget : IFuzzTarget
         }
     }
 
-    /// <summary>What stands for something that could not be read is never written.</summary>
+    /// <summary>A message that stands for something that could not be read is never written.</summary>
     private static bool IsWritten(object message) =>
         message is not (ForwardedRequest { Request: UnreadableRequest }) && MessageTable.ByType.ContainsKey(message.GetType());
 }

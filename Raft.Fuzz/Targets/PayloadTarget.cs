@@ -57,8 +57,7 @@ internal sealed class PayloadTarget : IFuzzTarget
                 .Select(static payload => payload.Bytes.ToArray()),
         ];
 
-        // What .NET loads for the listed types and for an exception it loads here, so that what it loads later was asked for
-        // by an input.
+        // Here .NET loads all that the listed types and an exception need, so any later load is the work of an input.
         foreach (var sample in _samples)
         {
             Walk(Read(sample), 0);
@@ -171,7 +170,7 @@ internal sealed class PayloadTarget : IFuzzTarget
         many is System.Collections.Immutable.ImmutableArray<Deposit> { IsDefault: true } ? [] : many.Cast<object?>();
 
     /// <summary>
-    /// What goes without saying. A bare object does where a field is declared to hold anything, and not as a whole.
+    /// The types that need no listing. A bare object does where a field is declared to hold anything, and not as a whole.
     /// </summary>
     private static bool IsPlain(Type type, int depth) =>
         type.Namespace is "System" or "System.Collections" or "System.Collections.Generic" or "System.Collections.Immutable"

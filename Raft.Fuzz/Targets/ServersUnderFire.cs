@@ -17,10 +17,10 @@ internal sealed class ServersUnderFire : IDisposable
     private const int Servers = 3;
     private const int MiB = 1024 * 1024;
 
-    /// <summary>What it may have at most: it has some 160 MiB at rest, and messages of 8 MiB are on their way.</summary>
+    /// <summary>The limit of its memory: it has some 160 MiB at rest, and messages of 8 MiB are on their way.</summary>
     private const long MaxMemory = 1024L * MiB;
 
-    /// <summary>What it may write: a line a minute and kind, and what it says when it starts.</summary>
+    /// <summary>The limit of its log: a line a minute and kind, and the lines of its start.</summary>
     private const long MaxOutput = MiB;
 
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
@@ -95,7 +95,9 @@ internal sealed class ServersUnderFire : IDisposable
         answer.EnsureSuccessStatusCode();
     }
 
-    /// <summary>What no stranger may change: leader and term and members as each server knows them, and all values.</summary>
+    /// <summary>
+    /// The state that no stranger may change: leader and term and members as each server knows them, and all values.
+    /// </summary>
     public async Task<string> StateAsync()
     {
         var state = new StringBuilder();
@@ -113,7 +115,7 @@ internal sealed class ServersUnderFire : IDisposable
     }
 
     /// <summary>Whether nothing has changed that no stranger may change, and <see cref="RequireModesty"/>.</summary>
-    /// <param name="before">What <see cref="StateAsync"/> said before; null where nobody has asked yet.</param>
+    /// <param name="before">The earlier result of <see cref="StateAsync"/>; null where nobody has asked yet.</param>
     /// <exception cref="FuzzFindingException">Something has.</exception>
     public async Task RequireUnchangedAsync(string? before)
     {

@@ -8,9 +8,9 @@ using Remoting.Sockets;
 namespace Raft.Fuzz.Targets;
 
 /// <summary>
-/// The transport below Akka.Remote, with either order of bytes. Whatever the stream of a connection is, and however it is cut,
-/// the frames that are whole arrive, each as it was sent. A length that cannot be ends that connection and no other. What
-/// strangers leave half done takes no more memory than is set.
+/// The transport below Akka.Remote, with either order of bytes. The whole frames of any stream arrive, each as it was sent,
+/// however the stream is cut. A length that cannot be ends that connection and no other. The frames that strangers leave half
+/// done take no more memory than is set.
 /// </summary>
 internal sealed class TransportTarget : IFuzzTarget, IAsyncDisposable
 {

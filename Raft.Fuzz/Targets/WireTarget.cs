@@ -15,7 +15,7 @@ namespace Raft.Fuzz.Targets;
 /// value.
 /// </summary>
 /// <remarks>
-/// What a client may do without TLS is not tried: who reaches the port may write, and change the members. Commands are, for
+/// A client's rights without TLS are not tried: anybody who reaches the port may write, and change the members. Commands are, for
 /// the golden ones make no sense to the host's state machine.
 /// </remarks>
 internal sealed class WireTarget(ServersUnderFire servers) : IFuzzTarget
@@ -75,7 +75,7 @@ internal sealed class WireTarget(ServersUnderFire servers) : IFuzzTarget
         return bytes;
     }
 
-    /// <summary>What stands for a client's right is left out.</summary>
+    /// <summary>A frame that stands for a client's right is left out.</summary>
     private static byte[] Damaged(byte[] frame, Random luck) =>
         HoldsRight(frame) ? [] : luck.Next(2) == 0 ? frame : Mutation.Of(frame, [], luck);
 

@@ -3,7 +3,7 @@ using System.Security.Cryptography.X509Certificates;
 namespace Raft.Host.Access;
 
 /// <summary>Decides whether a request may be done.</summary>
-/// <param name="users">Who may do what.</param>
+/// <param name="users">The users and their roles.</param>
 internal sealed class AccessCheck(UserList users)
 {
     private const string Scheme = "Bearer ";

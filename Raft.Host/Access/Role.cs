@@ -1,6 +1,6 @@
 namespace Raft.Host.Access;
 
-/// <summary>What a user may do over HTTP. Each role may do what those before it may.</summary>
+/// <summary>A user's rights over HTTP. Each role may do what those before it may.</summary>
 internal enum Role
 {
     /// <summary>Ask whether the server lives and is ready, and load the dashboard's page, which holds no data.</summary>
@@ -21,6 +21,6 @@ internal enum Role
 /// <param name="Changing">For all other methods.</param>
 internal sealed record RoleNeeded(Role Reading, Role Changing)
 {
-    /// <summary>What an endpoint asks for that says nothing.</summary>
+    /// <summary>The roles for an endpoint that names none.</summary>
     public static RoleNeeded Otherwise { get; } = new(Role.Read, Role.Operate);
 }

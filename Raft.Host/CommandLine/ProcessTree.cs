@@ -26,7 +26,7 @@ internal static class ProcessTree
             return;
         }
 
-        // Who is stopped starts nobody else meanwhile.
+        // A stopped process starts no other meanwhile.
         var members = new Dictionary<int, Member>();
         for (var found = Read().Where(member => member.Id == root).ToList(); found.Count > 0;)
         {
@@ -101,7 +101,7 @@ internal static class ProcessTree
 
     /// <summary>A process.</summary>
     /// <param name="Id">Its id, which another process may have later.</param>
-    /// <param name="Parent">Who has started it, or has taken it over.</param>
+    /// <param name="Parent">The process that has started it, or has taken it over.</param>
     /// <param name="Started">When it was started, in ticks since the machine was.</param>
     public readonly record struct Member(int Id, int Parent, long Started);
 }

@@ -4,7 +4,7 @@ using Raft.Actors.Protocol;
 
 namespace Raft.Host.Dashboard;
 
-/// <summary>What a group looked like at a moment.</summary>
+/// <summary>A group's state at a moment.</summary>
 /// <param name="Time">When.</param>
 /// <param name="CommitIndex">The last entry known to be committed.</param>
 /// <param name="Term">The term.</param>
@@ -14,11 +14,11 @@ internal sealed record Moment(DateTimeOffset Time, long CommitIndex, long Term, 
 
 /// <summary>Something that an operator may want to know.</summary>
 /// <param name="Time">When this server saw it.</param>
-/// <param name="Text">What happened, in words.</param>
+/// <param name="Text">The event, in words.</param>
 /// <param name="IsWarning">Whether it is bad news.</param>
 internal sealed record GroupEvent(DateTimeOffset Time, string Text, bool IsWarning);
 
-/// <summary>What a server knows of its group's last ten minutes.</summary>
+/// <summary>A server's record of its group's last ten minutes.</summary>
 /// <param name="Own">The server's own state; null while it has none to report.</param>
 /// <param name="Leader">The leader's state; null while none is heard.</param>
 /// <param name="Moments">The oldest first, one every <see cref="Interval"/>.</param>

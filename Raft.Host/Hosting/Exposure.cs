@@ -3,7 +3,7 @@ using Raft.Actors.Remoting;
 
 namespace Raft.Host.Hosting;
 
-/// <summary>What a host may do beyond this machine without protection.</summary>
+/// <summary>The traffic that a host may take from beyond this machine without protection.</summary>
 internal enum Insecurity
 {
     /// <summary>Nothing.</summary>

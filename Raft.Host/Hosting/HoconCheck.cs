@@ -4,8 +4,8 @@ namespace Raft.Host.Hosting;
 
 /// <summary>
 /// Checks that a text has the form of HOCON, and names the line where it does not. Akka's parser reports nothing: it takes
-/// what it understands, leaves out the rest, and runs for ever if a list is not closed. What it reads otherwise than HOCON
-/// says is refused too, with what to write instead.
+/// what it understands, leaves out the rest, and runs for ever if a list is not closed. A text that it reads otherwise than HOCON
+/// says is refused too, with advice.
 /// </summary>
 internal sealed class HoconCheck
 {

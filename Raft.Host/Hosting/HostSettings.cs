@@ -7,7 +7,7 @@ using Raft.Host.Access;
 
 namespace Raft.Host.Hosting;
 
-/// <summary>What a node that is not the leader does with a request that only the leader can do.</summary>
+/// <summary>The way in which a node that does not lead treats a request that only the leader can do.</summary>
 internal enum WritesOnFollower
 {
     /// <summary>Passes the request on to the leader and gives the leader's answer.</summary>

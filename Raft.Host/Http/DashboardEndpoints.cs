@@ -9,7 +9,7 @@ using Raft.Host.Dashboard;
 
 namespace Raft.Host.Http;
 
-/// <summary>What the dashboard shows: <c>/dashboard</c>. The page itself is <see cref="DashboardPage"/>.</summary>
+/// <summary>The dashboard's data: <c>/dashboard</c>. The page itself is <see cref="DashboardPage"/>.</summary>
 /// <param name="history">The actor that remembers it.</param>
 /// <param name="health">Knows the disk.</param>
 /// <param name="settings">The settings.</param>

@@ -28,7 +28,7 @@ internal abstract record GatewayAnswer
     public sealed record Failed(RaftFailure Failure) : GatewayAnswer;
 
     /// <summary>Raft gave no answer in time, or a reply that does not fit the request.</summary>
-    /// <param name="Error">What happened.</param>
+    /// <param name="Error">The event, in words.</param>
     /// <param name="Outcome">Whether the request may have been done.</param>
     /// <param name="TimedOut">Whether the time was over.</param>
     public sealed record Silent(string Error, Outcome Outcome, bool TimedOut) : GatewayAnswer;

@@ -297,7 +297,7 @@ internal static class HttpFront
 
     /// <summary>Endpoints of one kind.</summary>
     /// <param name="Map">Maps them; it can be called several times.</param>
-    /// <param name="Needs">Who may use them, where they do not say otherwise themselves.</param>
+    /// <param name="Needs">The roles that may use them, where they do not say otherwise themselves.</param>
     private sealed record EndpointPart(Action<IEndpointRouteBuilder> Map, RoleNeeded Needs);
 
     private sealed class NoLifetime : IHostLifetime

@@ -14,7 +14,7 @@ internal sealed record HttpFrontSettings
     /// <summary>The time within which each request is answered.</summary>
     public TimeSpan RequestTimeout { get; init; } = TimeSpan.FromSeconds(10);
 
-    /// <summary>What a follower does with a request that only the leader can do.</summary>
+    /// <summary>The way in which a follower treats a request that only the leader can do.</summary>
     public WritesOnFollower WritesOnFollower { get; init; } = WritesOnFollower.Forward;
 
     /// <summary>The servers' HTTP addresses, to redirect to.</summary>
@@ -26,7 +26,7 @@ internal sealed record HttpFrontSettings
     /// <summary>Whether the log is JSON; otherwise text.</summary>
     public bool LogsJson { get; init; }
 
-    /// <summary>Who may do what.</summary>
+    /// <summary>The users and their roles.</summary>
     public UserList Users { get; init; } = new([]);
 
     /// <summary>How much of this server clients may use.</summary>

@@ -44,7 +44,7 @@ internal static class JsonAnswer
 }
 
 /// <summary>The body of every answer that is not a success.</summary>
-/// <param name="Error">What is wrong and what to do.</param>
+/// <param name="Error">The problem and its remedy.</param>
 /// <param name="Outcome">done, notDone or unknown.</param>
 internal sealed record ErrorBody(string Error, string Outcome)
 {

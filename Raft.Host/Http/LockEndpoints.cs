@@ -74,8 +74,8 @@ internal sealed class LockEndpoints(RaftGateway gateway, HttpFrontSettings setti
     }
 
     /// <summary>
-    /// Takes the lock, or a place in line. Whoever repeats the request with the owner's name keeps its lock or its place. What it
-    /// has begun under another name ends with it, as nobody could ask for that again.
+    /// Takes the lock, or a place in line. A client that repeats the request with the owner's name keeps its lock or its place.
+    /// A claim that it has begun under another name ends with it, as nobody could ask for that again.
     /// </summary>
     private async Task AcquireAsync(HttpContext context, LockGroup group)
     {

@@ -33,6 +33,6 @@ internal sealed class LockGroup(RaftGateway gateway, IPAddress? client, Deadline
 /// <summary>Raft refused a request, or does not know its outcome.</summary>
 internal sealed class GatewayFailureException(GatewayAnswer answer) : Exception(answer.ToString())
 {
-    /// <summary>What it answered.</summary>
+    /// <summary>Its answer.</summary>
     public GatewayAnswer Answer { get; } = answer;
 }

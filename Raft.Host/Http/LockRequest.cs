@@ -5,18 +5,18 @@ using Raft.Coordination.Messages;
 
 namespace Raft.Host.Http;
 
-/// <summary>What an HTTP request says about a lock.</summary>
+/// <summary>The parameters of an HTTP request about a lock.</summary>
 /// <param name="Name">The lock's name.</param>
-/// <param name="Owner">Who wants it or has it; empty: whoever is asked about it.</param>
+/// <param name="Owner">The owner that wants it or has it; empty: any owner.</param>
 /// <param name="TimeToLive">For how long. Milliseconds.</param>
 /// <param name="Wait">How long to wait for it; zero: not at all.</param>
 /// <param name="Permits">How many may have it at a time.</param>
-/// <param name="Value">What the holder proclaims; null: nothing.</param>
+/// <param name="Value">The value that the holder proclaims; null: nothing.</param>
 /// <param name="Token">Which grant is meant; 0: none.</param>
 internal sealed record LockRequest(
     string Name, string Owner, long TimeToLive, TimeSpan Wait, int Permits, string? Value, long Token)
 {
-    /// <summary>What the paths of locks begin with; the name follows.</summary>
+    /// <summary>The prefix of the paths of locks; the name follows.</summary>
     public const string Prefix = "/locks/";
 
     private const int DefaultTimeToLive = 15_000;
@@ -57,7 +57,9 @@ internal sealed record LockRequest(
     public string NameOf(Claim claim) =>
         claim.Owner.EndsWith("@" + Name, StringComparison.Ordinal) ? claim.Owner[..^(Name.Length + 1)] : claim.Owner;
 
-    /// <summary>What the holder proclaims. The group would refuse too long a text only after it has given the lock.</summary>
+    /// <summary>
+    /// The value that the holder proclaims. The group would refuse too long a text only after it has given the lock.
+    /// </summary>
     private static string? Proclaimed(RequestTarget target)
     {
         var value = Text(target, "value");

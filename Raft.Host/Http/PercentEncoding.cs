@@ -14,7 +14,7 @@ internal static class PercentEncoding
 
     /// <summary>Decodes a part of a request line.</summary>
     /// <param name="text">The part.</param>
-    /// <param name="what">What it is, for the error.</param>
+    /// <param name="what">Its name, for the error.</param>
     /// <param name="maximum">How many bytes it may have.</param>
     /// <param name="tooLong">The status to answer if it has more.</param>
     /// <exception cref="RequestRefusedException">It is badly encoded or too long.</exception>

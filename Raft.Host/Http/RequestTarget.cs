@@ -7,7 +7,7 @@ namespace Raft.Host.Http;
 /// <param name="Parameters">The parameters, in their order.</param>
 internal sealed record RequestTarget(string Path, ImmutableArray<KeyValuePair<string, string>> Parameters)
 {
-    /// <summary>What the paths of a group begin with that is not the only one of the server; its name follows.</summary>
+    /// <summary>The prefix of a group's paths on a server with several groups; its name follows.</summary>
     public const string GroupPrefix = "/groups/";
 
     private const string KeyPathPrefix = "/kv/";

@@ -8,7 +8,7 @@ namespace Raft.Host.Http;
 
 /// <summary><c>/status</c>, <c>/health</c>, <c>/health/live</c> and <c>/health/ready</c>.</summary>
 /// <param name="gateway">The way to this server's node.</param>
-/// <param name="health">What is asked about its health.</param>
+/// <param name="health">Answers questions about its health.</param>
 /// <param name="settings">The settings.</param>
 /// <param name="groups">The names of this server's groups, if it has several.</param>
 /// <param name="cluster">The members of Akka.Cluster, if there is one.</param>
@@ -27,7 +27,7 @@ internal sealed class StatusEndpoints(
         routes.MapGet("/status", (RequestDelegate)StatusAsync);
         routes.MapGet("/health", (RequestDelegate)HealthAsync);
 
-        // Whatever watches over processes asks these, and has no password.
+        // A supervisor of processes asks these, and has no password.
         var open = new RoleNeeded(Role.None, Role.Operate);
         routes.MapGet("/health/live", (RequestDelegate)LiveAsync).WithMetadata(open);
         routes.MapGet("/health/ready", (RequestDelegate)ReadyAsync).WithMetadata(open);

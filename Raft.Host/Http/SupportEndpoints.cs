@@ -8,7 +8,7 @@ using LogLevel = Akka.Event.LogLevel;
 
 namespace Raft.Host.Http;
 
-/// <summary>What helps to understand this process: its log and its settings, at <c>/log</c> and <c>/settings</c>.</summary>
+/// <summary>Aids to understand this process: its log and its settings, at <c>/log</c> and <c>/settings</c>.</summary>
 internal sealed class SupportEndpoints(ActorSystem system)
 {
     private static readonly string[] Secrets = ["password", "token", "secret", "connection-string"];

@@ -1,6 +1,6 @@
 namespace Raft.Host.KeyValue;
 
-/// <summary>What a command does. The numbers are part of the command format.</summary>
+/// <summary>A command's operation. The numbers are part of the command format.</summary>
 internal enum KeyValueCommandKind : byte
 {
     /// <summary>Sets a key's value.</summary>
@@ -11,7 +11,7 @@ internal enum KeyValueCommandKind : byte
 }
 
 /// <summary>A change of one key, with or without a condition.</summary>
-/// <param name="Kind">What it does.</param>
+/// <param name="Kind">Its kind.</param>
 /// <param name="Key">The key that it changes.</param>
 /// <param name="Value">The value of a put.</param>
 /// <param name="Condition">The condition that the key must fulfil.</param>

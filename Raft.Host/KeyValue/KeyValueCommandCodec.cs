@@ -48,7 +48,7 @@ internal static class KeyValueCommandCodec
     /// <summary>Reads a command. Its parts are slices of the bytes, not copies.</summary>
     /// <param name="bytes">The bytes.</param>
     /// <param name="command">The command.</param>
-    /// <param name="error">What is wrong with the bytes. The same on each replica, because it depends only on them.</param>
+    /// <param name="error">The problem with the bytes. The same on each replica, because it depends only on them.</param>
     public static bool TryDecode(ReadOnlyMemory<byte> bytes, out KeyValueCommand command, out string error)
     {
         command = default;

@@ -1,6 +1,6 @@
 namespace Raft.Host.KeyValue;
 
-/// <summary>What a condition compares. The numbers are part of the command format.</summary>
+/// <summary>The thing that a condition compares. The numbers are part of the command format.</summary>
 internal enum ConditionKind : byte
 {
     /// <summary>No condition.</summary>
@@ -20,7 +20,7 @@ internal enum ConditionKind : byte
 }
 
 /// <summary>The condition under which a command changes a key. It makes a put or a delete a compare-and-set.</summary>
-/// <param name="Kind">What is compared.</param>
+/// <param name="Kind">The thing to compare.</param>
 /// <param name="Version">The version, with <see cref="ConditionKind.Version"/>.</param>
 /// <param name="Value">The value, with <see cref="ConditionKind.Value"/>.</param>
 internal readonly record struct KeyValueCondition(ConditionKind Kind, long Version = 0, ReadOnlyMemory<byte> Value = default)

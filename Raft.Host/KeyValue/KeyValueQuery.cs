@@ -1,6 +1,6 @@
 namespace Raft.Host.KeyValue;
 
-/// <summary>What a query asks for. The numbers are part of the query format.</summary>
+/// <summary>The kinds of queries. The numbers are part of the query format.</summary>
 internal enum KeyValueQueryKind : byte
 {
     /// <summary>One key's value.</summary>
@@ -14,7 +14,7 @@ internal enum KeyValueQueryKind : byte
 }
 
 /// <summary>A question to the state machine.</summary>
-/// <param name="Kind">What is asked.</param>
+/// <param name="Kind">The kind of query.</param>
 /// <param name="Key">The key, or the prefix of a list (which may be empty).</param>
 /// <param name="After">A list begins after this key; empty: at the first key.</param>
 /// <param name="Limit">A list names at most this many keys.</param>

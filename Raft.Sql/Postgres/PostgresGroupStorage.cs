@@ -51,7 +51,7 @@ internal sealed class PostgresGroupStorage : GroupStorage
     public static PostgresGroupStorage Open(RaftStorageSettings settings, string group, ServerId server, SqlPlugins plugins) =>
         Open(settings, group, server, plugins, MakeTables);
 
-    /// <summary>What a stopped server has left; no tables are made.</summary>
+    /// <summary>The storage that a stopped server has left; no tables are made.</summary>
     public static PostgresGroupStorage OpenExisting(
         RaftStorageSettings settings, string group, ServerId server, SqlPlugins plugins) =>
         Open(settings, group, server, plugins, connection =>

@@ -10,7 +10,7 @@ internal sealed class SqliteDatabase
 {
     /// <summary>Names a database; nothing is opened yet.</summary>
     /// <param name="file">Its file, with the whole path.</param>
-    /// <param name="schema">What each new connection sees to first; null for nothing.</param>
+    /// <param name="schema">The statements that each new connection runs first; null for none.</param>
     public SqliteDatabase(string file, string? schema = null)
     {
         File = file;

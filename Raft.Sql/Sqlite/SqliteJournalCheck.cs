@@ -5,7 +5,7 @@ using Raft.Sql.Tables;
 namespace Raft.Sql.Sqlite;
 
 /// <summary>
-/// What is wrong with a journal that SQLite keeps, found before anything is written to it. SQLite has no checksums of its pages
+/// Finds the problems of a journal that SQLite keeps, before anything is written to it. SQLite has no checksums of its pages
 /// and looks at them when it comes by; this goes through all of them, which takes less than a node takes to read its journal
 /// (0.1 to 0.7 s for 200 MB). Whether each event is what was written says its own checksum, when the node reads it.
 /// </summary>

@@ -5,7 +5,7 @@ namespace Raft.Sql.Sqlite;
 
 /// <summary>
 /// Keeps the <see cref="ConfirmedMark"/> of a journal in SQLite. Once a second it reads what is committed, on its own
-/// connection. What another connection sees of a write-ahead log has been synced. While a disk hangs, one thread of the pool
+/// connection. Another connection sees only the synced part of a write-ahead log. While a disk hangs, one thread of the pool
 /// waits for it, and no more: the pool is the whole process's.
 /// </summary>
 internal sealed class SqliteMarker : IDisposable

@@ -24,7 +24,7 @@ internal sealed class SqlPlugins
     // own, and needs no half minute of refusals on top of it.
 
     /// <summary>Sets a journal plugin up.</summary>
-    /// <returns>What stands in the plugin's section.</returns>
+    /// <returns>The settings of the plugin's section.</returns>
     public string Journal(string pluginId, string providerName, DataOptions database)
     {
         _databases[pluginId] = database;
@@ -45,7 +45,7 @@ internal sealed class SqlPlugins
     }
 
     /// <summary>Sets a snapshot store plugin up.</summary>
-    /// <returns>What stands in the plugin's section.</returns>
+    /// <returns>The settings of the plugin's section.</returns>
     public string Snapshots(string pluginId, string providerName, DataOptions database)
     {
         _databases[pluginId] = database;

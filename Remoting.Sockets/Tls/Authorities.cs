@@ -58,7 +58,7 @@ internal sealed class Authorities : IDisposable
     public static X509Certificate2Collection Read(string setting, ImmutableArray<string> files) =>
         Parse(setting, files, Text(setting, files));
 
-    /// <summary>Looks at the files. What cannot be used is warned of once, and what was before stays.</summary>
+    /// <summary>Looks at the files. An unusable file gets one warning, and the earlier authorities stay.</summary>
     public void Refresh()
     {
         if (!_lock.TryEnter())

@@ -7,7 +7,7 @@ namespace Remoting.Sockets.Tls;
 
 /// <summary>A PKCS #12 file with a certificate and its key.</summary>
 /// <param name="Path">Where it is.</param>
-/// <param name="Password">What it is locked with.</param>
+/// <param name="Password">Its password.</param>
 /// <param name="Flags">Where .NET keeps the key.</param>
 internal sealed record CertificateFile(string Path, string Password, X509KeyStorageFlags Flags)
 {
@@ -21,7 +21,7 @@ internal sealed record CertificateFile(string Path, string Password, X509KeyStor
         return (Parse(bytes), bytes);
     }
 
-    /// <summary>What is in it.</summary>
+    /// <summary>Reads its content.</summary>
     /// <exception cref="ConfigurationException">It cannot be read; the message says why.</exception>
     public byte[] Bytes()
     {

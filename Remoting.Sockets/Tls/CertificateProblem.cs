@@ -8,9 +8,9 @@ namespace Remoting.Sockets.Tls;
 internal static class CertificateProblem
 {
     /// <summary>Describes what is wrong; null: nothing is.</summary>
-    /// <param name="certificate">What the peer has shown.</param>
-    /// <param name="chain">What was found out about its issuers.</param>
-    /// <param name="errors">What counts as wrong; the caller has taken out what its settings forgive.</param>
+    /// <param name="certificate">The peer's certificate.</param>
+    /// <param name="chain">The findings about its issuers.</param>
+    /// <param name="errors">The errors that count; the caller has taken out those that its settings forgive.</param>
     /// <param name="host">The name that was connected to; null if the peer has connected.</param>
     /// <param name="now">The time.</param>
     /// <param name="pinnedBy">The setting that names the authorities; null: the machine knows them.</param>

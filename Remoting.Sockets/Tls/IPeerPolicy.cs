@@ -5,8 +5,8 @@ using Akka.Actor;
 namespace Remoting.Sockets.Tls;
 
 /// <summary>
-/// What an application asks of its peers' certificates beyond <c>akka.remote.dot-netty.tcp.ssl</c>: who may have signed them,
-/// and whose they are. Connections call it from any thread.
+/// An application's demands on its peers' certificates beyond <c>akka.remote.dot-netty.tcp.ssl</c>: who may have signed them, and
+/// whose they are. Connections call it from any thread.
 /// </summary>
 public interface IPeerPolicy
 {
@@ -28,8 +28,8 @@ public interface IPeerPolicy
     PeerVerdict Judge(X509Certificate2 certificate, Address? target);
 }
 
-/// <summary>What an <see cref="IPeerPolicy"/> says of a peer.</summary>
+/// <summary>The verdict of an <see cref="IPeerPolicy"/> on a peer.</summary>
 /// <param name="Peer">Whose the certificate is; <see cref="SocketConnection.Peer"/> has it from then on.</param>
 /// <param name="Refusal">Why the connection is refused, as the end of a sentence; null: it is not.</param>
-/// <param name="Remark">What to log about a connection that is accepted, as the end of a sentence; null: nothing.</param>
+/// <param name="Remark">The note to log about a connection that is accepted, as the end of a sentence; null: nothing.</param>
 public readonly record struct PeerVerdict(object? Peer, string? Refusal = null, string? Remark = null);

@@ -56,7 +56,7 @@ internal sealed class OwnCertificate : IDisposable
     }
 
     /// <summary>
-    /// What the next connection shows, with the certificates between it and its authority that stood beside it.
+    /// The certificate that the next connection shows, with the certificates between it and its authority that stood beside it.
     /// </summary>
     public SslStreamCertificateContext Current => _current;
 

@@ -6,7 +6,7 @@ using Akka.Event;
 namespace Remoting.Sockets.Tls;
 
 /// <summary>Whether one peer's certificate is accepted, and why not.</summary>
-/// <param name="settings">What is asked of it.</param>
+/// <param name="settings">The demands on it.</param>
 /// <param name="policy">And what the application asks besides; null: nothing.</param>
 /// <param name="target">The address that was connected to; null if the peer has connected.</param>
 /// <param name="peer">The peer's name, for the application's own check.</param>
@@ -16,7 +16,7 @@ internal sealed class PeerCheck(TlsSettings settings, IPeerPolicy? policy, Addre
     /// <summary>Why it was refused; null: it was not, or not yet.</summary>
     public string? Refusal { get; private set; }
 
-    /// <summary>What the policy has said of it.</summary>
+    /// <summary>The policy's verdict on it.</summary>
     public PeerVerdict Verdict { get; private set; }
 
     /// <summary>Called by <see cref="SslStream"/> in the handshake.</summary>

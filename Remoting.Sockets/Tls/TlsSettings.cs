@@ -19,7 +19,7 @@ internal sealed record TlsSettings
     /// <summary>Whether who connects must show a certificate too.</summary>
     public required bool Mutual { get; init; }
 
-    /// <summary>What is forgiven of a peer's certificate.</summary>
+    /// <summary>The faults of a peer's certificate that are forgiven.</summary>
     public required SslPolicyErrors Forgiven { get; init; }
 
     /// <summary>The application's own check, in the place of ours.</summary>
@@ -31,7 +31,7 @@ internal sealed record TlsSettings
     /// <summary>Reads the settings.</summary>
     /// <param name="system">May have a <see cref="DotNettySslSetup"/>.</param>
     /// <param name="config">The section <c>akka.remote.dot-netty.tcp</c>.</param>
-    /// <param name="policy">What the settings must not take away; null: nothing.</param>
+    /// <param name="policy">The demands that the settings must not take away; null: none.</param>
     /// <exception cref="ConfigurationException">They do not make sense together; the message names them.</exception>
     public static TlsSettings Create(ActorSystem system, Config config, IPeerPolicy? policy)
     {

@@ -3,7 +3,7 @@ using System.Security.Authentication;
 
 namespace Remoting.Sockets.Troubles;
 
-/// <summary>What an exception of a connection means, in words.</summary>
+/// <summary>The meaning of a connection's exception, in words.</summary>
 internal static class ConnectionTrouble
 {
     /// <summary>Whether an exception is one of the connection or of its peer, and none of ours.</summary>
@@ -12,7 +12,7 @@ internal static class ConnectionTrouble
             or OperationCanceledException or ObjectDisposedException or InvalidDataException;
 
     /// <summary>Why a handshake failed.</summary>
-    /// <param name="failure">What was thrown.</param>
+    /// <param name="failure">The exception.</param>
     /// <param name="refusal">Why the peer's certificate was refused; null: it was not.</param>
     /// <param name="patience">How long it was waited.</param>
     public static string OfHandshake(Exception failure, string? refusal, TimeSpan patience) => refusal ?? failure switch

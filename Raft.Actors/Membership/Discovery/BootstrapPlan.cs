@@ -12,7 +12,7 @@ namespace Raft.Actors.Membership.Discovery;
 /// pledges (<see cref="Protocol.PledgeBootstrap"/>), not on what is seen.
 /// </remarks>
 /// <param name="Configuration">The configuration; null if the group is not to begin now.</param>
-/// <param name="Waits">What it waits for; empty if there is a configuration.</param>
+/// <param name="Waits">The reason why it waits; empty if there is a configuration.</param>
 internal sealed record BootstrapPlan(Configuration? Configuration, string Waits)
 {
     /// <summary>The server that writes it down: the first by its id.</summary>

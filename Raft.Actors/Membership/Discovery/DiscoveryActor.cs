@@ -8,7 +8,7 @@ using Raft.Actors.Settings;
 
 namespace Raft.Actors.Membership.Discovery;
 
-/// <summary>What a <see cref="DiscoveryActor"/> is given from outside.</summary>
+/// <summary>The things that a <see cref="DiscoveryActor"/> is given from outside.</summary>
 /// <param name="Settings">The server's settings.</param>
 /// <param name="Raft">Its supervisor.</param>
 /// <param name="View">Shows where servers may be now, to a node that has said this of itself and has seen these servers; must

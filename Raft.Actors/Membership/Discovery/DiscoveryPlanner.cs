@@ -6,10 +6,11 @@ using Raft.Actors.Settings;
 namespace Raft.Actors.Membership.Discovery;
 
 /// <summary>
-/// What a leader may do by itself about servers that come, move and stay away (the rules of Consul's autopilot).
+/// Decides what a leader does by itself about servers that come, move and stay away (the rules of Consul's autopilot).
 /// </summary>
-/// <param name="JoinAs">What an empty server becomes: a voter (a nonvoter until it has caught up), a nonvoter that stays one,
-/// or nothing.</param>
+/// <param name="JoinAs">
+/// The role that an empty server gets: a voter (a nonvoter until it has caught up), a nonvoter that stays one, or nothing.
+/// </param>
 /// <param name="StableFor">A server must have been seen without a break for this long before anything is done about it.</param>
 /// <param name="RemoveAfter">A server that neither answers nor is seen for this long is removed; null removes nobody.</param>
 /// <param name="MinVoters">Nobody is removed where fewer voters than this would be left.</param>
@@ -38,21 +39,21 @@ internal sealed record SeenServer(ServerId Id, string Address, TimeSpan SeenFor,
         && (known.Identity.IsNone || Configuration.Identity.IsNone || known.Identity == Configuration.Identity);
 }
 
-/// <summary>What a leader knows of a member by Raft's own messages.</summary>
+/// <summary>A leader's view of a member by Raft's own messages.</summary>
 /// <param name="Id">The member.</param>
 /// <param name="SilentFor">How long ago it last answered this leader, or since when it has led without an answer; zero for the
 /// leader itself.</param>
 internal sealed record MemberContact(ServerId Id, TimeSpan SilentFor);
 
 /// <summary>
-/// Finds the next change of the configuration, if there is one to make. What discovery shows is a hint: it may add a server,
-/// tell where one has moved to, or fail to show one. Only the configuration says whether a member counts, and a quorum never
-/// gets smaller because a server is not seen.
+/// Finds the next change of the configuration, if there is one to make. A sighting by discovery is a hint: it may add a server,
+/// tell where one has moved to, or fail to show one. Only the configuration says whether a member counts, and a quorum never gets
+/// smaller because a server is not seen.
 /// </summary>
 internal static class DiscoveryPlanner
 {
     /// <summary>The next change, on top of the configuration that is given; null if there is none to make now.</summary>
-    /// <param name="policy">What may be done.</param>
+    /// <param name="policy">The changes that are allowed.</param>
     /// <param name="self">The leader.</param>
     /// <param name="current">The configuration in force at the leader. Nothing is done while it is not committed.</param>
     /// <param name="seen">The servers that are seen, in any order.</param>

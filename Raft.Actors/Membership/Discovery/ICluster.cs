@@ -3,13 +3,13 @@ using Raft.Actors.Settings;
 
 namespace Raft.Actors.Membership.Discovery;
 
-/// <summary>What the package Raft.Cluster adds: the members of an Akka.Cluster.</summary>
+/// <summary>The part that the package Raft.Cluster adds: the members of an Akka.Cluster.</summary>
 internal interface ICluster
 {
     /// <summary>Whether an actor system is a member of a cluster, or will be.</summary>
     bool Has(ActorSystem system);
 
-    /// <summary>What an actor system sees of its cluster now.</summary>
+    /// <summary>An actor system's present view of its cluster.</summary>
     /// <param name="system">The actor system.</param>
     /// <param name="role">The role of the members; empty: all members.</param>
     ClusterView Look(ActorSystem system, string role);

@@ -17,7 +17,7 @@ internal sealed class ListedServers(string self, Configuration listed)
     private Configuration _atStart = Configuration.Empty;
 
     /// <summary>
-    /// What discovery may do then: tell the node where a member has answered, and as the leader write that address down. It adds
+    /// Discovery may then tell the node where a member has answered, and as the leader write that address down. It adds
     /// and removes nobody.
     /// </summary>
     public static DiscoverySettings Settings { get; } = new()
@@ -27,8 +27,8 @@ internal sealed class ListedServers(string self, Configuration listed)
         StableFor = TimeSpan.Zero,
     };
 
-    /// <summary>Whom to ask.</summary>
-    /// <param name="status">What the node says of itself; null: nothing yet.</param>
+    /// <summary>The servers to ask.</summary>
+    /// <param name="status">The node's status; null: none yet.</param>
     /// <param name="seen">The servers that have answered of late.</param>
     /// <returns>Nobody while there is a leader and no member is listed elsewhere than it is in the log.</returns>
     public ClusterView Look(RaftStatus? status, ImmutableArray<SeenServer> seen)

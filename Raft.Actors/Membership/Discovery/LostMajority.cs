@@ -9,7 +9,9 @@ namespace Raft.Actors.Membership.Discovery;
 /// </summary>
 internal static class LostMajority
 {
-    /// <summary>What an operator must do, as commands of <c>Raft.Host</c>; null where that is not so, or not known.</summary>
+    /// <summary>
+    /// The steps that an operator must take, as commands of <c>Raft.Host</c>; null where that is not so, or not known.
+    /// </summary>
     /// <param name="configuration">The configuration in force.</param>
     /// <param name="seen">The servers that are seen, in any order.</param>
     public static string? Remedy(Configuration configuration, ImmutableArray<SeenServer> seen)

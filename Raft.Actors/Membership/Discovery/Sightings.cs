@@ -61,7 +61,8 @@ internal sealed class Sightings(TimeSpan fresh)
     }
 
     /// <summary>
-    /// Forgets where members were seen that have been given another address since. Who is still there will answer again.
+    /// Forgets where members were seen that have been given another address since. A server that is still there will answer
+    /// again.
     /// </summary>
     public void OnConfigurationChanged(Configuration before, Configuration now)
     {

@@ -2,7 +2,7 @@ using System.Collections.Frozen;
 
 namespace Raft.Actors.Remoting.Door;
 
-/// <summary>What the members of an Akka cluster send one another, and where.</summary>
+/// <summary>The messages that the members of an Akka cluster send one another, and where.</summary>
 internal static class ClusterTraffic
 {
     /// <summary>

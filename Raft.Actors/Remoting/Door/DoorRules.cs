@@ -6,18 +6,18 @@ using Raft.Actors.Remoting.Identity;
 namespace Raft.Actors.Remoting.Door;
 
 /// <summary>
-/// What a frame of Akka.Remote may hold. The rules read numbers and names in the frame itself. They look up no type and make no
+/// The rules for a frame of Akka.Remote. The rules read numbers and names in the frame itself. They look up no type and make no
 /// object. Akka.NET, whose serializers find types by the names that a sender gives, reads only what the rules let in.
 /// </summary>
-/// <param name="settings">What is let in beside what the group needs.</param>
-/// <param name="holders">What a peer may say by its certificate; null if certificates do not matter.</param>
+/// <param name="settings">The messages to let in beside the group's own.</param>
+/// <param name="holders">The rules for a peer's certificate; null if certificates do not matter.</param>
 internal sealed class DoorRules(DoorSettings settings, HolderRules? holders = null)
 {
     private const ulong NoSequence = ulong.MaxValue;
 
     private readonly PayloadRules _payloads = new(settings, holders);
 
-    // What the paths of this system's actors begin with; empty while that is not known, before any peer has connected.
+    // The prefix of the paths of this system's actors; empty while that is not known, before any peer has connected.
     private volatile byte[] _self = [];
 
     /// <summary>From now on only messages to this system's actors are let in.</summary>

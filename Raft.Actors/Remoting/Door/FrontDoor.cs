@@ -22,7 +22,7 @@ internal sealed class FrontDoor
 
     /// <summary>Makes a door.</summary>
     /// <param name="system">The actor system that it protects.</param>
-    /// <param name="settings">What it lets in.</param>
+    /// <param name="settings">The messages that it lets in.</param>
     /// <param name="holders">And from whom.</param>
     /// <param name="maxFrame">The longest frame that the transport sends, in bytes.</param>
     public FrontDoor(ActorSystem system, DoorSettings settings, HolderRules holders, long maxFrame)

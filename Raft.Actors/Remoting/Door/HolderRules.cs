@@ -4,14 +4,14 @@ using Raft.Actors.Serialization;
 namespace Raft.Actors.Remoting.Door;
 
 /// <summary>
-/// What a peer may say, by the holder of its certificate. The certificate decides who the peer is. What a message says of its
-/// sender is compared with that, in the frame itself.
+/// The messages that a peer may send, by the holder of its certificate. The certificate decides who the peer is. The sender that
+/// a message names is compared with that, in the frame itself.
 /// </summary>
 /// <param name="settings">The certificates of servers and clients.</param>
 /// <param name="checksHosts">Whether certificates are for hosts (<c>ssl.validate-certificate-hostname</c>).</param>
 internal sealed class HolderRules(IdentitySettings settings, bool checksHosts)
 {
-    /// <summary>What becomes of what is refused here.</summary>
+    /// <summary>The treatment of a message that these rules refuse.</summary>
     public IdentityMode Mode => settings.Mode;
 
     /// <summary>Why a message is refused that the door would let in from anyone; null: it is let in.</summary>

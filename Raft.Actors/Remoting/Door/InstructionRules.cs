@@ -3,7 +3,7 @@ using Raft.Actors.Remoting.Frames;
 namespace Raft.Actors.Remoting.Door;
 
 /// <summary>
-/// What Akka.Remote's own instructions may be: the handshake, heartbeats of the connection, and its end. Akka.NET logs each one
+/// The rules for Akka.Remote's own instructions: the handshake, heartbeats of the connection, and its end. Akka.NET logs each one
 /// that it cannot read, with a stack trace.
 /// </summary>
 internal static class InstructionRules

@@ -5,11 +5,11 @@ using Raft.Actors.Serialization;
 namespace Raft.Actors.Remoting.Door;
 
 /// <summary>
-/// Which messages are let in, by the numbers of their serializers and their manifests; and to which selections of actors. What
-/// holds another message is looked into.
+/// Which messages are let in, by the numbers of their serializers and their manifests; and to which selections of actors. A
+/// message that holds another message is looked into.
 /// </summary>
-/// <param name="settings">What is let in beside what the group needs.</param>
-/// <param name="holders">What a peer may say by its certificate; null if certificates do not matter.</param>
+/// <param name="settings">The messages to let in beside the group's own.</param>
+/// <param name="holders">The rules for a peer's certificate; null if certificates do not matter.</param>
 internal sealed class PayloadRules(DoorSettings settings, HolderRules? holders = null)
 {
     /// <summary>A path of ours is below 400 bytes. Akka.NET builds an object for each part of one.</summary>
@@ -78,7 +78,7 @@ internal sealed class PayloadRules(DoorSettings settings, HolderRules? holders =
             parts = new PeerFrame { Manifest = manifest, Message = message };
         }
 
-        // What is sent to a selection is looked at also where all selections are let in. By a manifest there Akka.NET would
+        // A message to a selection is checked even where all selections are let in. By a manifest there Akka.NET would
         // look for a type.
         if (serializer == AkkaSerializers.Selection && place == Place.Message && manifest.IsEmpty)
         {

@@ -27,7 +27,7 @@ internal enum RefusalKind
     /// <summary>A message between servers, from a peer whose certificate is not that of the server that it names.</summary>
     Impersonation,
 
-    /// <summary>What only servers say, from a peer whose certificate is no server's.</summary>
+    /// <summary>A message that only servers send, from a peer whose certificate is no server's.</summary>
     NoServer,
 
     /// <summary>A handshake with an address that is not the certificate's.</summary>
@@ -46,7 +46,7 @@ internal readonly record struct Refusal(RefusalKind Kind, int Serializer = 0, st
     /// <summary>Whether the reason is the peer's identity, and not the message.</summary>
     public bool IsOfIdentity => Kind is RefusalKind.Impersonation or RefusalKind.NoServer or RefusalKind.Address;
 
-    /// <summary>What an operator reads.</summary>
+    /// <summary>The text for an operator.</summary>
     public string Reason => Kind switch
     {
         RefusalKind.Malformed => "its bytes are none that Akka.Remote writes",

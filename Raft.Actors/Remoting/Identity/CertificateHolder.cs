@@ -30,7 +30,7 @@ internal sealed class CertificateHolder
     public bool HasName => !Servers.IsEmpty || !Clients.IsEmpty;
 
     /// <summary>Reads a certificate's names.</summary>
-    /// <param name="certificate">What the peer has shown.</param>
+    /// <param name="certificate">The peer's certificate.</param>
     /// <param name="listed">Certificates that are some server's by a list, and not by a URI.</param>
     public static CertificateHolder Of(X509Certificate2 certificate, ImmutableArray<ListedCertificate> listed)
     {

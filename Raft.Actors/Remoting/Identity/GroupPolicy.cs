@@ -5,7 +5,7 @@ using Remoting.Sockets.Tls;
 
 namespace Raft.Actors.Remoting.Identity;
 
-/// <summary>What <c>raft.tls</c> asks of the certificates of peers: the group's own authority, and a name.</summary>
+/// <summary>The demands of <c>raft.tls</c> on the certificates of peers: the group's own authority, and a name.</summary>
 /// <param name="identity">The section.</param>
 internal sealed class GroupPolicy(IdentitySettings identity) : IPeerPolicy
 {

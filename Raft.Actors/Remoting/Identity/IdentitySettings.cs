@@ -7,13 +7,13 @@ using Hocon = Akka.Configuration.Hocon;
 
 namespace Raft.Actors.Remoting.Identity;
 
-/// <summary>What is made of who a certificate says its holder is.</summary>
+/// <summary>The use that is made of the holder's name in a certificate.</summary>
 internal enum IdentityMode
 {
     /// <summary>Nothing: any certificate that is accepted may say anything.</summary>
     Off,
 
-    /// <summary>What would be refused is logged and let in.</summary>
+    /// <summary>A message that would be refused is logged and let in.</summary>
     Log,
 
     /// <summary>A message that its sender's certificate does not allow is refused.</summary>

@@ -12,7 +12,7 @@ internal sealed record ListedCertificate(HolderName Server, string Name)
     public static string OfThumbprint(string hex) =>
         Thumbprint + hex.Replace(":", string.Empty, StringComparison.Ordinal).ToUpperInvariant();
 
-    /// <summary>What an operator wrote, with thumbprints as they are compared.</summary>
+    /// <summary>The operator's text, with thumbprints as they are compared.</summary>
     public static string Normal(string text) =>
         text.StartsWith(Thumbprint, StringComparison.OrdinalIgnoreCase) ? OfThumbprint(text[Thumbprint.Length..]) : text;
 }

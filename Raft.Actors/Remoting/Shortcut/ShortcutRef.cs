@@ -41,7 +41,7 @@ internal sealed class ShortcutRef(IActorRef remote, Shortcuts shortcuts, Payload
 
     private bool TrySend(IShortcut connection, object message, IActorRef sender)
     {
-        // Who sends here is nearly always the same.
+        // The sender is nearly always the same.
         if (_sender is not { } known || !ReferenceEquals(known.Actor, sender) || !ReferenceEquals(known.Connection, connection))
         {
             _sender = known = new KnownSender(sender, connection, EnvelopeWriter.SenderField(sender, connection.Self));

@@ -7,7 +7,7 @@ namespace Raft.Actors.Storage.Chunks;
 
 /// <summary>A stored object: which serializer reads it, and its bytes.</summary>
 /// <param name="Serializer">The serializer's number in Akka.</param>
-/// <param name="Manifest">What the serializer is told beside the bytes.</param>
+/// <param name="Manifest">The name that the serializer gets beside the bytes.</param>
 /// <param name="Bytes">The object.</param>
 internal readonly record struct StoredObject(int Serializer, string Manifest, ReadOnlyMemory<byte> Bytes);
 
@@ -34,7 +34,7 @@ internal sealed class ChunkFolder(string path)
         stored.Bytes.Span.CopyTo(content.AsSpan(sizeof(uint) + start.Length));
         BinaryPrimitives.WriteUInt32LittleEndian(content, Crc32C.Of(content.AsSpan(sizeof(uint))));
 
-        // Somebody may have removed the folder from under a running server. What it held is missed when it is read.
+        // Somebody may have removed the folder from under a running server. A later read misses its content.
         if (!Directory.Exists(path))
         {
             Directory.CreateDirectory(path);

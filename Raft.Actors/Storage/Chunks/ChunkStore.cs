@@ -65,7 +65,7 @@ internal sealed class ChunkStore : UntypedActor
         }
         catch (Exception cause)
         {
-            // Who asked decides what a failure means.
+            // The asker decides what a failure means.
             answer = failure(cause);
         }
 

@@ -11,8 +11,8 @@ namespace Raft.Actors.Storage.Files;
 /// the journal: it is written about once a second without a sync of its own, and synced when the server stops.
 /// </summary>
 /// <remarks>
-/// Two places of a sector each are written in turn, so that a crash in the middle of one leaves the other. What says more than
-/// the journal can ever have confirmed does not exist: the number is written when the event is durable.
+/// Two places of a sector each are written in turn, so that a crash in the middle of one leaves the other. The mark never says
+/// more than the journal has confirmed: the number is written when the event is durable.
 /// </remarks>
 internal sealed class ConfirmedMark : IDisposable
 {
@@ -36,7 +36,7 @@ internal sealed class ConfirmedMark : IDisposable
         _file = File.OpenHandle(path, FileMode.Open, FileAccess.Write, FileShare.ReadWrite | FileShare.Delete);
     }
 
-    /// <summary>What a directory's mark says; 0 if there is none, or none that can be read.</summary>
+    /// <summary>The number in a directory's mark; 0 if there is none, or none that can be read.</summary>
     public static long Read(string directory, string persistenceId)
     {
         var path = Path.Combine(directory, FileName);
@@ -77,7 +77,7 @@ internal sealed class ConfirmedMark : IDisposable
 
     public void Dispose() => _file.Dispose();
 
-    /// <summary>What a server says whose journal has less than that.</summary>
+    /// <summary>The error of a server whose journal has less than that.</summary>
     public static string Lost(string place, long last, long confirmed) =>
         $"{place} ends with event {last}, and this server has confirmed event {confirmed} (the file '{FileName}' says so): "
         + "what it has confirmed since is lost";

@@ -5,12 +5,12 @@ using System.Text;
 namespace Raft.Actors.Storage.Files;
 
 /// <summary>
-/// Who owns a file, and who may do what with it. An administrator may run a command as root, and the server must be able to
+/// A file's owner and permissions. An administrator may run a command as root, and the server must be able to
 /// write what that has made.
 /// </summary>
 /// <param name="User">The user's number; null where only Linux would tell it.</param>
 /// <param name="Group">The group's number.</param>
-/// <param name="Mode">Who may do what.</param>
+/// <param name="Mode">The permissions.</param>
 internal readonly record struct FileOwner(uint? User, uint Group, UnixFileMode Mode)
 {
     private const int CurrentDirectory = -100; // AT_FDCWD

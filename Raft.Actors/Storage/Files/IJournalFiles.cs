@@ -8,10 +8,10 @@ internal interface IJournalFiles : IDisposable
 
     /// <summary>Prepares a plugin of Akka.Persistence for it.</summary>
     /// <param name="pluginId">The path of the plugin's section.</param>
-    /// <returns>What stands in the section.</returns>
+    /// <returns>The section's settings.</returns>
     string SetUp(string pluginId);
 
-    /// <summary>What is wrong with it as a whole; null if nothing was found.</summary>
+    /// <summary>The problem of the journal as a whole; null if nothing was found.</summary>
     string? Damage();
 
     /// <summary>A server is about to write to it.</summary>

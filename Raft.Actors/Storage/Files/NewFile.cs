@@ -12,8 +12,10 @@ internal static class NewFile
     /// <param name="path">The file; the temporary name has <c>.new</c> appended.</param>
     /// <param name="content">Its bytes, made when the temporary file is there.</param>
     /// <param name="isDurable">Whether it must survive a power failure.</param>
-    /// <param name="mode">Who may do what with a file that was not there, from its first moment on; null: what the process
-    /// gives to all its files. A file that is replaced keeps its owner and its mode. Windows has no such modes.</param>
+    /// <param name="mode">
+    /// The permissions of a new file, from its first moment on; null: the process's default. A file that is replaced keeps its
+    /// owner and its mode. Windows has no such modes.
+    /// </param>
     /// <exception cref="IOException">It could not be written, or another process makes it at the same moment.</exception>
     public static void Replace(string path, Func<string, byte[]> content, bool isDurable, UnixFileMode? mode = null)
     {
@@ -25,7 +27,7 @@ internal static class NewFile
 
         var next = path + ".new";
 
-        // What an earlier life left. Of a link this takes the link away.
+        // An earlier life may have left one. Of a link this takes the link away.
         File.Delete(next);
         using (var file = new FileStream(next, options))
         {

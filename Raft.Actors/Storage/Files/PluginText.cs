@@ -1,6 +1,6 @@
 namespace Raft.Actors.Storage.Files;
 
-/// <summary>What plugins' settings are written with.</summary>
+/// <summary>Helps to write the settings of plugins.</summary>
 internal static class PluginText
 {
     /// <summary>A class as Akka.NET finds it by name.</summary>

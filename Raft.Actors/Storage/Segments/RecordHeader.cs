@@ -3,7 +3,7 @@ using Raft.Actors.Serialization;
 
 namespace Raft.Actors.Storage.Segments;
 
-/// <summary>What a record of a segment is. The numbers are part of the file format.</summary>
+/// <summary>The kind of a segment's record. The numbers are part of the file format.</summary>
 internal enum RecordKind : byte
 {
     /// <summary>A persisted event.</summary>
@@ -17,7 +17,7 @@ internal enum RecordKind : byte
 /// The 24 bytes before a record's body, little-endian: the body's length, a CRC-32C of all that follows it, the kind,
 /// the record's place in the write that it came with, its sequence number.
 /// </summary>
-/// <param name="Kind">What it is.</param>
+/// <param name="Kind">Its kind.</param>
 /// <param name="Length">The body's length in bytes.</param>
 /// <param name="Place">How many records were written before it in the same write.</param>
 /// <param name="SequenceNr">Akka.Persistence's sequence number.</param>

@@ -6,7 +6,7 @@ namespace Raft.Actors.Storage.Segments;
 /// <summary>One file of a <see cref="SegmentedLog"/>.</summary>
 internal sealed class Segment : IDisposable
 {
-    /// <summary>What the files' names match.</summary>
+    /// <summary>The pattern of the files' names.</summary>
     public const string Pattern = "journal-*.seg";
 
     // A file that grows with each write has its new length synced too, which costs about as much again as its bytes.
@@ -128,7 +128,7 @@ internal sealed class Segment : IDisposable
     /// <param name="records">Whole records, one after the other.</param>
     /// <param name="offsets">Where in them each event begins.</param>
     /// <param name="lastSequenceNr">The last event among them, or the last before them.</param>
-    /// <param name="deletedTo">What they say is deleted.</param>
+    /// <param name="deletedTo">The number up to which they say that events are deleted.</param>
     public void Append(ReadOnlySpan<byte> records, ReadOnlySpan<SegmentMark> offsets, long lastSequenceNr, long deletedTo)
     {
         RandomAccess.Write(_file, records, End);

@@ -146,7 +146,7 @@ internal sealed class SegmentJournal : WriteJournalBase, IWithTimers
         }
     }
 
-    /// <summary>What is confirmed is confirmed, whether that can be noted or not: then less is noticed later.</summary>
+    /// <summary>A confirmation holds even if it cannot be noted: then less is noticed later.</summary>
     private void Mark(Action<ConfirmedMark> write)
     {
         try

@@ -1,11 +1,11 @@
 namespace Raft.Actors.Storage.Segments;
 
-/// <summary>What a segment's bytes hold, read from their beginning to the first one that is no record's.</summary>
+/// <summary>The content of a segment's bytes, read from their beginning to the first one that is no record's.</summary>
 /// <param name="LastSequenceNr">The sequence number of the last event; the one before the first if there is none.</param>
 /// <param name="DeletedTo">Events up to here are deleted.</param>
 /// <param name="End">Where the next record goes.</param>
 /// <param name="Marks">Where some of the events stand, in order, so that a reader need not begin at the beginning.</param>
-/// <param name="Tail">What stands after the end.</param>
+/// <param name="Tail">The bytes after the end.</param>
 internal sealed record SegmentScan(long LastSequenceNr, long DeletedTo, long End, List<SegmentMark> Marks, SegmentTail Tail)
 {
     /// <summary>The place of an event is kept about once in this many bytes.</summary>
@@ -70,7 +70,7 @@ internal sealed record SegmentScan(long LastSequenceNr, long DeletedTo, long End
         && RecordHeader.IsIntact(bytes[..header.TotalLength]);
 }
 
-/// <summary>What stands after the end of a segment.</summary>
+/// <summary>The kind of bytes after the end of a segment.</summary>
 internal enum SegmentTail : byte
 {
     /// <summary>Nothing, or the rest of a write that a crash tore and that was never confirmed.</summary>
