@@ -6,7 +6,7 @@
 #   docker-compose --profile more up
 # The servers prove themselves to one another by certificates. The service `certificates` makes them at the first start.
 # Here all certificates are in one volume. On separate machines, give each server only its own directory
-# (docs/operations.md, Certificates).
+# (docs/protect.md, Certificates).
 # You need docker-compose 1.29 or newer.
 version: "3.8"
 

@@ -147,7 +147,7 @@ public sealed class RaftExtension : IExtension
                 _system.Log.Warning(
                     "{0}.transport-class = '{1}': there is no door in front of Akka.Remote, so anybody who reaches the port "
                     + "can make this process create any object. Use RaftRemoting.Defaults as a fallback of the actor system's "
-                    + "configuration (docs/operations.md, The door)",
+                    + "configuration (docs/protect.md, The door)",
                     transport, type);
             }
         }
@@ -165,7 +165,7 @@ public sealed class RaftExtension : IExtension
         {
             _system.Log.Warning(
                 "INSECURE: {0}: everyone who reaches it can read and change all data "
-                + "(docs/operations.md, Certificates; raft.tls.insecure = on ends this warning)",
+                + "(docs/protect.md, Certificates; raft.tls.insecure = on ends this warning)",
                 exposure);
         }
     }

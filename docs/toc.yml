@@ -11,13 +11,23 @@
 - name: Production
   href: production.md
 - name: Operations
-  href: operations.md
+  items:
+  - name: Set up
+    href: set-up.md
+  - name: Protect
+    href: protect.md
+  - name: Run
+    href: run.md
+  - name: Repair
+    href: repair.md
 - name: Metrics and traces
   href: metrics.md
 - name: Protocol
   href: protocol.md
 - name: Migrating
   href: migrating.md
+- name: Glossary
+  href: glossary.md
 - name: Questions
   href: faq.md
 - name: API

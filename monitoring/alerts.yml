@@ -1,4 +1,4 @@
-# Alerts for Prometheus, for groups whose servers are scraped at /metrics (docs/operations.md, Monitoring).
+# Alerts for Prometheus, for groups whose servers are scraped at /metrics (docs/run.md, Monitoring).
 # alerts.test.yml shows when they fire: promtool test rules monitoring/alerts.test.yml
 groups:
   - name: raft
@@ -96,4 +96,4 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: The certificate of {{ $labels.instance }} is valid for less than 14 days, and then the others refuse it.
-          description: Renew it, and put the new file in its place (docs/operations.md, Certificates).
+          description: Renew it, and put the new file in its place (docs/protect.md, Certificates).

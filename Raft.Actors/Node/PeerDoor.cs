@@ -75,7 +75,7 @@ internal sealed class PeerDoor(INodeContext node, NodeIdentity identity, Safety 
         {
             node.Logger.Error(
                 "{0} refused {1}: {2}. Either somebody else sent it in that server's name, or the group's safety is broken "
-                + "(docs/operations.md, Broken safety)",
+                + "(docs/repair.md, Broken safety)",
                 node.Name, message.GetType().Name, broken.Message);
         }
     }

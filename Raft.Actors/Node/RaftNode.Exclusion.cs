@@ -19,7 +19,7 @@ internal sealed partial class RaftNode
         _safety.Break(reason);
         _logger.Error(
             "{0} takes no part in its group any more, because the group's safety is broken: {1}. "
-            + "It stays out until an operator decides (docs/operations.md, Broken safety)",
+            + "It stays out until an operator decides (docs/repair.md, Broken safety)",
             PersistenceId, reason);
         _snapshots.Abandon("the server takes no part any more");
         AnswerAllPending();

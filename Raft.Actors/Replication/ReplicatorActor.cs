@@ -205,7 +205,7 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
                 _logger.Error(
                     "{0} has lost entries that it had confirmed as durable: its disk lost them, or was set back. "
                     + "It gets them again, and does not count for any majority until it has all of the log; "
-                    + "look at its disk (docs/operations.md)",
+                    + "look at its disk (docs/repair.md)",
                     _link.Follower);
                 BackOff();
                 break;

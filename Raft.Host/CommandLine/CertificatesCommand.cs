@@ -116,7 +116,7 @@ internal static class CertificatesCommand
 
             await output.WriteLineAsync(
                 $"give each its own directory and {directory.AuthorityFile}: "
-                + "RAFT_TLS_CERTIFICATE=…/n1.pfx RAFT_TLS_AUTHORITY=…/authority.pem (docs/operations.md, Certificates)");
+                + "RAFT_TLS_CERTIFICATE=…/n1.pfx RAFT_TLS_AUTHORITY=…/authority.pem (docs/protect.md, Certificates)");
             return ExitCode.Success;
         }
         catch (CryptographicException refused)

@@ -34,7 +34,7 @@ internal static class Exposure
             throw new HostStartException(
                 $"{Text(refused)}: everyone who reaches it can read and change all data. Listen at 127.0.0.1, "
                 + (word == "on"
-                    ? "give each server a certificate (Raft.Host certificates; docs/operations.md, Certificates), "
+                    ? "give each server a certificate (Raft.Host certificates; docs/protect.md, Certificates), "
                     : string.Empty)
                 + $"or say that the network is yours alone: host.insecure = {word}, RAFT_INSECURE={word} or --insecure");
         }

@@ -414,7 +414,7 @@ internal sealed class SimulatedCluster
     }
 
     /// <summary>
-    /// Whether nobody else whom the lists name has data: they would begin another group (docs/operations.md says to keep the
+    /// Whether nobody else whom the lists name has data: they would begin another group (docs/repair.md says to keep the
     /// lists up to date; seed 731008252).
     /// </summary>
     private bool IsLastOfList(SimulatedServer server) => _configuration.Voters.Contains(server.Id)

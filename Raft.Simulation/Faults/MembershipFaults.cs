@@ -66,7 +66,7 @@ internal sealed record Transfer(ServerId To) : Fault
 /// A server dies and starts again under another address, which an operator then puts into the configuration. Never a second
 /// one while the first is not known to the group, or while a lost disk's server has no vote, and never one without which the
 /// group has no majority: servers that do not know where the others are cannot elect a leader that would tell them
-/// (docs/operations.md).
+/// (docs/run.md).
 /// </summary>
 internal sealed record Move(ServerId Server, TimeSpan Down) : Fault
 {

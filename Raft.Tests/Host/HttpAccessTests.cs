@@ -30,7 +30,7 @@ public sealed class HttpAccessTests
 
     private static readonly ImmutableArray<string?> Columns = [null, "reader", "writer", "operator"];
 
-    /// <summary>The table of docs/operations.md, cell by cell.</summary>
+    /// <summary>The table of docs/protect.md, cell by cell.</summary>
     [Fact]
     public async Task Each_cell_of_the_documented_table_is_so()
     {
@@ -52,7 +52,7 @@ public sealed class HttpAccessTests
             ]);
 
         var cells = 0;
-        foreach (var row in RepositoryFiles.Lines("docs/operations.md")
+        foreach (var row in RepositoryFiles.Lines("docs/protect.md")
             .SkipWhile(static line => line != "| request | nobody | `read` | `write` | `operate` |").Skip(2)
             .TakeWhile(static line => line.StartsWith('|')))
         {

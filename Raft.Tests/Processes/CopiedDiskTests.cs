@@ -4,7 +4,7 @@ using Xunit.Abstractions;
 
 namespace Raft.Tests.Processes;
 
-/// <summary>A server's data that were backed up, and put back later (docs/operations.md, "What may I do").</summary>
+/// <summary>A server's data that were backed up, and put back later (docs/repair.md, "What may I do").</summary>
 [Collection(ProcessGroup.Name)]
 [Trait("Category", ProcessGroup.Category)]
 public sealed class CopiedDiskTests(ITestOutputHelper output)

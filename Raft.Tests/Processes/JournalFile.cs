@@ -86,7 +86,7 @@ internal sealed class JournalFile(HostProcess host)
         DirectoryCopy.Make(Directory, directory);
     }
 
-    /// <summary>Puts a copy back, and says that it is the newest (docs/operations.md).</summary>
+    /// <summary>Puts a copy back, and says that it is the newest (docs/repair.md).</summary>
     public void RestoreFrom(string directory)
     {
         System.IO.Directory.Delete(Directory, recursive: true);

@@ -6,7 +6,7 @@ using Xunit.Abstractions;
 
 namespace Raft.Tests.Processes;
 
-/// <summary>Certificates that are made as docs/operations.md says do their work.</summary>
+/// <summary>Certificates that are made as docs/protect.md says do their work.</summary>
 [Collection(ProcessGroup.Name)]
 [Trait("Category", ProcessGroup.Category)]
 public sealed class TlsDocumentationTests(ITestOutputHelper output)
@@ -20,7 +20,7 @@ public sealed class TlsDocumentationTests(ITestOutputHelper output)
             output,
             options => options with
             {
-                // As operations.md says: two variables, and nothing else.
+                // As protect.md says: two variables, and nothing else.
                 Environment = options.Environment
                     .Add("RAFT_TLS_CERTIFICATE", directory[$"certificates/{options.Id}/{options.Id}.pfx"])
                     .Add("RAFT_TLS_AUTHORITY", directory["certificates/authority.pem"]),
@@ -81,7 +81,7 @@ public sealed class TlsDocumentationTests(ITestOutputHelper output)
     /// <summary>The commands of the section Certificates.</summary>
     private static async Task<string[]> BlocksAsync()
     {
-        var section = (await File.ReadAllTextAsync(RepositoryFile("docs/operations.md")))
+        var section = (await File.ReadAllTextAsync(RepositoryFile("docs/protect.md")))
             .Split("\n## Certificates\n")[1].Split("\n## ")[0];
         return [.. section.Split("```sh\n").Skip(1).Select(static block => block.Split("```")[0].Trim())];
     }

@@ -33,7 +33,7 @@ internal static class LostMajority
         return $"no leader can be elected: {lost} came back with an empty disk and may not vote, and {left} alone "
             + $"{(whole.Length == 1 ? "is" : "are")} no majority. Stop {left}. On the one whose log is the longest run "
             + $"'recover --servers {servers} --yes' with its configuration. Start {left} again, and run {adds} "
-            + "(docs/operations.md, A majority is lost for good)";
+            + "(docs/repair.md, A majority is lost for good)";
     }
 
     private static string Names(SeenServer[] servers) => string.Join(" and ", servers.Select(static server => server.Id.Value));

@@ -238,7 +238,7 @@ internal sealed class GroupFounding(INodeContext node, NodeIdentity identity, Ac
         if (response.Refusal is { } refusal)
         {
             _refusal = $"{server} refuses: {refusal}. If a group stands, this server is filled up by its leader; "
-                + "if its majority was lost, a server that has data must be recovered (docs/operations.md)";
+                + "if its majority was lost, a server that has data must be recovered (docs/repair.md)";
             GiveUpBootstrap(refusal);
             return;
         }

@@ -160,7 +160,7 @@ internal sealed class NodeIdentity(INodeContext node, Func<UInt128> newIdentity)
             node.Logger.Warning(
                 "{0} does not count what {1} says: its journal is {2}, and the group knows {3}. Has it lost its disk? "
                 + "It votes again when a leader has sent it the log. If a majority of the voters lost their disks, "
-                + "nobody can be elected until you recover one of the others (docs/operations.md)",
+                + "nobody can be elected until you recover one of the others (docs/repair.md)",
                 node.Name, header.From, header.Journal, configuration.Find(header.From)?.Journal);
         }
 

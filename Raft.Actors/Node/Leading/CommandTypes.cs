@@ -7,7 +7,7 @@ using Raft.Actors.Serialization;
 namespace Raft.Actors.Node.Leading;
 
 /// <summary>
-/// Upgrades (docs/operations.md): servers announce which types they read, and a leader takes no command with a type
+/// Upgrades (docs/run.md): servers announce which types they read, and a leader takes no command with a type
 /// that a voter is known not to read. So a group that is half upgraded commits nothing at which some of its servers
 /// must stop.
 /// </summary>

@@ -34,7 +34,7 @@ internal sealed class MachineFaults(
         ? fault.InWords + (fault.IsUnreadable
             ? ". Start this server with the release before, or with one that reads it (docs/state-machines.md, The next release)"
             : ". Mend the state machine, or have the group skip the entry "
-                + "(docs/operations.md, A command that no state machine can apply)")
+                + "(docs/repair.md, A command that no state machine can apply)")
         : null;
 
     private bool IsAlone => node.Configuration.Voters is [_];

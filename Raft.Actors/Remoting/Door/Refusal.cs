@@ -75,5 +75,5 @@ internal readonly record struct Refusal(RefusalKind Kind, int Serializer = 0, st
     }
 
     private static string Opening(int serializer) =>
-        $"if your application needs it, add {serializer} to raft.door.serializers (docs/operations.md, The door)";
+        $"if your application needs it, add {serializer} to raft.door.serializers (docs/protect.md, The door)";
 }

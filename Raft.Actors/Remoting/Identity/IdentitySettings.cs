@@ -84,7 +84,7 @@ internal sealed record IdentitySettings
 
     /// <summary>Why a certificate does not do at all; null: it does.</summary>
     public string? ObjectionTo(CertificateHolder holder) => ClientsNeedNames && !holder.HasName
-        ? "names no server and no client (docs/operations.md, Certificates); raft.tls.clients = any takes it for a client's"
+        ? "names no server and no client (docs/protect.md, Certificates); raft.tls.clients = any takes it for a client's"
         : null;
 
     /// <summary>
