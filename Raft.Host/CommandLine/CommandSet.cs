@@ -67,7 +67,8 @@ internal sealed class CommandSet
                 return ExitCode.Success;
             }
 
-            return await InvokeAsync(Parse(arguments is ["help", .. var topic] ? [.. topic, "--help"] : arguments), output, error);
+            var parsed = Parse(arguments is ["help", .. var topic] ? [.. topic, "--help"] : arguments);
+            return await InvokeAsync(parsed, output, error);
         }
         catch (UsageException wrong)
         {
@@ -91,6 +92,11 @@ internal sealed class CommandSet
         if (parsed.Errors.Count > 0)
         {
             throw new UsageException(string.Join(' ', parsed.Errors.Select(static wrong => wrong.Message)));
+        }
+
+        if (_root.Options.OfType<VersionOption>().Any(version => parsed.GetResult(version) is { Implicit: false }))
+        {
+            throw new UsageException("--version goes with nothing else");
         }
 
         // The parser takes an unknown option for an argument: "snapshot export --yes" would write a file of that name.
