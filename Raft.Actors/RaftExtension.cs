@@ -129,7 +129,7 @@ public sealed class RaftExtension : IExtension
 
     /// <summary>
     /// One line for each transport that lets in whatever Akka.NET reads. An application that has only a client is not warned:
-    /// what its own actors need is not our business, and the door would keep it out.
+    /// the traffic of its own actors is not our business, and the door would keep it out.
     /// </summary>
     private void WarnWithoutDoor()
     {

@@ -8,7 +8,7 @@ namespace Raft.Coordination;
 /// <summary>
 /// The state machine of locks, leases, elections, semaphores and counters. Each grant has a fencing token that is higher than all
 /// before it (Hazelcast's FencedLock, Chubby's sequencer). Owners expire by the time in the log, which no step of a wall clock
-/// moves; what they held goes to the next in line, in the order in which they came.
+/// moves; their permits go to the next in line, in the order in which they came.
 /// </summary>
 /// <param name="limits">The bounds on its memory; null: the defaults.</param>
 public sealed class Coordinator(CoordinationLimits? limits = null) : IStateMachine, ITimedStateMachine, IRestoreObserver

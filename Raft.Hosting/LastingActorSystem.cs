@@ -60,7 +60,7 @@ internal sealed class LastingActorSystem(
     public override Task StopAsync(CancellationToken cancellationToken) =>
         _outlivesServices ? Task.CompletedTask : base.StopAsync(cancellationToken);
 
-    /// <summary>Ends the system, once; whoever calls it again waits for that end too.</summary>
+    /// <summary>Ends the system, once; a second call waits for that end too.</summary>
     public Task EndAsync() => base.StopAsync(CancellationToken.None);
 
     private static LastingActorSystem Create(IServiceProvider provider) => new(

@@ -16,7 +16,7 @@ internal enum Posting
 }
 
 /// <summary>
-/// The frames that a connection has yet to send. Any thread may post. One at a time sends; what is posted meanwhile leaves
+/// The frames that a connection has yet to send. Any thread may post. One at a time sends; frames that are posted meanwhile leave
 /// together. Frames wait in arrays of the pool: fresh memory costs many times more than a copy.
 /// </summary>
 /// <param name="maxBytes">So much may wait; then payloads are refused.</param>

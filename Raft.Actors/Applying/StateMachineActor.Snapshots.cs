@@ -119,7 +119,7 @@ internal sealed partial class StateMachineActor
         }
         catch (Exception thrown)
         {
-            // The user's restore runs here too; whoever threw, this snapshot cannot be had, and the state is as it was.
+            // The user's restore runs here too; after any exception this snapshot cannot be had, and the state is as it was.
             FailRestore(restoration, thrown.Message);
             return;
         }

@@ -59,7 +59,7 @@ internal sealed class AnswerRef(IActorRef asker, object question, ActorPath clie
     /// <inheritdoc />
     protected override void TellInternal(object message, IActorRef sender)
     {
-        // First the asker: what the task's owner asks next must find this answered.
+        // First the asker: the next request of the task's owner must find this answered.
         asker.Tell(new Answered(question, message), sender);
         task?.Overhear(message);
     }

@@ -67,7 +67,9 @@ internal sealed class DedicatedThreadScheduler : SchedulerBase, IDisposable
         }
     }
 
-    /// <summary>Ends the thread; what is still scheduled never fires. The actor system does it when it has terminated.</summary>
+    /// <summary>
+    /// Ends the thread; a timer that is still scheduled never fires. The actor system does it when it has terminated.
+    /// </summary>
     public void Dispose()
     {
         lock (_lock)

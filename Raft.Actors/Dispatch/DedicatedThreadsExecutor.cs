@@ -119,7 +119,7 @@ internal sealed class DedicatedThreadsExecutor : ExecutorServiceConfigurator
             }
         }
 
-        // A mailbox keeps its actors' exceptions to itself; what comes out here is a fault of the process.
+        // A mailbox keeps its actors' exceptions to itself; one that comes out here is a fault of the process.
         private void Serve()
         {
             while (WaitForWork() is { } work)

@@ -12,8 +12,8 @@ using System.Text.Json.Serialization.Metadata;
 namespace Raft.Actors.Json;
 
 /// <summary>
-/// How types become JSON, so that releases of an application read one another's objects: what is unknown is passed over, and what
-/// is missing has its default value. A type of which something would be lost on the way is refused.
+/// How types become JSON, so that releases of an application read one another's objects: an unknown property is passed over, and
+/// a missing one has its default value. A type of which something would be lost on the way is refused.
 /// </summary>
 /// <remarks>
 /// Metadata come from reflection and not from a source generator: with generated ones, a property with <c>init</c> that is

@@ -164,7 +164,7 @@ internal sealed class JournalAudit
     }
 
     /// <summary>
-    /// A compacted journal begins in the middle of the log; what is missing is in a snapshot whose event follows.
+    /// A compacted journal begins in the middle of the log; the missing entries are in a snapshot whose event follows.
     /// </summary>
     private void BeginWith(long firstIndex)
     {

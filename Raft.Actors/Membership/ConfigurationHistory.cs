@@ -77,7 +77,7 @@ internal sealed class ConfigurationHistory
     }
 
     /// <summary>
-    /// All is applied up to an index: what lies before the configuration in force there is needed no more. (A snapshot names
+    /// All is applied up to an index: the configurations before the one in force there are needed no more. (A snapshot names
     /// the configuration of its index, so that to be committed is not enough.)
     /// </summary>
     public void Forget(long index)

@@ -45,7 +45,7 @@ public enum ObservationKinds
 public sealed record Observe(IActorRef Observer, ObservationKinds Kinds = ObservationKinds.All)
     : INoSerializationVerificationNeeded;
 
-/// <summary>Ends an observation. There is no answer; what was told before may still lie in the observer's mailbox.</summary>
+/// <summary>Ends an observation. There is no answer; earlier events may still lie in the observer's mailbox.</summary>
 /// <param name="Observer">The observer.</param>
 public sealed record StopObserving(IActorRef Observer) : INoSerializationVerificationNeeded;
 

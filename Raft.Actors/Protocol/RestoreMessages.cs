@@ -55,7 +55,7 @@ public sealed record RestoreBegun(long RestoreId, long Offset) : IRaftReply;
 /// <param name="Offset">Up to here the group has the content; the next piece begins here.</param>
 public sealed record RestoreBlockTaken(long RestoreId, long Offset) : IRaftReply;
 
-/// <summary>The state was replaced; what is read from now on shows it.</summary>
+/// <summary>The state was replaced; every read from now on shows it.</summary>
 /// <param name="Index">The place in the log where that happened: commands before it are gone with the old state, commands after
 /// it are applied to the new one.</param>
 /// <param name="Term">That entry's term.</param>

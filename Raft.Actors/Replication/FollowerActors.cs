@@ -45,7 +45,7 @@ internal sealed class FollowerActors(Server server, IActorRef replicator, IActor
     /// <summary>Why it serves no client, as it said with its last answer; null if it does, or has not said so.</summary>
     public string? NotServing { get; private set; }
 
-    /// <summary>When the heartbeat was sent that it answered last: what it said of itself is not older.</summary>
+    /// <summary>When the heartbeat was sent that it answered last: its report is not older.</summary>
     public TimeSpan? AnsweredSentAt { get; private set; }
 
     /// <summary>How far its state machine is, by its last answer to a heartbeat; null if it did not say.</summary>

@@ -9,7 +9,7 @@ namespace Raft.Actors.Serialization;
 /// </summary>
 /// <remarks>
 /// A command or query that cannot be encoded (its type is not listed with the sender) still goes out, as a statement of what
-/// was wrong with it, so that whoever sent it gets an answer instead of a timeout: the receiver reads an
+/// was wrong with it, so that its sender gets an answer instead of a timeout: the receiver reads an
 /// <see cref="UnreadableRequest"/>.
 /// </remarks>
 internal static class RequestFormat

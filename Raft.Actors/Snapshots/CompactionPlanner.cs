@@ -16,7 +16,7 @@ internal sealed class CompactionPlanner(int maxEventsPerDelete)
     private int _eventsPerSlice = maxEventsPerDelete;
 
     /// <summary>
-    /// The sequence number of the latest event of a completed snapshot; what lies before it may go, and never the event itself.
+    /// The sequence number of the latest event of a completed snapshot; the events before it may go, and never the event itself.
     /// </summary>
     public long CompletedSequenceNr { get; private set; }
 

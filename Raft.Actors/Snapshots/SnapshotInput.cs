@@ -71,7 +71,7 @@ internal sealed class ViewInput : SnapshotInput
         base.Dispose();
     }
 
-    // Asked for as late as possible: what the user's Blocks() throws is then caught where the pieces are pulled.
+    // Asked for as late as possible: an exception of the user's Blocks() is then caught where the pieces are pulled.
     private static IEnumerable<ReadOnlyMemory<byte>> Blocks(WriteSnapshot write)
     {
         foreach (var block in write.View.View.Blocks())

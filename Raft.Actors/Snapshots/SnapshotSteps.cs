@@ -53,7 +53,7 @@ internal sealed record AbandonSnapshot(long Number);
 /// <summary>To the node: the snapshot is in the store, as a whole.</summary>
 internal sealed record SnapshotStored(StoredSnapshot Snapshot);
 
-/// <summary>To the node: the snapshot could not be taken, written or received; what there is of it will be removed.</summary>
+/// <summary>To the node: the snapshot could not be taken, written or received; its remains will be removed.</summary>
 internal sealed record SnapshotFailed(long Number, string Reason);
 
 /// <summary>From the node to its keeper: remove all that belongs to none of these snapshots.</summary>

@@ -46,7 +46,7 @@ internal sealed class SnapshotSweep(SnapshotKeys keys, Action<object> tellStore)
         tellStore(keys.Delete(number, chunk));
     }
 
-    /// <summary>A row cannot be read: what it belongs to is left alone.</summary>
+    /// <summary>A row cannot be read: its snapshot is left alone.</summary>
     public void Unreadable()
     {
         var number = SnapshotKeys.Parse(_below).Number;

@@ -20,7 +20,7 @@ internal sealed class TransferWindow(long total, int maxPiece, int maxInFlight)
     /// <summary>Where the next piece begins.</summary>
     public long Next { get; private set; }
 
-    /// <summary>Whether all was sent; what is sent then only asks.</summary>
+    /// <summary>Whether all was sent; a further message only asks.</summary>
     public bool IsAllSent => Next == total;
 
     /// <summary>Whether a message is unanswered.</summary>

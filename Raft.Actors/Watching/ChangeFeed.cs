@@ -90,7 +90,9 @@ public sealed class ChangeFeed(long maxBytes)
         }
     }
 
-    /// <summary>The state was replaced by that of an index: what led to it was not seen here, unless all of it was.</summary>
+    /// <summary>
+    /// The state was replaced by that of an index: the changes that led to it were not seen here, unless all of them were.
+    /// </summary>
     public void Restored(long index)
     {
         lock (_lock)

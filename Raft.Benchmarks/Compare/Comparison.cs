@@ -48,7 +48,7 @@ internal sealed record Comparison(string Journal, int Nodes, int Seconds, string
         Median(Runs.Where(run => run.Side == side && run.Workload == workload.Key && run.Result is not null).Select(
             static run => run.Microseconds));
 
-    /// <summary>The median of ours over theirs within a round: what disturbs a round disturbs both.</summary>
+    /// <summary>The median of ours over theirs within a round: a disturbance of a round hits both.</summary>
     public double Ratio(ComparedWorkload workload) => Median(
         Runs.Where(run => run.Workload == workload.Key).GroupBy(static run => run.Round).Select(round =>
             (Ours: round.FirstOrDefault(run => run.Side == Ours)?.Result,

@@ -8,7 +8,7 @@ using Akka.Persistence.Journal;
 namespace Raft.Benchmarks.Flood;
 
 /// <summary>
-/// A journal on a disk that takes a set time for each write, and that keeps nothing: what a flood leaves in memory is then
+/// A journal on a disk that takes a set time for each write, and that keeps nothing: the memory that a flood leaves is then
 /// the library's and not the journal's. For one life of a node.
 /// </summary>
 public sealed class SlowDisk(Config config) : AsyncWriteJournal

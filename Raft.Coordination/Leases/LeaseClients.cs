@@ -27,7 +27,7 @@ internal sealed class LeaseClients : IExtension
     {
         _system = system;
 
-        // As late as it can be: whoever has a lease gives it back by itself before, except for the split brain resolver.
+        // As late as it can be: a lease's holder gives it back by itself before, except for the split brain resolver.
         CoordinatedShutdown.Get(system).AddTask(CoordinatedShutdown.PhaseBeforeActorSystemTerminate, "raft-leases", StopAsync);
     }
 

@@ -3,7 +3,8 @@ using System.Text.Json.Serialization;
 namespace Raft.Coordination.Messages;
 
 /// <summary>
-/// A command of a <see cref="Coordinator"/>. An owner is a process, or a life of one: what it holds and waits for ends with it.
+/// A command of a <see cref="Coordinator"/>. An owner is a process, or a life of one: its holds and its places in lines end with
+/// it.
 /// </summary>
 [JsonDerivedType(typeof(Enter), "enter")]
 [JsonDerivedType(typeof(KeepAlive), "keepAlive")]

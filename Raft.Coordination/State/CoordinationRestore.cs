@@ -47,6 +47,6 @@ internal sealed class CoordinationRestore(Action<CoordinationState> complete) : 
     /// <inheritdoc />
     public void Dispose()
     {
-        // Nothing to release: what was not completed belongs to the garbage collector.
+        // Nothing to release: an incomplete state belongs to the garbage collector.
     }
 }

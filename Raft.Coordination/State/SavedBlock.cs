@@ -18,7 +18,7 @@ internal sealed record SavedBlock
     public IReadOnlyList<SavedCounter> Counters { get; init; } = [];
 }
 
-/// <summary>An owner; what it holds and waits for follows from the resources.</summary>
+/// <summary>An owner; its holds and its places in lines follow from the resources.</summary>
 internal sealed record SavedOwner(
     string Name,
     long ExpiresAt,

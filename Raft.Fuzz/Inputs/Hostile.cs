@@ -21,7 +21,7 @@ internal static class Hostile
         """{"$type":"Raft.Actors.Node.NodeFailed, Raft.Actors","Reason":"no"}""", "\u001b[31m\r\nforged line",
     ];
 
-    /// <summary>None of those that end a connection: what is sent behind them would reach nobody.</summary>
+    /// <summary>None of those that end a connection: a frame behind them would reach nobody.</summary>
     private static readonly long[] Instructions = [0, 1, 3, 6, -1, long.MaxValue];
 
     private static readonly string[][] Paths =

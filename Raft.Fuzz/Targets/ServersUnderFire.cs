@@ -9,7 +9,7 @@ using Raft.Fuzz.Running;
 namespace Raft.Fuzz.Targets;
 
 /// <summary>
-/// The host's development group, three servers in a process of its own: what a stranger sends to it may end it, and that is
+/// The host's development group, three servers in a process of its own: a stranger's input may end it, and that is
 /// to be seen.
 /// </summary>
 internal sealed class ServersUnderFire : IDisposable

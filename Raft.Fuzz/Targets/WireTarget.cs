@@ -203,7 +203,7 @@ internal sealed class WireTarget(ServersUnderFire servers) : IFuzzTarget
         var stream = new NetworkStream(socket, ownsSocket: true);
         await stream.WriteAsync(AkkaFrame.WithLength(AkkaFrame.Associate("stranger", "127.0.0.1", 1, 7)));
 
-        // The server's side of the handshake, and then nothing: what it answers goes to the address that was claimed.
+        // The server's side of the handshake, and then nothing: its answers go to the address that was claimed.
         var length = new byte[sizeof(int)];
         await stream.ReadExactlyAsync(length);
         await stream.ReadExactlyAsync(new byte[BinaryPrimitives.ReadInt32LittleEndian(length)]);

@@ -12,7 +12,7 @@ using Raft.Actors.Settings;
 namespace Raft.Host.Access;
 
 /// <summary>The section <c>host.http.users</c>: who may do what over HTTP.</summary>
-/// <param name="users">The users; none: whoever reaches the port may do everything.</param>
+/// <param name="users">The users; none: anybody who reaches the port may do everything.</param>
 internal sealed class UserList(ImmutableArray<User> users)
 {
     private const string Section = "host.http.users";

@@ -162,7 +162,7 @@ internal static class KeyCommands
 
     private static string TextIn(JsonElement element, string name) => element.GetProperty(name).GetString()!;
 
-    /// <summary>A value on a line of its own; what is no text, or has several lines, by its length.</summary>
+    /// <summary>A value on a line of its own; one that is no text, or has several lines, by its length.</summary>
     private static string InText(byte[] value)
     {
         try

@@ -137,7 +137,7 @@ internal sealed class PostgresGroupStorage : GroupStorage
 
     /// <summary>
     /// Adds what makes writes fast (statements stay prepared: 0.3 instead of 0.5 ms) and keeps a dead server from holding
-    /// a write for longer than the journal's circuit breaker waits; what the user has set stays.
+    /// a write for longer than the journal's circuit breaker waits; the user's settings stay.
     /// </summary>
     internal static NpgsqlConnectionStringBuilder Complete(string connectionString)
     {

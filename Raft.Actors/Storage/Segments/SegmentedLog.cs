@@ -6,7 +6,7 @@ namespace Raft.Actors.Storage.Segments;
 
 /// <summary>
 /// A persistence id's events in append-only files: each write goes to the end of the newest one and is synced before it
-/// counts; what is deleted goes a whole file at a time. Used by one thread.
+/// counts; deleted events go a whole file at a time. Used by one thread.
 /// </summary>
 /// <remarks>
 /// <para>A crash can only tear the last write, which was not confirmed: opening cuts it off. Damage anywhere else is an
@@ -41,7 +41,7 @@ internal sealed class SegmentedLog : IDisposable
 
     /// <summary>
     /// Opens the log in a directory, which exists, and reads all of it. Only when all of it is found to be well is anything
-    /// changed: what a torn write left is cut off, and a file goes whose making a crash interrupted.
+    /// changed: the rest of a torn write is cut off, and a file goes whose making a crash interrupted.
     /// </summary>
     /// <param name="directory">Where the files are.</param>
     /// <param name="persistenceId">Whose events they are.</param>

@@ -5,7 +5,7 @@ namespace Raft.Actors.Storage.Segments;
 
 /// <summary>
 /// Whether the bytes after a segment's last intact record can be the rest of a write that a crash interrupted and that was
-/// never confirmed. A disk writes whole sectors; what it has not written of a file is zeros, or the file is shorter. So a torn
+/// never confirmed. A disk writes whole sectors; the unwritten part of a file is zeros, or the file is shorter. So a torn
 /// write lacks at least one sector. A damaged record that lacks none was damaged afterwards, and may have been confirmed.
 /// </summary>
 internal static class TornWrite
