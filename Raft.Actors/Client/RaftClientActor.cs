@@ -237,9 +237,7 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
         SetAlarm(_calls.FindNext());
     }
 
-    /// <summary>
-    /// No answer: the server may be cut off. A request that may not be sent twice goes on waiting for its answer.
-    /// </summary>
+    /// <summary>No answer: the server may be cut off. A request that may not be sent twice goes on waiting.</summary>
     private void OnSilence(ClientCall call)
     {
         _servers.LearnFromFailure(call.Address, null);

@@ -278,11 +278,11 @@ internal sealed record Mutation(string Name, string File, string Right, string W
             "    private long _term;\n\n    public object? Apply(in Command command)\n    {\n        if (_term != command.Term)\n"
                 + "        {\n            _term = command.Term;\n            _resources = _resources.ToImmutableSortedDictionary("
                 + "held => held.Key, held => held.Value with { Line = [] });\n        }\n\n"),
-        OfLocks("locks: who waits is missing in snapshots", "Snapshots/CoordinationSnapshot.cs",
+        OfLocks("locks: who waits is missing in snapshots", "State/CoordinationSnapshot.cs",
             "resource.Value.Holders, resource.Value.Line", "resource.Value.Holders, []"),
-        OfLocks("locks: of several free permits only one is given", "Resources/Resource.cs",
+        OfLocks("locks: of several free permits only one is given", "State/Resource.cs",
             "Math.Min(Permits - holders.Count, line.Length)", "Math.Min(Math.Min(Permits - holders.Count, line.Length), 1)"),
-        OfLocks("locks: more holders than permits", "Resources/Resource.cs",
+        OfLocks("locks: more holders than permits", "State/Resource.cs",
             "Holders.Length < Permits", "Holders.Length < Permits + (Permits / 2)"),
         OfLocks("locks: a release ends a later hold", "Coordinator.cs",
             "            || (release.Token > 0 && !Has(release.Owner, owner, release.Token)))", "            || false)"),
