@@ -1,17 +1,17 @@
 using System.Collections.Immutable;
 using Raft.Actors.Elections;
 using Raft.Actors.Model;
-using Raft.Actors.Node.Contracts;
-using Raft.Actors.Node.Questions;
+using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.State;
 using Raft.Actors.Protocol;
 
 namespace Raft.Actors.Node;
 
 /// <summary>An election or pre-vote that this server stands in: who is asked, and who has answered what.</summary>
-internal sealed class Campaign(INodeContext node)
+internal sealed class Campaign(NodeState state, Outbox outbox)
 {
-    private readonly QuestionBox _box = new(node);
-    private readonly ElectionTimer _timer = new(node.Random);
+    private readonly QuestionBox _box = new(state, outbox);
+    private readonly ElectionTimer _timer = new(state.Random);
     private Ballot _ballot = new([]);
 
     /// <summary>Begins to count votes.</summary>
@@ -21,11 +21,11 @@ internal sealed class Campaign(INodeContext node)
     public void Ask(string question, Func<ServerId, IPeerMessage> message, ServerId? leader = null)
     {
         var sender = _box.Open(question);
-        foreach (var server in node.Configuration.Servers)
+        foreach (var server in state.Configuration.Servers)
         {
-            if (server.Suffrage == Suffrage.Voter && server.Id != node.Self && server.Id != leader)
+            if (server.Suffrage == Suffrage.Voter && server.Id != state.Self && server.Id != leader)
             {
-                node.Resolve(server).Tell(message(server.Id), sender);
+                outbox.Resolve(server).Tell(message(server.Id), sender);
             }
         }
     }
@@ -34,8 +34,8 @@ internal sealed class Campaign(INodeContext node)
     /// Asks the other followers for pre-votes with an empty log, which they refuse. Followers talk to the leader alone. When it
     /// is lost, they would first have to connect to one another, and the election would wait for that.
     /// </summary>
-    public void Rehearse(ServerId leader, Func<ServerId, PeerHeader> header) =>
-        Ask("rehearsal", to => new RequestPreVote(header(to), LastLogIndex: 0, LastLogTerm: 0), leader);
+    public void Rehearse(ServerId leader) =>
+        Ask("rehearsal", to => new RequestPreVote(state.HeaderTo(to), LastLogIndex: 0, LastLogTerm: 0), leader);
 
     /// <summary>Notes an answer.</summary>
     /// <returns>Whether the election is won.</returns>
@@ -45,10 +45,10 @@ internal sealed class Campaign(INodeContext node)
     public void End() => _box.Close();
 
     /// <summary>Begins to wait for a leader, or for the end of an election, for a random time of at least this long.</summary>
-    public void BeginTimer(TimeSpan timeout) => StartTimer(_timer.Begin(node.Now, timeout));
+    public void BeginTimer(TimeSpan timeout) => StartTimer(_timer.Begin(state.Now, timeout));
 
     /// <summary>The wait begins anew: a leader was heard, or another server has the vote (3.4).</summary>
-    public void ExtendTimer() => _timer.Extend(node.Now);
+    public void ExtendTimer() => _timer.Extend(state.Now);
 
     /// <summary>
     /// The timer fired. Contact with a leader moves the deadline and leaves the timer alone, so that it may fire early
@@ -57,7 +57,7 @@ internal sealed class Campaign(INodeContext node)
     /// <returns>Whether the wait is over.</returns>
     public bool IsTimerDue()
     {
-        var remaining = _timer.Remaining(node.Now);
+        var remaining = _timer.Remaining(state.Now);
         if (remaining > TimeSpan.Zero)
         {
             StartTimer(remaining);
@@ -66,5 +66,5 @@ internal sealed class Campaign(INodeContext node)
         return remaining <= TimeSpan.Zero;
     }
 
-    private void StartTimer(TimeSpan wait) => node.Timers.StartSingleTimer(NodeTick.Election, NodeTick.Election, wait);
+    private void StartTimer(TimeSpan wait) => outbox.Timers.StartSingleTimer(NodeTick.Election, NodeTick.Election, wait);
 }

@@ -3,7 +3,6 @@ using Akka.Actor;
 using Akka.Configuration;
 using Akka.Dispatch;
 using Akka.Dispatch.MessageQueues;
-using Raft.Actors.Node.Contracts;
 using Raft.Actors.Node.Leading;
 using Raft.Actors.Protocol;
 using Raft.Actors.Settings;

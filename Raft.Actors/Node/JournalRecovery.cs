@@ -1,9 +1,10 @@
 using Akka.Event;
 using Raft.Actors.Elections;
 using Raft.Actors.Model;
-using Raft.Actors.Node.Contracts;
-using Raft.Actors.Node.Identity;
+using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Snapshotting;
+using Raft.Actors.Node.State;
+using Raft.Actors.Protocol;
 
 namespace Raft.Actors.Node;
 
@@ -12,7 +13,7 @@ namespace Raft.Actors.Node;
 /// before its first event must be in the newest snapshot, or the journal is refused.
 /// </summary>
 internal sealed class JournalRecovery(
-    INodeState node, HardState hardState, NodeIdentity identity, Safety safety, LocalSnapshots snapshots)
+    NodeState state, Outbox outbox, LocalSnapshots snapshots)
 {
     private const string WhatToDo = "restore the journal, or remove this server's data and let it join anew";
 
@@ -28,10 +29,10 @@ internal sealed class JournalRecovery(
         switch (read)
         {
             case HardStateChanged changed:
-                hardState.Recover(changed.Term, changed.VotedFor);
+                state.HardState.Recover(changed.Term, changed.VotedFor);
                 break;
             case JournalIdentified identified:
-                identity.Recover(identified.Journal, identified.Group);
+                state.Identity.Recover(identified.Journal, identified.Group);
                 break;
             case EntriesAppended appended:
                 ReadEntries(appended);
@@ -43,14 +44,14 @@ internal sealed class JournalRecovery(
                 ReadSnapshot(completed);
                 break;
             case SafetyBroken broken:
-                safety.Break(broken.Reason);
+                state.Safety.Break(broken.Reason);
                 break;
             case SafetyRestored:
-                safety.Restore();
+                state.Safety.Restore();
                 break;
             default:
                 throw new InvalidOperationException(
-                    $"the journal of {node.Name} holds a {read.GetType()}, which is none of this library's events");
+                    $"the journal of {state.Name} holds a {read.GetType()}, which is none of this library's events");
         }
 
         snapshots.Compaction.Add(sequenceNr, (IJournalEvent)read);
@@ -62,10 +63,10 @@ internal sealed class JournalRecovery(
     /// </exception>
     public void Check()
     {
-        if (hardState.Term > TermLimits.Highest)
+        if (state.Term > TermLimits.Highest)
         {
             throw new InvalidOperationException(
-                $"the journal of {node.Name} has term {hardState.Term}, which cannot be: a hostile message brought it, "
+                $"the journal of {state.Name} has term {state.Term}, which cannot be: a hostile message brought it, "
                 + "and an earlier version believed it. Stop the group, and recover one server");
         }
 
@@ -76,24 +77,24 @@ internal sealed class JournalRecovery(
     /// <param name="isEmpty">Whether it has never had a part in a group.</param>
     public void LogResult(bool isEmpty)
     {
-        var (log, first) = (node.Log, node.Settings.InitialConfiguration);
-        if (isEmpty && first.IsVoter(node.Self))
+        var (log, first) = (state.Log, state.Settings.InitialConfiguration);
+        if (isEmpty && first.IsVoter(state.Self))
         {
-            node.Logger.Info(
+            outbox.Logger.Info(
                 "{0} has an empty journal: a group begins with {1}, once each voter of it has said that it is empty",
-                node.Name, first);
+                state.Name, first);
         }
-        else if (log.LastIndex > 0 || hardState.Term > 0)
+        else if (log.LastIndex > 0 || state.Term > 0)
         {
-            node.Logger.Info(
+            outbox.Logger.Info(
                 "{0} has read its journal: term {1}, entries {2} to {3}/{4}",
-                node.Name, hardState.Term, log.FirstIndex, log.LastIndex, log.LastTerm);
+                state.Name, state.Term, log.FirstIndex, log.LastIndex, log.LastTerm);
         }
         else
         {
-            node.Logger.Warning(
+            outbox.Logger.Warning(
                 "{0} has an empty journal and raft.servers does not name it as a voter: it waits to be added to a group",
-                node.Name);
+                state.Name);
         }
     }
 
@@ -103,7 +104,7 @@ internal sealed class JournalRecovery(
         if (_latest > 0 && sequenceNr != _latest + 1)
         {
             throw new InvalidOperationException(
-                $"the journal of {node.Name} lacks the events {_latest + 1} to {sequenceNr - 1}: {WhatToDo}");
+                $"the journal of {state.Name} lacks the events {_latest + 1} to {sequenceNr - 1}: {WhatToDo}");
         }
 
         _first = _latest == 0 ? sequenceNr : _first;
@@ -112,7 +113,7 @@ internal sealed class JournalRecovery(
 
     private void ReadEntries(EntriesAppended appended)
     {
-        var (log, configurations) = (node.Log, node.Configurations);
+        var (log, configurations) = (state.Log, state.Configurations);
         var first = appended.FirstIndex;
         if (first > log.BaseIndex && first <= log.LastIndex)
         {
@@ -141,32 +142,32 @@ internal sealed class JournalRecovery(
 
     private void ReadSnapshot(SnapshotCompleted completed)
     {
-        hardState.Recover(completed.Term, completed.VotedFor);
+        state.HardState.Recover(completed.Term, completed.VotedFor);
         if (!completed.Journal.IsNone)
         {
-            identity.Recover(completed.Journal, completed.Group);
+            state.Identity.Recover(completed.Journal, completed.Group);
         }
 
         snapshots.Kept.Recover(completed);
         var content = completed.Newest.Content;
-        if (completed.DiscardsLog || content.Index > node.Log.LastIndex)
+        if (completed.DiscardsLog || content.Index > state.Log.LastIndex)
         {
-            node.Log.Reset(content.Index, content.Term);
+            state.Log.Reset(content.Index, content.Term);
         }
 
-        node.Configurations.Install(content.Index, content.ConfigurationIndex, content.Configuration, completed.DiscardsLog);
+        state.Configurations.Install(content.Index, content.ConfigurationIndex, content.Configuration, completed.DiscardsLog);
     }
 
     /// <summary>The log must go on after the newest snapshot, without a hole between the two.</summary>
     private void CheckSnapshotFits()
     {
-        var log = node.Log;
+        var log = state.Log;
         if (snapshots.Kept.Newest is not { } newest)
         {
             if (_first > 1 || log.BaseIndex > 0)
             {
                 throw new InvalidOperationException(
-                    $"the journal of {node.Name} begins with event {_first} and knows no snapshot that holds what was before: "
+                    $"the journal of {state.Name} begins with event {_first} and knows no snapshot that holds what was before: "
                     + WhatToDo);
             }
 
@@ -176,14 +177,14 @@ internal sealed class JournalRecovery(
         if (log.TermAt(newest.Index) != newest.Content.Term)
         {
             throw new InvalidOperationException(
-                $"the log of {node.Name} ({log.FirstIndex} to {log.LastIndex}) does not go on behind its newest snapshot, "
+                $"the log of {state.Name} ({log.FirstIndex} to {log.LastIndex}) does not go on behind its newest snapshot, "
                 + $"of entry {newest.Index}/{newest.Content.Term}: {WhatToDo}");
         }
 
-        if (!node.Settings.Snapshots.AreOn)
+        if (!state.Settings.Snapshots.AreOn)
         {
             throw new InvalidOperationException(
-                $"the journal of {node.Name} goes on behind a snapshot of entry {newest.Index}, and there is no snapshot store: "
+                $"the journal of {state.Name} goes on behind a snapshot of entry {newest.Index}, and there is no snapshot store: "
                 + "name it by raft.snapshots.plugin");
         }
     }

@@ -1,58 +1,55 @@
 using Raft.Actors.Model;
-using Raft.Actors.Node.Contracts;
-using Raft.Actors.Node.Identity;
 using Raft.Actors.Node.Leading;
 using Raft.Actors.Node.Machine;
 using Raft.Actors.Node.Snapshotting;
+using Raft.Actors.Node.State;
 using Raft.Actors.Protocol;
 
 namespace Raft.Actors.Node;
 
 /// <summary>What a server says of itself and its group when it is asked. Nothing here decides anything.</summary>
 internal sealed class NodeReports(
-    INodeState node, NodeIdentity identity, OwnState state, MachineFaults faults, LocalSnapshots snapshots,
+    NodeState state, MachineState machine, LocalSnapshots snapshots,
     ProposalQueue proposals)
 {
-    private Abilities Own => state.Version.Abilities;
+    private Abilities Own => machine.Version.Abilities;
 
     /// <summary>The server's status.</summary>
     /// <param name="leader">What it does because it leads; null where it does not lead.</param>
-    /// <param name="durableIndex">Up to where its log is durable.</param>
-    /// <param name="heardAt">When it last heard a leader; null where it has not in this life.</param>
-    public RaftStatus Status(LeaderRole? leader, long durableIndex, TimeSpan? heardAt) => new(
-        node.Settings.Group,
-        node.Self,
-        node.Role,
-        node.Term,
-        node.VotedFor,
-        node.LeaderId,
-        node.LeaderAddress,
-        node.CommitIndex,
-        state.LastApplied,
-        node.Log.FirstIndex,
-        node.Log.LastIndex,
-        node.Log.LastTerm,
-        durableIndex,
-        node.Configuration,
+    public RaftStatus Status(LeaderRole? leader) => new(
+        state.Settings.Group,
+        state.Self,
+        state.Role,
+        state.Term,
+        state.VotedFor,
+        state.Leader.Id,
+        state.LeaderAddress,
+        state.CommitIndex,
+        machine.LastApplied,
+        state.Log.FirstIndex,
+        state.Log.LastIndex,
+        state.Log.LastTerm,
+        state.Journal.DurableIndex,
+        state.Configuration,
         proposals.InFlight,
-        leader is null && heardAt is { } contact ? node.Now - contact : null,
+        leader is null && state.Leader.HeardAt is { } contact ? state.Now - contact : null,
         leader is null ? [] : [.. leader.FollowerStatuses()])
     {
         Snapshot = snapshots.Kept.Newest?.Content is { } snapshot
             ? new SnapshotStatus(snapshot.Index, snapshot.Term, snapshot.Bytes)
             : SnapshotStatus.None,
-        Restore = state.RestoreByHand,
-        Identity = identity.Group,
-        Journal = identity.Journal,
-        NotServing = node.NotServing,
+        Restore = machine.RestoreByHand,
+        Identity = state.Identity.Group,
+        Journal = state.Identity.Journal,
+        NotServing = state.Above.NotServing,
         Software = Own.Software,
-        Failure = faults.StoppedAt?.AsFailure,
+        Failure = machine.StoppedAt?.AsFailure,
         CommandTimes = leader is null ? null : proposals.Passages.Times,
     };
 
     /// <summary>The group's configuration, and what this server knows of the members.</summary>
     public ConfigurationInfo ConfigurationInfo(LeaderRole? leader) =>
-        new(node.Configurations.LatestIndex, node.Configuration, node.Configurations.IsLatestCommitted)
+        new(state.Configurations.LatestIndex, state.Configuration, state.Configurations.IsLatestCommitted)
         {
             Members = [.. MemberStatuses(leader)],
         };
@@ -60,11 +57,11 @@ internal sealed class NodeReports(
     /// <summary>Of itself, and, where it leads, of those that have announced something.</summary>
     private IEnumerable<MemberStatus> MemberStatuses(LeaderRole? leader)
     {
-        foreach (var server in node.Configuration.Servers)
+        foreach (var server in state.Configuration.Servers)
         {
-            if (server.Id == node.Self)
+            if (server.Id == state.Self)
             {
-                yield return StatusOf(server.Id, Own) with { NotServing = node.NotServing };
+                yield return StatusOf(server.Id, Own) with { NotServing = state.Above.NotServing };
             }
             else if (leader?.Followers.Find(server.Id) is { } follower)
             {
@@ -87,7 +84,7 @@ internal sealed class NodeReports(
             LacksTypes = Own.Types.Count(type => !abilities.Reads(type)),
             LackedTypes =
             [
-                .. node.Codec.Types
+                .. machine.Codec.Types
                     .Where(type => !abilities.Reads(type.Hash))
                     .Select(static type => type.Name)
                     .Take(MemberStatus.MaxNames),

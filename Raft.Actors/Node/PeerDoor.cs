@@ -1,9 +1,7 @@
 using Akka.Event;
 using Raft.Actors.LogLines;
-using Raft.Actors.Model;
-using Raft.Actors.Node.Contracts;
-using Raft.Actors.Node.Identity;
-using Raft.Actors.Node.Questions;
+using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.State;
 using Raft.Actors.Protocol;
 using Raft.Actors.Replication;
 
@@ -13,35 +11,31 @@ namespace Raft.Actors.Node;
 /// What other servers' messages may do here at all (<see cref="PeerGate"/>), answers to nothing (<see cref="QuestionBox"/>), and
 /// messages that contradict what is known here.
 /// </summary>
-internal sealed class PeerDoor(INodeContext node, NodeIdentity identity, Safety safety)
+internal sealed class PeerDoor(NodeState state, Outbox outbox)
 {
-    private readonly PeerGate _gate = new(node.Settings.Group, node.Self);
-
-    /// <summary>Whether something about a server is worth a line in the log now.</summary>
-    public bool ShouldLog(ServerId about, string reason) => _gate.ShouldLog(about, reason, node.Now);
+    private readonly PeerGate _gate = new(state.Settings.Group, state.Self);
 
     /// <summary>Whether a message is refused. The log says so, once in a while.</summary>
     /// <param name="message">The message.</param>
     /// <param name="wasAsked">Whether it came to where this server waits for answers.</param>
-    /// <param name="hasLiveLeader">Whether a leader was heard of late, or is this server.</param>
-    public bool Refuses(IPeerMessage message, bool wasAsked, bool hasLiveLeader)
+    public bool Refuses(IPeerMessage message, bool wasAsked)
     {
-        if (WhyRefused(message, wasAsked, hasLiveLeader) is not { } refusal)
+        if (WhyRefused(message, wasAsked) is not { } refusal)
         {
             return false;
         }
 
-        if (_gate.ShouldLog(refusal.Kind, message.Header.From, node.Configuration, node.Now))
+        if (_gate.ShouldLog(refusal.Kind, message.Header.From, state.Configuration, state.Now))
         {
-            node.Logger.Warning(
+            outbox.Logger.Warning(
                 "{0} refused {1} from {2}: {3}",
-                node.Name, message.GetType().Name, LogText.Clean(node.Sender.Path.ToString()), LogText.Clean(refusal.Reason));
+                state.Name, message.GetType().Name, LogText.Clean(outbox.Sender.Path.ToString()), LogText.Clean(refusal.Reason));
         }
 
         if (message is ForwardedRequest)
         {
             // Its sender is a client. It asked a server that does not know yet that it is no member any more.
-            node.Tell(node.Sender, new NotLeader(node.LeaderId, node.LeaderAddress));
+            outbox.Reply(new NotLeader(state.Leader.Id, state.LeaderAddress));
         }
 
         return true;
@@ -50,13 +44,13 @@ internal sealed class PeerDoor(INodeContext node, NodeIdentity identity, Safety 
     /// <summary>A request that this server cannot read. The log says so, once in a while.</summary>
     public void Refuse(UnreadableRequest unreadable)
     {
-        if (ShouldLog(default, "unreadable"))
+        if (outbox.ShouldLog(default, "unreadable"))
         {
-            node.Logger.Warning(
-                "{0} refused a request from {1}: {2}", node.Name, LogText.Clean(node.Sender.Path.ToString()), unreadable.Reason);
+            outbox.Logger.Warning(
+                "{0} refused a request from {1}: {2}", state.Name, LogText.Clean(outbox.Sender.Path.ToString()), unreadable.Reason);
         }
 
-        node.Tell(node.Sender, new InvalidRequest(unreadable.Reason));
+        outbox.Reply(new InvalidRequest(unreadable.Reason));
     }
 
     /// <summary>
@@ -68,19 +62,19 @@ internal sealed class PeerDoor(INodeContext node, NodeIdentity identity, Safety 
     {
         if (broken.IsOfCommitted)
         {
-            safety.Doubt(broken.Message);
+            state.Safety.Doubt(broken.Message);
         }
 
-        if (ShouldLog(message.Header.From, broken.IsOfCommitted ? "contradiction" : "second leader"))
+        if (outbox.ShouldLog(message.Header.From, broken.IsOfCommitted ? "contradiction" : "second leader"))
         {
-            node.Logger.Error(
+            outbox.Logger.Error(
                 "{0} refused {1}: {2}. Either somebody else sent it in that server's name, or the group's safety is broken "
                 + "(docs/operations.md, Broken safety)",
-                node.Name, message.GetType().Name, broken.Message);
+                state.Name, message.GetType().Name, broken.Message);
         }
     }
 
-    private PeerRefusal? WhyRefused(IPeerMessage message, bool wasAsked, bool hasLiveLeader)
+    private PeerRefusal? WhyRefused(IPeerMessage message, bool wasAsked)
     {
         if (!wasAsked && IsUnasked(message))
         {
@@ -89,8 +83,8 @@ internal sealed class PeerDoor(INodeContext node, NodeIdentity identity, Safety 
                 "this server asked nobody to answer there: somebody made the answer up, or a server runs another program");
         }
 
-        var own = new LocalIdentity(identity.Group, identity.Journal, node.Log.LastIndex > 0, node.Term);
-        return _gate.Refusal(message, node.Configuration, node.LeaderId, hasLiveLeader, own)
+        var own = new LocalIdentity(state.Identity.Group, state.Identity.Journal, state.Log.LastIndex > 0, state.Term);
+        return _gate.Refusal(message, state.Configuration, state.Leader.Id, state.HasLiveLeader, own)
             ?? (message is AppendEntries append && EntryRules.WhyNot(append) is { } senseless
                 ? new PeerRefusal(PeerRefusalKind.Senseless, senseless)
                 : null);

@@ -1,4 +1,5 @@
 using Raft.Actors.Elections;
+using Raft.Actors.LogLines;
 using Raft.Actors.Model;
 using Raft.Actors.Protocol;
 
@@ -21,14 +22,9 @@ namespace Raft.Actors.Node;
 /// </remarks>
 internal sealed class PeerGate(string group, ServerId self)
 {
-    // Enough for every server of a group and a few strays; a flood of made-up senders shares the last place.
-    private const int MaxRemembered = 64;
-
     private static readonly string[] Kinds = Enum.GetNames<PeerRefusalKind>();
 
-    private static readonly TimeSpan LogAgainAfter = TimeSpan.FromSeconds(30);
-
-    private readonly Dictionary<(ServerId Sender, string Reason), TimeSpan> _logged = [];
+    private readonly RepeatedLines _lines = new();
 
     /// <summary>Why a message is refused; null where it is not.</summary>
     /// <param name="message">The message.</param>
@@ -121,38 +117,7 @@ internal sealed class PeerGate(string group, ServerId self)
     /// are none. So who makes messages up does not decide how long the log becomes.
     /// </summary>
     public bool ShouldLog(PeerRefusalKind kind, ServerId sender, Configuration configuration, TimeSpan now) =>
-        ShouldLog(configuration.Contains(sender) ? sender : default, Kinds[(int)kind], now);
-
-    /// <summary>Whether something about a sender is worth a line in the log now.</summary>
-    public bool ShouldLog(ServerId sender, string reason, TimeSpan now)
-    {
-        var key = (sender, reason);
-        if (!_logged.ContainsKey(key) && _logged.Count >= MaxRemembered)
-        {
-            Forget(now);
-            key = _logged.Count >= MaxRemembered ? (default, string.Empty) : key;
-        }
-
-        if (_logged.TryGetValue(key, out var last) && now - last < LogAgainAfter)
-        {
-            return false;
-        }
-
-        _logged[key] = now;
-        return true;
-    }
-
-    /// <summary>What was logged so long ago that it would be logged again makes room.</summary>
-    private void Forget(TimeSpan now)
-    {
-        foreach (var (key, last) in _logged)
-        {
-            if (now - last >= LogAgainAfter)
-            {
-                _logged.Remove(key);
-            }
-        }
-    }
+        _lines.ShouldLog(configuration.Contains(sender) ? sender : default, Kinds[(int)kind], now);
 }
 
 /// <summary>What is wrong with a message of another server.</summary>

@@ -1,6 +1,6 @@
 using Akka.Event;
-using Raft.Actors.Model;
-using Raft.Actors.Node.Contracts;
+using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.Identity;
 using Raft.Actors.Protocol;
 
 namespace Raft.Actors.Node;
@@ -10,18 +10,18 @@ internal sealed partial class RaftNode
 {
     private void BecomeCandidate(bool leadershipTransfer)
     {
-        _leaderSeen.Change(default);
-        EnterTerm(_hardState.Term + 1, votedFor: OwnId);
+        _state.Leader.Change(default);
+        _state.EnterTerm(_state.Term + 1, votedFor: _state.Self);
         _snapshots.Installation.AbandonReceived();
-        _campaign.Begin(Configuration.Voters);
-        _campaign.BeginTimer(_settings.ElectionTimeout);
+        _campaign.Begin(_state.Configuration.Voters);
+        _campaign.BeginTimer(_state.Settings.ElectionTimeout);
         BecomeRole(RaftRole.Candidate, Candidate);
 
         // Its own vote counts, and the others are asked, when term and vote are on the disk.
-        var term = _hardState.Term;
-        _journal.WhenDurable(() =>
+        var term = _state.Term;
+        _state.Journal.WhenDurable(() =>
         {
-            if (_role == RaftRole.Candidate && _hardState.Term == term)
+            if (_state.Role == RaftRole.Candidate && _state.Term == term)
             {
                 AskForVotes(leadershipTransfer);
             }
@@ -30,9 +30,9 @@ internal sealed partial class RaftNode
 
     private void AskForVotes(bool leadershipTransfer)
     {
-        _logger.Debug("{0} asks for votes in term {1}", PersistenceId, _hardState.Term);
-        _campaign.Ask("votes", to => new RequestVote(HeaderTo(to), _log.LastIndex, _log.LastTerm, leadershipTransfer));
-        if (_campaign.Record(OwnId, granted: true))
+        _logger.Debug("{0} asks for votes in term {1}", PersistenceId, _state.Term);
+        _campaign.Ask("votes", to => new RequestVote(_state.HeaderTo(to), _state.Log.LastIndex, _state.Log.LastTerm, leadershipTransfer));
+        if (_campaign.Record(_state.Self, granted: true))
         {
             BecomeLeader();
         }
@@ -56,12 +56,12 @@ internal sealed partial class RaftNode
 
     private void OnVoteResponse(VoteResponse response)
     {
-        if (response.Header.Term > _hardState.Term)
+        if (response.Header.Term > _state.Term)
         {
             StepDownTo(response.Header.Term);
         }
-        else if (response.Header.Term == _hardState.Term
-            && _identity.Counts(response.Header)
+        else if (response.Header.Term == _state.Term
+            && KnownJournals.Counts(_state, _outbox, response.Header)
             && _campaign.Record(response.Header.From, response.Granted))
         {
             BecomeLeader();
@@ -74,9 +74,9 @@ internal sealed partial class RaftNode
     /// </summary>
     private void OnTimeoutNow(TimeoutNow message)
     {
-        if (message.Header.Term == _hardState.Term && message.Header.From == _leaderSeen.Id && _role == RaftRole.Follower
-            && Configuration.IsVoter(OwnId, _identity.Journal) && _state.HasState && !_state.Version.IsExceeded
-            && !IsJournalStalled)
+        if (message.Header.Term == _state.Term && message.Header.From == _state.Leader.Id && _state.Role == RaftRole.Follower
+            && _state.Configuration.IsVoter(_state.Self, _state.Identity.Journal) && _machine.HasState && !_machine.Version.IsExceeded
+            && !_state.IsJournalStalled)
         {
             _logger.Info("{0} calls for an election: {1} hands over", PersistenceId, message.Header.From);
             BecomeCandidate(leadershipTransfer: true);

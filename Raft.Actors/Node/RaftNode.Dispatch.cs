@@ -1,9 +1,9 @@
 using Akka.Actor;
 using Raft.Actors.Applying;
 using Raft.Actors.Model;
-using Raft.Actors.Node.Contracts;
-using Raft.Actors.Node.Questions;
+using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Snapshotting;
+using Raft.Actors.Node.State;
 using Raft.Actors.Protocol;
 using Raft.Actors.Replication;
 using Raft.Actors.Snapshots;
@@ -18,7 +18,7 @@ internal sealed partial class RaftNode
     /// <summary>Takes up a role: its behaviour handles what is its own, the rest is the same for all.</summary>
     private void BecomeRole(RaftRole role, Func<object, bool> behaviour)
     {
-        _role = role;
+        _state.Role = role;
         _campaign.End();
         Become(message => Handle(message, behaviour));
     }
@@ -26,8 +26,8 @@ internal sealed partial class RaftNode
     /// <summary>Has no part in the group any more: this behaviour is all that is left.</summary>
     private void BecomeOutsider(UntypedReceive behaviour)
     {
-        _role = RaftRole.Follower;
-        _leaderSeen.Change(default);
+        _state.Role = RaftRole.Follower;
+        _state.Leader.Change(default);
         Become(behaviour);
     }
 
@@ -40,7 +40,7 @@ internal sealed partial class RaftNode
         }
 
         var peerMessage = message as IPeerMessage;
-        if (peerMessage is not null && _door.Refuses(peerMessage, wasAsked, HasLiveLeader))
+        if (peerMessage is not null && _door.Refuses(peerMessage, wasAsked))
         {
             return;
         }
@@ -114,16 +114,16 @@ internal sealed partial class RaftNode
                 OnApplied(applied);
                 return true;
             case StateMachineFault fault:
-                _faults.OnFault(fault, _lastWords.IsStopping);
+                _faults.OnFault(fault);
                 return true;
             case VersionSupported supported:
-                if (_state.LearnVersion(supported.Version))
+                if (_machine.LearnVersion(supported.Version))
                 {
                     CampaignWhenAlone();
                 }
 
                 return true;
-            case Terminated terminated when _state.Is(terminated.ActorRef):
+            case Terminated terminated when _machine.Is(terminated.ActorRef):
                 _faults.RestartAtOnce("its state machine's actor was stopped");
                 return true;
             case SettingsChanged changed:

@@ -1,7 +1,7 @@
 using Akka.Event;
 using Raft.Actors.Applying;
 using Raft.Actors.Model;
-using Raft.Actors.Node.Contracts;
+using Raft.Actors.Node.Effects;
 using Raft.Actors.Protocol;
 
 namespace Raft.Actors.Node;
@@ -16,7 +16,7 @@ internal sealed partial class RaftNode
 {
     private void Exclude(string reason)
     {
-        _safety.Break(reason);
+        _state.Safety.Break(reason);
         _logger.Error(
             "{0} takes no part in its group any more, because the group's safety is broken: {1}. "
             + "It stays out until an operator decides (docs/operations.md, Broken safety)",
@@ -26,7 +26,7 @@ internal sealed partial class RaftNode
         _reading.PassedOn.EndAll();
         LeaveLeadership();
 
-        _journal.Add(new SafetyBroken(_commitIndex, reason));
+        _state.Journal.Add(new SafetyBroken(_state.CommitIndex, reason));
         RequestFlush();
         BecomeExcluded();
     }
@@ -38,7 +38,7 @@ internal sealed partial class RaftNode
         _founding.Stop();
 
         // Should the journal fail before the event is in it, the node's next life still has it from the supervisor.
-        Context.Parent.Tell(new NodeExcluded(_safety.Broken!), Self);
+        Context.Parent.Tell(new NodeExcluded(_state.Safety.Broken!), Self);
         BecomeOutsider(Excluded);
     }
 
@@ -52,10 +52,10 @@ internal sealed partial class RaftNode
                 break;
             case AppliedUpTo applied:
                 // What was committed before is applied and answered all the same.
-                _state.Advance(applied);
+                _machine.Advance(applied);
                 break;
             case StateMachineFault fault:
-                _faults.OnFault(fault, _lastWords.IsStopping);
+                _faults.OnFault(fault);
                 break;
             case Snapshots.ViewTaken view:
                 view.View.Dispose();
@@ -64,10 +64,10 @@ internal sealed partial class RaftNode
                 BecomeStopping();
                 break;
             case GetStatus:
-                Sender.Tell(Status(), Self);
+                _outbox.Reply(Status());
                 break;
             case ForwardedRequest or IRaftRequest:
-                Sender.Tell(new Unavailable(NotServing!), Self);
+                _outbox.Reply(new Unavailable(NotServing!));
                 break;
         }
     }

@@ -1,7 +1,7 @@
 using Akka.Event;
 using Raft.Actors.Log;
 using Raft.Actors.Model;
-using Raft.Actors.Node.Contracts;
+using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Snapshotting;
 using Raft.Actors.Protocol;
 
@@ -17,8 +17,8 @@ internal sealed partial class RaftNode
     {
         LeaveLeadership();
 
-        _leaderSeen.Change(leader, heardFrom);
-        _campaign.BeginTimer(_settings.HeartbeatTimeout);
+        _state.Leader.Change(leader, heardFrom);
+        _campaign.BeginTimer(_state.Settings.HeartbeatTimeout);
         BecomeRole(RaftRole.Follower, Follower);
         _reading.OnLeaderChanged();
         _handOver.OnLeadershipMoved();
@@ -43,26 +43,26 @@ internal sealed partial class RaftNode
     /// </summary>
     private void OnLeaderSilent()
     {
-        if (!_leaderSeen.Id.IsNone)
+        if (!_state.Leader.Id.IsNone)
         {
-            _logger.Info("{0} hears nothing from leader {1}", PersistenceId, _leaderSeen.Id);
-            _leaderSeen.Change(default);
+            _logger.Info("{0} hears nothing from leader {1}", PersistenceId, _state.Leader.Id);
+            _state.Leader.Change(default);
         }
 
         if (_membership.MustLeave)
         {
             ShutDownRemoved();
         }
-        else if (!_configurations.MayCampaign(OwnId, _identity.Journal)
-            || IsJournalStalled
-            || !_state.HasState
-            || _state.Version.IsExceeded
+        else if (!_state.Configurations.MayCampaign(_state.Self, _state.Identity.Journal)
+            || _state.IsJournalStalled
+            || !_machine.HasState
+            || _machine.Version.IsExceeded
             || _faults.LeavesElectionToOthers())
         {
             // A campaign that was begun before is over too, whoever still answers it.
             BecomeFollower(default);
         }
-        else if (_settings.PreVote)
+        else if (_state.Settings.PreVote)
         {
             BecomePreCandidate();
         }
@@ -81,25 +81,25 @@ internal sealed partial class RaftNode
             return;
         }
 
-        Safety.CheckAgainstCommitted(this, append.PrevLogIndex, append.PrevLogTerm, append.Header.From);
-        var match = LogMatching.Check(_log.View, append.PrevLogIndex, append.PrevLogTerm, append.Entries);
+        _state.CheckAgainstCommitted(append.PrevLogIndex, append.PrevLogTerm, append.Header.From);
+        var match = LogMatching.Check(_state.Log.View, append.PrevLogIndex, append.PrevLogTerm, append.Entries);
         if (!match.IsMatch)
         {
             _confirmations.Deny(append, match);
             return;
         }
 
-        if (match.KnownEntries < append.Entries.Length && append.Entries[match.KnownEntries].Index == _log.LastIndex + 1
+        if (match.KnownEntries < append.Entries.Length && append.Entries[match.KnownEntries].Index == _state.Log.LastIndex + 1
             && _confirmations.Room.MustRefuse(append.Entries.AsSpan()[match.KnownEntries..]))
         {
-            _confirmations.RefuseEntries(append, match.KnownEntries, _journal.DurableIndex);
+            _confirmations.RefuseEntries(append, match.KnownEntries, _state.Journal.DurableIndex);
             return;
         }
 
         AppendFromLeader(append, match.KnownEntries);
-        if (match.MatchIndex >= _commitIndex)
+        if (match.MatchIndex >= _state.CommitIndex)
         {
-            _safety.Trust();
+            _state.Safety.Trust();
         }
 
         _confirmations.Confirm(append, match);
@@ -113,14 +113,16 @@ internal sealed partial class RaftNode
         }
 
         var first = append.Entries[known].Index;
-        if (first <= _log.LastIndex)
+        if (first <= _state.Log.LastIndex)
         {
-            Truncate(first);
+            var last = _state.Log.LastIndex;
+            _state.Truncate(first);
+            _logger.Info("{0} replaces uncommitted entries {1} to {2} with the leader's", PersistenceId, first, last);
         }
 
         for (var i = known; i < append.Entries.Length; i++)
         {
-            Append(append.Entries[i]);
+            _state.Append(append.Entries[i]);
         }
     }
 
@@ -133,7 +135,7 @@ internal sealed partial class RaftNode
             return;
         }
 
-        Safety.CheckAgainstCommitted(this, install.Content.Index, install.Content.Term, install.Header.From);
+        _state.CheckAgainstCommitted(install.Content.Index, install.Content.Term, install.Header.From);
         _snapshots.Installation.OnInstallSnapshot(install);
     }
 
@@ -141,7 +143,7 @@ internal sealed partial class RaftNode
     {
         if (!TryFollow(heartbeat.Header))
         {
-            Sender.Tell(new HeartbeatResponse(HeaderTo(heartbeat.Header.From), heartbeat.Sequence), Self);
+            _outbox.Reply(new HeartbeatResponse(_state.HeaderTo(heartbeat.Header.From), heartbeat.Sequence));
             return;
         }
 
@@ -153,31 +155,31 @@ internal sealed partial class RaftNode
     /// </summary>
     private bool TryFollow(PeerHeader leader)
     {
-        if (leader.Term < _hardState.Term)
+        if (leader.Term < _state.Term)
         {
             return false;
         }
 
-        var isLaterTerm = leader.Term > _hardState.Term;
+        var isLaterTerm = leader.Term > _state.Term;
         if (isLaterTerm)
         {
             AdoptTerm(leader.Term);
         }
 
-        _leaderSeen.CheckSole(leader.Term, leader.From);
-        _leaderSeen.Lead(leader.Term, leader.From);
+        _state.Leader.CheckSole(leader.Term, leader.From);
+        _state.Leader.Lead(leader.Term, leader.From);
         // The leader of the term before may be this one's too, and may have come back elsewhere meanwhile (seed 440000809).
-        if (isLaterTerm || _role != RaftRole.Follower || _leaderSeen.Id != leader.From)
+        if (isLaterTerm || _state.Role != RaftRole.Follower || _state.Leader.Id != leader.From)
         {
             _logger.Info("{0} follows {1} in term {2}", PersistenceId, leader.From, leader.Term);
             BecomeFollower(leader.From, Sender.Path.Address is { HasGlobalScope: true } address ? address.ToString() : null);
-            _campaign.Rehearse(leader.From, HeaderTo);
+            _campaign.Rehearse(leader.From);
         }
 
-        _leaderSeen.Hear(Now);
+        _state.Leader.Hear(_state.Now);
         _faults.HearLeader();
         _campaign.ExtendTimer();
-        _identity.Join(leader.Identity?.Group ?? default);
+        _state.Identity.Join(leader.Identity?.Group ?? default);
         return true;
     }
 }

@@ -1,7 +1,7 @@
 using Akka.Actor;
 using Akka.Event;
 using Raft.Actors.Model;
-using Raft.Actors.Node.Contracts;
+using Raft.Actors.Node.Effects;
 using Raft.Actors.Protocol;
 
 namespace Raft.Actors.Node;
@@ -11,34 +11,13 @@ namespace Raft.Actors.Node;
 /// </summary>
 internal sealed partial class RaftNode
 {
-    /// <summary>Whether the write in flight takes so long that the disk must be thought to hang.</summary>
-    private bool IsJournalStalled => _journal.WriteAge(Now) > _settings.Journal.StallTimeout;
-
-    /// <summary>
-    /// This is the term now, and this the vote in it. Both are on their way to the journal before anything is said in the
-    /// term.
-    /// </summary>
-    private void EnterTerm(long term, ServerId votedFor)
-    {
-        _hardState.Enter(term, votedFor);
-        PersistHardState();
-    }
-
-    private void PersistHardState()
-    {
-        var term = _hardState.Term;
-        _journal.Add(new HardStateChanged(term, _hardState.VotedFor));
-        _journal.WhenDurable(() => _hardState.BeDurable(term));
-        RequestFlush();
-    }
-
     /// <summary>
     /// Asks for a flush behind the messages that are in the mailbox already, so that what they bring goes into the same
     /// write and the same AppendEntries. With an idle mailbox that is at once.
     /// </summary>
     private void RequestFlush()
     {
-        if (_journal.RequestFlush())
+        if (_state.Journal.RequestFlush())
         {
             Self.Tell(NodeTick.Flush);
         }
@@ -46,7 +25,7 @@ internal sealed partial class RaftNode
 
     private void OnFlush()
     {
-        _journal.OnFlush();
+        _state.Journal.OnFlush();
         BeginWrite();
         _leader?.OnFlush();
     }
@@ -54,7 +33,7 @@ internal sealed partial class RaftNode
     /// <summary>Begins the next write unless one is in flight: what gathers meanwhile is the write after it.</summary>
     private void BeginWrite()
     {
-        if (!_journal.TryBegin(Now, out var events))
+        if (!_state.Journal.TryBegin(_state.Now, out var events))
         {
             return;
         }
@@ -72,14 +51,14 @@ internal sealed partial class RaftNode
     private void OnPersisted(IJournalEvent persisted)
     {
         _snapshots.Compaction.Add(LastSequenceNr, persisted);
-        if (!_journal.OnPersisted())
+        if (!_state.Journal.OnPersisted())
         {
             return;
         }
 
-        _journal.Complete();
+        _state.Journal.Complete();
         _snapshots.OnJournalWritten();
-        _leader?.OnLogDurable(_journal.DurableIndex);
+        _leader?.OnLogDurable(_state.Journal.DurableIndex);
         BeginWrite();
         StopWhenQuiet();
     }
@@ -111,8 +90,7 @@ internal sealed partial class RaftNode
     private void JournalFails(string reason)
     {
         var failure = new NodeFailed(reason, _ => new StorageFailed(reason, Outcome.Unknown));
-        _lastWords.Change(failure.OpenOutcome, new StorageFailed(reason, Outcome.NotDone));
-        Context.Parent.Tell(failure);
+        _lastWords.Announce(failure, new StorageFailed(reason, Outcome.NotDone));
     }
 
     /// <inheritdoc />

@@ -1,4 +1,4 @@
-using Raft.Actors.Node.Contracts;
+using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Leading;
 using Raft.Actors.Protocol;
 
@@ -10,10 +10,11 @@ internal sealed partial class RaftNode
     private void BecomeLeader()
     {
         Timers.Cancel(NodeTick.Election);
-        _leaderSeen.Change(OwnId);
-        _leaderSeen.Lead(_hardState.Term, OwnId);
-        _safety.Trust();
-        _leader = new LeaderRole(this, _proposals, _handOver, _restores, _state, _snapshots, _observing);
+        _state.Leader.Change(_state.Self);
+        _state.Leader.Lead(_state.Term, _state.Self);
+        _state.Safety.Trust();
+        _leader = new LeaderRole(
+            _state, _outbox, _proposals, _handOver, _restores, _machine, _snapshots, _observing, Context.System.Scheduler.Now);
         BecomeRole(RaftRole.Leader, _leader.Handle);
         _leader.Begin(_reading.TakeAll());
     }

@@ -1,6 +1,6 @@
 using Akka.Event;
-using Raft.Actors.Model;
-using Raft.Actors.Node.Contracts;
+using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.Identity;
 using Raft.Actors.Protocol;
 
 namespace Raft.Actors.Node;
@@ -13,17 +13,17 @@ internal sealed partial class RaftNode
 {
     private void BecomePreCandidate()
     {
-        _campaign.Begin(Configuration.Voters);
-        _campaign.BeginTimer(_settings.ElectionTimeout);
+        _campaign.Begin(_state.Configuration.Voters);
+        _campaign.BeginTimer(_state.Settings.ElectionTimeout);
         BecomeRole(RaftRole.PreCandidate, PreCandidate);
-        if (_campaign.Record(OwnId, granted: true))
+        if (_campaign.Record(_state.Self, granted: true))
         {
             BecomeCandidate(leadershipTransfer: false);
             return;
         }
 
-        _logger.Debug("{0} asks whether it could win term {1}", PersistenceId, _hardState.Term + 1);
-        _campaign.Ask("pre-votes", to => new RequestPreVote(HeaderTo(to, _hardState.Term + 1), _log.LastIndex, _log.LastTerm));
+        _logger.Debug("{0} asks whether it could win term {1}", PersistenceId, _state.Term + 1);
+        _campaign.Ask("pre-votes", to => new RequestPreVote(_state.HeaderTo(to, _state.Term + 1), _state.Log.LastIndex, _state.Log.LastTerm));
     }
 
     private bool PreCandidate(object message)
@@ -43,14 +43,14 @@ internal sealed partial class RaftNode
 
     private void OnPreVoteResponse(PreVoteResponse response)
     {
-        if (response.Header.Term > _hardState.Term && !response.Granted)
+        if (response.Header.Term > _state.Term && !response.Granted)
         {
             StepDownTo(response.Header.Term);
         }
-        else if (response.CampaignTerm == _hardState.Term + 1)
+        else if (response.CampaignTerm == _state.Term + 1)
         {
             // Where a majority refuses, the timer runs on: one of them may become the leader meanwhile.
-            if (_identity.Counts(response.Header) && _campaign.Record(response.Header.From, response.Granted))
+            if (KnownJournals.Counts(_state, _outbox, response.Header) && _campaign.Record(response.Header.From, response.Granted))
             {
                 BecomeCandidate(leadershipTransfer: false);
             }

@@ -1,6 +1,5 @@
 using Akka.Event;
 using Akka.Persistence;
-using Raft.Actors.Model;
 using Raft.Actors.Protocol;
 
 namespace Raft.Actors.Node;
@@ -24,9 +23,9 @@ internal sealed partial class RaftNode
     private void OnRecovered()
     {
         _recovery.Check();
-        _journal.Recovered(_log.LastIndex);
+        _state.Journal.Recovered(_state.Log.LastIndex);
         _snapshots.Begin();
-        _identity.Begin(isNewJournal: LastSequenceNr == 0);
+        _state.Identity.Begin(isNewJournal: LastSequenceNr == 0);
         if (StaysExcluded())
         {
             return;
@@ -42,10 +41,10 @@ internal sealed partial class RaftNode
         _snapshots.Sweep();
         Context.Parent.Tell(NodeRecovered.Instance, Self);
         BecomeFollower(default);
-        _state.CheckVersion();
-        if (_founding.IsEmpty && _settings.InitialConfiguration.IsVoter(OwnId))
+        _machine.CheckVersion();
+        if (_founding.IsEmpty && _state.Settings.InitialConfiguration.IsVoter(_state.Self))
         {
-            _founding.Begin(_settings.InitialConfiguration);
+            _founding.Begin(_state.Settings.InitialConfiguration);
         }
 
         _membership.WarnOfBeginningAlone();
@@ -55,20 +54,20 @@ internal sealed partial class RaftNode
     /// <summary>Whether an earlier life found the group's safety broken, and nobody has decided yet.</summary>
     private bool StaysExcluded()
     {
-        if (_safety.Broken is null && _environment.BrokenSafety is null)
+        if (_state.Safety.Broken is null && _environment.BrokenSafety is null)
         {
             return false;
         }
 
         Context.Parent.Tell(NodeRecovered.Instance, Self);
-        if (_safety.Broken is null)
+        if (_state.Safety.Broken is null)
         {
             // The journal failed before that was in it.
             Exclude(_environment.BrokenSafety!);
         }
         else
         {
-            _logger.Error("{0} stays out of its group, because the group's safety is broken: {1}", PersistenceId, _safety.Broken);
+            _logger.Error("{0} stays out of its group, because the group's safety is broken: {1}", PersistenceId, _state.Safety.Broken);
             BecomeExcluded();
         }
 
@@ -77,8 +76,8 @@ internal sealed partial class RaftNode
 
     private void CampaignWhenAlone()
     {
-        if (_role == RaftRole.Follower && Configuration.Voters is [var onlyVoter] && onlyVoter == OwnId
-            && _identity.IsKnown && !MayHaveForgottenLeader)
+        if (_state.Role == RaftRole.Follower && _state.Configuration.Voters is [var onlyVoter] && onlyVoter == _state.Self
+            && _state.Identity.IsKnown && !MayHaveForgottenLeader)
         {
             // There is nobody to wait for.
             OnLeaderSilent();

@@ -1,6 +1,5 @@
-using Raft.Actors.Model;
-using Raft.Actors.Node.Contracts;
 using Raft.Actors.Node.Following;
+using Raft.Actors.Node.Machine;
 using Raft.Actors.Protocol;
 using Raft.Actors.Replication;
 
@@ -12,16 +11,16 @@ internal sealed partial class RaftNode
     /// <summary>What any node answers; and, on a node that does not lead, what only a leader could.</summary>
     private void OnRequest(IRaftRequest request)
     {
-        if (Carriage.WhyNot(this, request) is { } unfit)
+        if (Carriage.WhyNot(_state, _machine.Codec, request) is { } unfit)
         {
-            Sender.Tell(unfit, Self);
+            _outbox.Reply(unfit);
             return;
         }
 
         switch (request)
         {
             case GetStatus:
-                Sender.Tell(Status(), Self);
+                _outbox.Reply(Status());
                 break;
             case TakeSnapshot:
                 _snapshots.OnTakeSnapshot();
@@ -30,7 +29,7 @@ internal sealed partial class RaftNode
                 _snapshots.Exports.Read(read);
                 break;
             case GetLeader:
-                Sender.Tell(new LeaderInfo(_hardState.Term, _leaderSeen.Id, LeaderAddress), Self);
+                _outbox.Reply(new LeaderInfo(_state.Term, _state.Leader.Id, _state.LeaderAddress));
                 break;
             case Bootstrap bootstrap:
                 _founding.OnBootstrap(bootstrap);
@@ -39,10 +38,10 @@ internal sealed partial class RaftNode
                 _founding.OnPledgeBootstrap(pledge);
                 break;
             case DescribeServer:
-                Sender.Tell(new InvalidRequest("DescribeServer is for /user/raft-{group}-discovery"), Self);
+                _outbox.Reply(new InvalidRequest("DescribeServer is for /user/raft-{group}-discovery"));
                 break;
             case GetConfiguration:
-                Sender.Tell(_reports.ConfigurationInfo(_leader), Self);
+                _outbox.Reply(_reports.ConfigurationInfo(_leader));
                 break;
             case Read read when FollowerReading.Answers(read.Consistency):
                 _reading.OnRead(read);
@@ -54,7 +53,7 @@ internal sealed partial class RaftNode
                 _door.Refuse(unreadable);
                 break;
             case Shutdown { CameOverTheWire: true }:
-                Sender.Tell(RaftSupervisor.RefusedShutdown, Self);
+                _outbox.Reply(RaftSupervisor.RefusedShutdown);
                 break;
             case Shutdown:
                 OnShutdown();
@@ -68,7 +67,7 @@ internal sealed partial class RaftNode
     /// <summary>Somebody watches what changes from now on, and asks from which index on that is.</summary>
     private void OnWatchFromNow()
     {
-        var read = new PendingRead(null, Sender, Now, Now + _settings.Reads.Timeout) { AsksForNow = true };
+        var read = new PendingRead(null, Sender, _state.Now, _state.Now + _state.Settings.Reads.Timeout) { AsksForNow = true };
         if (_leader is { } leader)
         {
             leader.Reads.Confirm(read);
@@ -84,12 +83,12 @@ internal sealed partial class RaftNode
         RaftFailure refusal = request switch
         {
             UnreadableRequest unreadable => new InvalidRequest(unreadable.Reason),
-            _ when _leaderSeen.Id.IsNone && !Configuration.IsEmpty && !Configuration.Contains(OwnId) => new Unavailable(
-                $"server {OwnId} is not in the group's configuration of entry {_configurations.LatestIndex}: "
+            _ when _state.Leader.Id.IsNone && !_state.Configuration.IsEmpty && !_state.Configuration.Contains(_state.Self) => new Unavailable(
+                $"server {_state.Self} is not in the group's configuration of entry {_state.Configurations.LatestIndex}: "
                 + "it was removed, or is not added yet"),
-            _ => new NotLeader(_leaderSeen.Id, LeaderAddress),
+            _ => new NotLeader(_state.Leader.Id, _state.LeaderAddress),
         };
-        Sender.Tell(refusal, Self);
+        _outbox.Reply(refusal);
     }
 
     /// <summary>Refuses all that waits here to be taken in, or to be read: the node stays up without a state.</summary>
@@ -106,5 +105,5 @@ internal sealed partial class RaftNode
         FreeIntake();
     }
 
-    private RaftStatus Status() => _reports.Status(_leader, _journal.DurableIndex, _leaderSeen.HeardAt);
+    private RaftStatus Status() => _reports.Status(_leader);
 }

@@ -8,14 +8,14 @@ internal sealed partial class RaftNode
 {
     /// <summary>Why this server serves nobody; null where it does.</summary>
     private string? NotServing =>
-        _safety.NotServing ?? _founding.InWords ?? _state.Version.NotServing ?? _faults.StoppedInWords ?? _state.NotServing;
+        _state.Safety.NotServing ?? _founding.InWords ?? _machine.Version.NotServing ?? _machine.StoppedInWords ?? _machine.NotServing;
 
     /// <summary>The state machine has applied entries.</summary>
     private void OnApplied(AppliedUpTo applied)
     {
-        _state.Advance(applied);
-        _configurations.Forget(applied.Index);
-        _proposals.Applied(applied.Index, Now);
+        _machine.Advance(applied);
+        _state.Configurations.Forget(applied.Index);
+        _proposals.Applied(applied.Index, _state.Now);
         _leader?.Intake.AcceptWaiting();
         _snapshots.TakeIfDue();
     }
@@ -23,18 +23,18 @@ internal sealed partial class RaftNode
     /// <summary>The state machine has the state of a snapshot: this server can serve again.</summary>
     private void OnStateRestored(StoredSnapshot snapshot)
     {
-        if (!_state.TryCompleteLoad(snapshot))
+        if (!_machine.TryCompleteLoad(snapshot))
         {
             return;
         }
 
-        OnApplied(new AppliedUpTo(Math.Max(_state.LastApplied, snapshot.Index), _state.RestoreByHand));
+        OnApplied(new AppliedUpTo(Math.Max(_machine.LastApplied, snapshot.Index), _machine.RestoreByHand));
 
         // What was committed while there was no state. Where the leader's snapshot is taking the log's place, the state comes
         // with that.
-        if (snapshot.Index >= _log.BaseIndex)
+        if (snapshot.Index >= _state.Log.BaseIndex)
         {
-            _state.HandOut([]);
+            _machine.HandOut([]);
         }
 
         _reading.AnswerCommitted();
@@ -48,9 +48,9 @@ internal sealed partial class RaftNode
     /// </summary>
     private void FreeIntake()
     {
-        if (_faults.StoppedAt is not null)
+        if (_machine.StoppedAt is not null)
         {
-            _proposals.Applied(_commitIndex, Now);
+            _proposals.Applied(_state.CommitIndex, _state.Now);
         }
     }
 }

@@ -1,7 +1,7 @@
 using Akka.Actor;
 using Akka.Event;
 using Raft.Actors.Applying;
-using Raft.Actors.Node.Contracts;
+using Raft.Actors.Node.Effects;
 using Raft.Actors.Protocol;
 
 namespace Raft.Actors.Node;
@@ -19,7 +19,7 @@ internal sealed partial class RaftNode
             return;
         }
 
-        var to = !IsJournalStalled && _leader is { } leader ? leader.Succession.Best() : default;
+        var to = !_state.IsJournalStalled && _leader is { } leader ? leader.Succession.Best() : default;
         if (to.IsNone)
         {
             BecomeStopping();
@@ -49,7 +49,7 @@ internal sealed partial class RaftNode
         Timers.Cancel(NodeTick.Election);
         LeaveLeadership();
 
-        Timers.StartSingleTimer(NodeTick.StopDeadline, NodeTick.StopDeadline, _settings.Journal.StallTimeout);
+        Timers.StartSingleTimer(NodeTick.StopDeadline, NodeTick.StopDeadline, _state.Settings.Journal.StallTimeout);
         _lastWords.IsStopping = true;
         _reading.PassedOn.Stop();
         BecomeOutsider(Stopping);
@@ -68,7 +68,7 @@ internal sealed partial class RaftNode
                 OnApplied(applied);
                 break;
             case StateMachineFault fault:
-                _faults.OnFault(fault, _lastWords.IsStopping);
+                _faults.OnFault(fault);
                 return;
             case Snapshots.ViewTaken view:
                 view.View.Dispose();
@@ -78,7 +78,7 @@ internal sealed partial class RaftNode
                 Context.Stop(Self);
                 return;
             case ForwardedRequest or (IRaftRequest and not Shutdown):
-                Sender.Tell(new ShuttingDown(Outcome.NotDone), Self);
+                _outbox.Reply(new ShuttingDown(Outcome.NotDone));
                 break;
         }
 
@@ -87,7 +87,7 @@ internal sealed partial class RaftNode
 
     private void StopWhenQuiet()
     {
-        if (_lastWords.IsStopping && _proposals.InFlight == 0 && _reading.PassedOn.Count == 0 && _journal.IsEmpty)
+        if (_lastWords.IsStopping && _proposals.InFlight == 0 && _reading.PassedOn.Count == 0 && _state.Journal.IsEmpty)
         {
             Context.Stop(Self);
         }

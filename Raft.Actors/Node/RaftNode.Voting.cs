@@ -8,31 +8,25 @@ namespace Raft.Actors.Node;
 internal sealed partial class RaftNode
 {
     /// <summary>
-    /// Whether a leader is known to live: it was heard within the least election timeout, or is this server
-    /// itself. Then nobody is helped to depose it (dissertation 4.2.3).
-    /// </summary>
-    private bool HasLiveLeader => _role == RaftRole.Leader || _leaderSeen.IsLive(Now, _settings.HeartbeatTimeout);
-
-    /// <summary>
     /// Whether this server may have heard a leader right before it started. By its answer it promised that leader not to
     /// vote for another yet, and it has forgotten that. Where leases count, it keeps the promise for as long as it can
     /// have lasted.
     /// </summary>
     private bool MayHaveForgottenLeader =>
-        _settings.Reads.Lease && _leaderSeen.MayBeForgotten(Now, _settings.HeartbeatTimeout);
+        _state.Settings.Reads.Lease && _state.Leader.MayBeForgotten(_state.Now, _state.Settings.HeartbeatTimeout);
 
     private void OnRequestPreVote(RequestPreVote request)
     {
         var candidate = request.Header.From;
-        var granted = request.Header.Term >= _hardState.Term
-            && !HasLiveLeader && !MayHaveForgottenLeader
-            && !IsJournalStalled // It could not give the vote that it would promise here.
+        var granted = request.Header.Term >= _state.Term
+            && !_state.HasLiveLeader && !MayHaveForgottenLeader
+            && !_state.IsJournalStalled // It could not give the vote that it would promise here.
             && MayVoteFor(request.Header, request.LastLogTerm, request.LastLogIndex)
-            && VotingRule.MayPreVote(request.Header.Term, _hardState.Term, _hardState.VotedFor, candidate)
-            && VotingRule.IsUpToDate(request.LastLogTerm, request.LastLogIndex, _log.LastTerm, _log.LastIndex);
-        Sender.Tell(new PreVoteResponse(HeaderTo(candidate), request.Header.Term, granted), Self);
-        if (granted && _role == RaftRole.PreCandidate
-            && VotingRule.Yields(OwnId, _log.LastTerm, _log.LastIndex, candidate, request.LastLogTerm, request.LastLogIndex))
+            && VotingRule.MayPreVote(request.Header.Term, _state.Term, _state.VotedFor, candidate)
+            && VotingRule.IsUpToDate(request.LastLogTerm, request.LastLogIndex, _state.Log.LastTerm, _state.Log.LastIndex);
+        _outbox.Reply(new PreVoteResponse(_state.HeaderTo(candidate), request.Header.Term, granted));
+        if (granted && _state.Role == RaftRole.PreCandidate
+            && VotingRule.Yields(_state.Self, _state.Log.LastTerm, _state.Log.LastIndex, candidate, request.LastLogTerm, request.LastLogIndex))
         {
             BecomeFollower(default);
         }
@@ -41,9 +35,9 @@ internal sealed partial class RaftNode
     private void OnRequestVote(RequestVote request)
     {
         var candidate = request.Header.From;
-        if (request.Header.Term < _hardState.Term
-            || ((HasLiveLeader || MayHaveForgottenLeader) && !request.LeadershipTransfer)
-            || IsJournalStalled || !MayVoteFor(request.Header, request.LastLogTerm, request.LastLogIndex))
+        if (request.Header.Term < _state.Term
+            || ((_state.HasLiveLeader || MayHaveForgottenLeader) && !request.LeadershipTransfer)
+            || _state.IsJournalStalled || !MayVoteFor(request.Header, request.LastLogTerm, request.LastLogIndex))
         {
             // A term is not adopted if it is refused for the leader's sake, or comes from a server that does not vote. If
             // the disk hangs, the terms of all candidates would pile up, and the vote could not be given anyway.
@@ -51,28 +45,28 @@ internal sealed partial class RaftNode
             return;
         }
 
-        if (request.Header.Term > _hardState.Term)
+        if (request.Header.Term > _state.Term)
         {
             StepDownTo(request.Header.Term);
         }
 
-        if (!VotingRule.IsFree(_hardState.VotedFor, candidate)
-            || !VotingRule.IsUpToDate(request.LastLogTerm, request.LastLogIndex, _log.LastTerm, _log.LastIndex))
+        if (!VotingRule.IsFree(_state.VotedFor, candidate)
+            || !VotingRule.IsUpToDate(request.LastLogTerm, request.LastLogIndex, _state.Log.LastTerm, _state.Log.LastIndex))
         {
             AnswerVote(candidate, granted: false);
             return;
         }
 
-        if (_hardState.VotedFor.IsNone)
+        if (_state.VotedFor.IsNone)
         {
-            EnterTerm(_hardState.Term, candidate);
+            _state.EnterTerm(_state.Term, candidate);
         }
 
         // The candidate gets its time before this server tries for itself (3.4).
         _campaign.ExtendTimer();
-        var header = HeaderTo(candidate);
+        var header = _state.HeaderTo(candidate);
         var sender = Sender;
-        _journal.WhenDurable(() => sender.Tell(new VoteResponse(header, Granted: true), Self));
+        _state.Journal.WhenDurable(() => sender.Tell(new VoteResponse(header, Granted: true), Self));
     }
 
     /// <summary>
@@ -82,11 +76,11 @@ internal sealed partial class RaftNode
     /// candidate that cannot tell.
     /// </summary>
     private bool MayVoteFor(PeerHeader candidate, long lastLogTerm, long lastLogIndex) =>
-        (_log.LastIndex == 0 && (candidate.Identity?.Group ?? default).IsNone) ? false
-        : Configuration.IsVoter(candidate.From)
-        || !VotingRule.IsUpToDate(_log.LastTerm, _log.LastIndex, lastLogTerm, lastLogIndex);
+        (_state.Log.LastIndex == 0 && (candidate.Identity?.Group ?? default).IsNone) ? false
+        : _state.Configuration.IsVoter(candidate.From)
+        || !VotingRule.IsUpToDate(_state.Log.LastTerm, _state.Log.LastIndex, lastLogTerm, lastLogIndex);
 
-    private void AnswerVote(ServerId to, bool granted) => Sender.Tell(new VoteResponse(HeaderTo(to), granted), Self);
+    private void AnswerVote(ServerId to, bool granted) => _outbox.Reply(new VoteResponse(_state.HeaderTo(to), granted));
 
     private void OnElectionTick()
     {

@@ -1,17 +1,18 @@
+using System.Globalization;
 using Akka.Actor;
 using Akka.Event;
 using Akka.Persistence;
 using Raft.Actors.Applying;
 using Raft.Actors.Dispatch;
 using Raft.Actors.Log;
-using Raft.Actors.Membership;
 using Raft.Actors.Model;
-using Raft.Actors.Node.Contracts;
+using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Following;
 using Raft.Actors.Node.Identity;
 using Raft.Actors.Node.Leading;
 using Raft.Actors.Node.Machine;
 using Raft.Actors.Node.Snapshotting;
+using Raft.Actors.Node.State;
 using Raft.Actors.Protocol;
 using Raft.Actors.Settings;
 
@@ -28,28 +29,16 @@ namespace Raft.Actors.Node;
 internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
 {
     private readonly RaftEnvironment _environment;
-    private RaftSettings _settings;
-    private readonly Random _random;
     private readonly ILoggingAdapter _logger;
 
-    // Persistent state on all servers, and what of it has yet to become durable.
-    private readonly RaftLog _log = new();
-    private readonly ConfigurationHistory _configurations = new();
-    private readonly JournalQueue _journal;
-    private readonly HardState _hardState = new();
-
-    // Volatile state on all servers.
+    private readonly NodeState _state;
+    private readonly ActorOutbox _outbox;
     private readonly ProposalQueue _proposals;
-    private RaftRole _role = RaftRole.Recovering;
-    private long _commitIndex;
-    private readonly LeaderSeen _leaderSeen;
-    private readonly Safety _safety = new();
-    private readonly LastWords _lastWords = new();
+    private readonly LastWords _lastWords;
 
     // The parts that every node has. Each owns its state.
     private readonly Observing _observing;
-    private readonly NodeIdentity _identity;
-    private readonly OwnState _state;
+    private readonly MachineState _machine;
     private readonly MachineFaults _faults;
     private readonly LocalSnapshots _snapshots;
     private readonly HandOver _handOver;
@@ -70,32 +59,34 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
     public RaftNode(RaftEnvironment environment)
     {
         _environment = environment;
-        _settings = environment.Settings;
-        _random = new Random(environment.Seed);
         _logger = Context.GetLogger();
-        _journal = new JournalQueue(
-            _settings.Journal.MaxEntriesPerEvent, _settings.Journal.MaxBytesPerEvent, environment.Metrics);
-        _proposals = new ProposalQueue(_settings.Intake, environment.Metrics);
-        _leaderSeen = new LeaderSeen(startedAt: Now);
-        _observing = new Observing(this);
-        _identity = new NodeIdentity(this, environment.NewIdentity);
-        var version = new VersionSupport(this, environment.Codec.AbilitiesOf(environment.Software));
-        _state = new OwnState(this, version, reason => _reading!.Refuse(reason));
-        _faults = new MachineFaults(this, _state, environment.FailedBefore, RefuseWaiting);
-        _handOver = new HandOver(this);
-        _restores = new RestoreRequests(this, _state, _handOver);
-        _snapshots = new LocalSnapshots(this, _state, _faults, _identity, _observing);
+        var clock = Context.System.Scheduler;
+        var state = _state = new NodeState(
+            environment.Settings, environment.Metrics, () => clock.HighResMonotonicClock, new Random(environment.Seed))
+        {
+            Above = this,
+        };
+        var outbox = _outbox = new ActorOutbox(this, Context);
+        _lastWords = new LastWords(outbox);
+        _proposals = new ProposalQueue(state.Settings.Intake, state.Metrics);
+        _observing = new Observing(state, outbox);
+        var version = new VersionSupport(state, environment.Codec.AbilitiesOf(environment.Software));
+        _machine = new MachineState(state, outbox, version, environment.Codec, reason => _reading!.Refuse(reason));
+        _faults = new MachineFaults(state, outbox, _machine, _lastWords, environment.FailedBefore, RefuseWaiting);
+        _handOver = new HandOver(state, outbox);
+        _restores = new RestoreRequests(state, outbox, _machine, _handOver);
+        _snapshots = new LocalSnapshots(state, outbox, _machine, _faults, _observing);
 
         var firstSequence = (long)((ulong)environment.NewIdentity() >> 2);
-        _reading = new FollowerReading(this, _state, version, _faults, firstSequence);
-        _confirmations = new FollowerConfirmations(this, _state, version, _faults, _snapshots);
-        _founding = new GroupFounding(this, _identity, CampaignWhenAlone);
-        _campaign = new Campaign(this);
-        _recovery = new JournalRecovery(this, _hardState, _identity, _safety, _snapshots);
-        _membership = new OwnMembership(this);
-        _door = new PeerDoor(this, _identity, _safety);
-        _reports = new NodeReports(this, _identity, _state, _faults, _snapshots, _proposals);
-        JournalPluginId = _settings.Journal.Plugin;
+        _reading = new FollowerReading(state, outbox, _machine, firstSequence);
+        _confirmations = new FollowerConfirmations(state, outbox, _machine, _snapshots);
+        _founding = new GroupFounding(state, outbox, CampaignWhenAlone);
+        _campaign = new Campaign(state, outbox);
+        _recovery = new JournalRecovery(state, outbox, _snapshots);
+        _membership = new OwnMembership(state, outbox);
+        _door = new PeerDoor(state, outbox);
+        _reports = new NodeReports(state, _machine, _snapshots, _proposals);
+        JournalPluginId = _state.Settings.Journal.Plugin;
 
         // The node's snapshots are none of Akka's (see Snapshots/), and Akka's default store would make a directory of files
         // for nothing.
@@ -104,7 +95,7 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
     }
 
     /// <inheritdoc />
-    public override string PersistenceId => _settings.PersistenceId;
+    public override string PersistenceId => _state.Settings.PersistenceId;
 
     /// <inheritdoc />
     public override Recovery Recovery => new(SnapshotSelectionCriteria.None);
@@ -112,22 +103,7 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
     /// <inheritdoc />
     public ITimerScheduler Timers { get; set; } = null!;
 
-    private ServerId OwnId => _settings.ServerId;
-
-    private static TimeSpan Now => Context.System.Scheduler.HighResMonotonicClock;
-
-    private Configuration Configuration => _configurations.Latest;
-
-    /// <summary>
-    /// Where the leader is heard from (as in hashicorp/raft), for one that came back elsewhere leads before the configuration
-    /// says where; null where none is known.
-    /// </summary>
-    private string? LeaderAddress =>
-        Configuration.Find(_leaderSeen.Id) is { Address: var configured } ? _leaderSeen.HeardFrom ?? configured : null;
-
     private StoredSnapshot? NewestSnapshot => _snapshots.Kept.Newest;
-
-    private Server? KnownLeader => LeaderAddress is { } address ? new Server(_leaderSeen.Id, address) : null;
 
     /// <summary>The props of a node.</summary>
     public static Props Props(RaftEnvironment environment) =>
@@ -138,23 +114,23 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
     /// <inheritdoc />
     protected override void PreStart()
     {
-        if (_settings.Snapshots.AreOn)
+        if (_state.Settings.Snapshots.AreOn)
         {
-            _snapshots.Start(Persistence.Instance.Apply(Context.System).SnapshotStoreFor(_settings.Snapshots.Plugin));
+            _snapshots.Start(Persistence.Instance.Apply(Context.System).SnapshotStoreFor(_state.Settings.Snapshots.Plugin));
         }
 
         IntakeQueue.Measure(Context, _environment.Metrics, isNode: true);
-        var (shortest, longest) = (_settings.RestartMinBackoff, _settings.RestartMaxBackoff);
-        var source = new SnapshotSource(_snapshots.Kept.Store, _snapshots.Kept.Keys, shortest, longest, _random.Next());
+        var (shortest, longest) = (_state.Settings.RestartMinBackoff, _state.Settings.RestartMaxBackoff);
+        var source = new SnapshotSource(_snapshots.Kept.Store, _snapshots.Kept.Keys, shortest, longest, _state.Random.Next());
         var props = Akka.Actor.Props.Create(() =>
             new StateMachineActor(
                 _environment.StateMachine,
                 _environment.Codec,
-                _settings.StateMachineMaxBatchSize,
+                _state.Settings.StateMachineMaxBatchSize,
                 source,
                 _environment.FailedBefore,
                 _environment.Metrics));
-        _state.Start(Context.Watch(Context.ActorOf(props.On(_settings.StateMachineDispatcher), "state-machine")));
+        _machine.Start(Context.Watch(Context.ActorOf(props.On(_state.Settings.StateMachineDispatcher), "state-machine")));
         base.PreStart();
     }
 
@@ -180,12 +156,12 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
 
     /// <summary>What the simulation looks at after every step, to hold it against the rules of Raft.</summary>
     internal NodeObservation Observe() => new(
-        _role, _hardState.Term, _hardState.DurableTerm, _hardState.VotedFor, _leaderSeen.Id,
-        _log.View, _journal.DurableIndex, _commitIndex, _state.LastApplied, Configuration,
-        _proposals.InFlight, _state.HasState, _faults.StoppedAt?.Index ?? 0,
-        new QueueSizes(_proposals.WaitingCount, (_leader?.Reads.Count ?? 0) + _reading.Count, _journal.Size, _log.Bytes))
+        _state.Role, _state.Term, _state.HardState.DurableTerm, _state.VotedFor, _state.Leader.Id,
+        _state.Log.View, _state.Journal.DurableIndex, _state.CommitIndex, _machine.LastApplied, _state.Configuration,
+        _proposals.InFlight, _machine.HasState, _machine.StoppedAt?.Index ?? 0,
+        new QueueSizes(_proposals.WaitingCount, (_leader?.Reads.Count ?? 0) + _reading.Count, _state.Journal.Size, _state.Log.Bytes))
     {
-        BrokenSafety = _safety.Broken ?? _safety.Contradiction,
+        BrokenSafety = _state.Safety.Broken ?? _state.Safety.Contradiction,
     };
 
     /// <summary>
@@ -194,7 +170,7 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
     /// </summary>
     private void AdoptTerm(long term)
     {
-        EnterTerm(term, votedFor: default);
+        _state.EnterTerm(term, votedFor: default);
         _snapshots.Installation.AbandonReceived();
     }
 
@@ -205,70 +181,23 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
         BecomeFollower(default);
     }
 
-    /// <summary>Appends an entry to the log and gathers it for the journal.</summary>
-    private void Append(LogEntry entry)
-    {
-        _log.Append(entry);
-        _journal.Add(entry);
-        if (_configurations.Append(entry))
-        {
-            if (entry.Index == NodeIdentity.FirstEntry)
-            {
-                _founding.OnGroupBegun();
-            }
-
-            _identity.OnConfigurationAppended(entry.Index, Configuration);
-            OnConfigurationChanged();
-        }
-
-        RequestFlush();
-    }
-
-    /// <summary>Removes a suffix that conflicts with the leader's log; what replaces it follows at once.</summary>
-    private void Truncate(long fromIndex)
-    {
-        var committed = Math.Max(_commitIndex, _log.BaseIndex);
-        if (fromIndex <= committed)
-        {
-            throw new SafetyBrokenException(
-                $"a leader of term {_hardState.Term} asks to replace entry {fromIndex}, "
-                + $"but entries up to {committed} are committed here",
-                isOfCommitted: true);
-        }
-
-        _logger.Info("{0} replaces uncommitted entries {1} to {2} with the leader's", PersistenceId, fromIndex, _log.LastIndex);
-        _log.TruncateFrom(fromIndex);
-        _journal.Truncated(fromIndex);
-        if (_configurations.TruncateFrom(fromIndex))
-        {
-            OnConfigurationChanged();
-        }
-    }
-
     /// <summary>Raises the commit index and hands what is committed to the state machine.</summary>
-    private void CommitUpTo(long index)
+    private void OnCommitted(long before)
     {
-        // What an installed snapshot stands for is committed as soon as the event that put it in the log's place is durable.
-        if (index <= _commitIndex || index <= _log.BaseIndex)
-        {
-            return;
-        }
-
-        _snapshots.Committed(_log.SizeOf(Math.Max(_commitIndex, _log.BaseIndex) + 1, index));
-        var before = _commitIndex;
-        _commitIndex = index;
+        var index = _state.CommitIndex;
+        _snapshots.Committed(_state.Log.SizeOf(Math.Max(before, _state.Log.BaseIndex) + 1, index));
         var replies = _proposals.Commit(index);
         if (!_faults.OnSkipsCommitted(before, ref replies))
         {
             return;
         }
 
-        _state.HandOut(replies);
+        _machine.HandOut(replies);
         FreeIntake();
-        foreach (var (configurationIndex, configuration) in _configurations.Commit(index))
+        foreach (var (configurationIndex, configuration) in _state.Configurations.Commit(index))
         {
             _membership.OnCommitted(configurationIndex, configuration);
-            _identity.Join(configuration.Identity);
+            _state.Identity.Join(configuration.Identity);
             _leader?.OnConfigurationCommitted(configurationIndex, configuration);
         }
 
@@ -277,8 +206,8 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
 
     private void OnConfigurationChanged()
     {
-        _identity.OnConfigurationChanged();
-        _state.CheckVersion();
+        _state.Identity.OnConfigurationChanged();
+        _machine.CheckVersion();
         _leader?.OnConfigurationChanged();
     }
 
@@ -286,7 +215,7 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
     private void OnSettingsChanged(RaftSettings settings)
     {
         _logger.Info("{0} has new settings: {1}", PersistenceId, ReloadSettings.Of(settings));
-        _settings = settings;
+        _state.Settings = settings;
         _snapshots.ChangeSettings();
         if (_leader is { } leader)
         {
@@ -294,19 +223,38 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
         }
         else
         {
-            _campaign.BeginTimer(_role == RaftRole.Follower ? settings.HeartbeatTimeout : settings.ElectionTimeout);
+            _campaign.BeginTimer(_state.Role == RaftRole.Follower ? settings.HeartbeatTimeout : settings.ElectionTimeout);
         }
     }
 
     /// <summary>What a snapshot stands for is committed.</summary>
     private void AdoptCommitted(StoredSnapshot snapshot)
     {
-        _commitIndex = Math.Max(_commitIndex, snapshot.Index);
+        _state.CommitSnapshot(snapshot);
         _membership.Learn(snapshot.Content.Configuration);
     }
 
-    private PeerHeader HeaderTo(ServerId to, long term) =>
-        new(ProtocolVersion.Current, _settings.Group, OwnId, to, term) { Identity = _identity.To(to) };
+    private sealed class ActorOutbox(RaftNode node, IActorContext context) : Outbox(node._state)
+    {
+        public override IActorRef Self { get; } = context.Self;
 
-    private PeerHeader HeaderTo(ServerId to) => HeaderTo(to, _hardState.Term);
+        public override IActorRef Sender => context.Sender;
+
+        public override IActorRef Supervisor => context.Parent;
+
+        public override ILoggingAdapter Logger => node._logger;
+
+        public override ITimerScheduler Timers => node.Timers;
+
+        public override IActorRef Resolve(Server server) => node._environment.Peers.Resolve(server);
+
+        public override string NewSecret() =>
+            ((ulong)node._environment.NewIdentity()).ToString("x16", CultureInfo.InvariantCulture);
+
+        public override IActorRef Spawn(Props props, string name) => context.ActorOf(props, name);
+
+        public override void Stop(IActorRef actor) => context.Stop(actor);
+
+        public override void DeleteJournalTo(long sequenceNr) => node.DeleteMessages(sequenceNr);
+    }
 }

@@ -3,7 +3,7 @@ using Akka.Event;
 using Akka.Persistence;
 using Raft.Actors.Dispatch;
 using Raft.Actors.LogLines;
-using Raft.Actors.Node.Contracts;
+using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Supervision;
 using Raft.Actors.Observation;
 using Raft.Actors.Protocol;

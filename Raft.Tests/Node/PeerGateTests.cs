@@ -1,4 +1,5 @@
 using Raft.Actors.Elections;
+using Raft.Actors.LogLines;
 using Raft.Actors.Model;
 using Raft.Actors.Node;
 using Raft.Actors.Protocol;
@@ -15,6 +16,7 @@ public sealed class PeerGateTests
     private static readonly PeerHeader Proper = new(ProtocolVersion.Current, "test", Server2, Server1, 5);
 
     private readonly PeerGate _gate = new("test", Server1);
+    private readonly RepeatedLines _lines = new();
 
     [Fact]
     public void A_members_message_passes()
@@ -211,23 +213,23 @@ public sealed class PeerGateTests
     [Fact]
     public void The_same_refusal_is_logged_once_in_a_while()
     {
-        Assert.True(_gate.ShouldLog(Server2, "a", Milliseconds(0)));
-        Assert.False(_gate.ShouldLog(Server2, "a", Milliseconds(29_999)));
-        Assert.True(_gate.ShouldLog(Server2, "b", Milliseconds(1)));
-        Assert.True(_gate.ShouldLog(Server3, "a", Milliseconds(1)));
-        Assert.True(_gate.ShouldLog(Server2, "a", Milliseconds(30_000)));
+        Assert.True(_lines.ShouldLog(Server2, "a", Milliseconds(0)));
+        Assert.False(_lines.ShouldLog(Server2, "a", Milliseconds(29_999)));
+        Assert.True(_lines.ShouldLog(Server2, "b", Milliseconds(1)));
+        Assert.True(_lines.ShouldLog(Server3, "a", Milliseconds(1)));
+        Assert.True(_lines.ShouldLog(Server2, "a", Milliseconds(30_000)));
     }
 
     [Fact]
     public void A_flood_of_made_up_senders_is_neither_logged_nor_remembered_one_by_one()
     {
         var logged = Enumerable.Range(0, 10_000)
-            .Count(number => _gate.ShouldLog(new ServerId($"x{number}"), "stranger", Milliseconds(number)));
+            .Count(number => _lines.ShouldLog(new ServerId($"x{number}"), "stranger", Milliseconds(number)));
         Assert.InRange(logged, 1, 70);
         Assert.Equal(
             0,
             Enumerable.Range(0, 10_000)
-                .Count(number => _gate.ShouldLog(new ServerId($"x{number}"), "stranger", Milliseconds(10_000))));
+                .Count(number => _lines.ShouldLog(new ServerId($"x{number}"), "stranger", Milliseconds(10_000))));
     }
 
     /// <summary>Reasons contain what the sender wrote, so that each message may have another.</summary>
@@ -253,11 +255,11 @@ public sealed class PeerGateTests
     {
         for (var number = 0; number < 10_000; number++)
         {
-            _gate.ShouldLog(new ServerId($"x{number}"), "stranger", Milliseconds(0));
+            _lines.ShouldLog(new ServerId($"x{number}"), "stranger", Milliseconds(0));
         }
 
-        Assert.True(_gate.ShouldLog(Server2, "a", Milliseconds(60_000)));
-        Assert.True(_gate.ShouldLog(Server3, "b", Milliseconds(60_000)), "not only one of them");
+        Assert.True(_lines.ShouldLog(Server2, "a", Milliseconds(60_000)));
+        Assert.True(_lines.ShouldLog(Server3, "b", Milliseconds(60_000)), "not only one of them");
     }
 
     private static PeerHeader Stranger => Proper with { From = Server3 };

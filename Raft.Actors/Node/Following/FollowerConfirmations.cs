@@ -1,9 +1,10 @@
 using Akka.Actor;
 using Akka.Event;
 using Raft.Actors.Log;
-using Raft.Actors.Node.Contracts;
+using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Machine;
 using Raft.Actors.Node.Snapshotting;
+using Raft.Actors.Node.State;
 using Raft.Actors.Protocol;
 
 namespace Raft.Actors.Node.Following;
@@ -13,13 +14,13 @@ namespace Raft.Actors.Node.Following;
 /// once, by the latest: a disk that hangs would otherwise pile answers up.
 /// </summary>
 internal sealed class FollowerConfirmations(
-    INodeContext node, OwnState state, VersionSupport version, MachineFaults faults, LocalSnapshots snapshots)
+    NodeState state, Outbox outbox, MachineState machine, LocalSnapshots snapshots)
 {
     private HeldConfirmation? _latest;
     private (IActorRef Leader, Heartbeat Heartbeat)? _heldHeartbeat;
 
     /// <summary>Whether there is room for what the leader sends.</summary>
-    public LogRoom Room { get; } = new(node, faults, snapshots);
+    public LogRoom Room { get; } = new(state, machine, snapshots);
 
     /// <summary>
     /// There is no room for new entries. The leader takes them as lost and tries again at growing intervals; meanwhile
@@ -27,11 +28,11 @@ internal sealed class FollowerConfirmations(
     /// </summary>
     public void RefuseEntries(AppendEntries append, int known, long durableIndex)
     {
-        if (node.ShouldLog(append.Header.From, "full"))
+        if (outbox.ShouldLog(append.Header.From, "full"))
         {
-            node.Logger.Warning(
+            outbox.Logger.Warning(
                 "{0} takes no more entries: its log has {1} bytes, and there is no new snapshot that could shorten it",
-                node.Name, node.Log.Bytes);
+                state.Name, state.Log.Bytes);
         }
 
         var last = append.PrevLogIndex + known;
@@ -41,7 +42,7 @@ internal sealed class FollowerConfirmations(
         }
         else
         {
-            node.CommitUpTo(Math.Min(Math.Min(append.LeaderCommit, last), durableIndex));
+            state.CommitUpTo(Math.Min(Math.Min(append.LeaderCommit, last), durableIndex));
         }
     }
 
@@ -52,38 +53,38 @@ internal sealed class FollowerConfirmations(
     {
         if (append.TraceParent is { } cause)
         {
-            var since = node.Now;
-            node.WhenDurable(() => node.Metrics.Trace("raft.journal", cause, since));
+            var since = state.Now;
+            state.Journal.WhenDurable(() => state.Metrics.Trace("raft.journal", cause, since));
         }
 
         var commitIndex = Math.Min(append.LeaderCommit, match.MatchIndex);
-        var write = node.AwaitedWrite;
-        if (write > 0 && _latest?.TryJoin(write, node.Sender, append, match.MatchIndex, commitIndex) == true)
+        var write = state.Journal.AwaitedWrite;
+        if (write > 0 && _latest?.TryJoin(write, outbox.Sender, append, match.MatchIndex, commitIndex) == true)
         {
             return;
         }
 
-        var confirmation = new HeldConfirmation(write, node.Sender, append, match.MatchIndex, commitIndex);
+        var confirmation = new HeldConfirmation(write, outbox.Sender, append, match.MatchIndex, commitIndex);
         _latest = confirmation;
-        node.WhenDurable(() =>
+        state.Journal.WhenDurable(() =>
         {
-            if (node.Term == confirmation.Term)
+            if (state.Term == confirmation.Term)
             {
                 var (sequence, matchIndex) = (confirmation.Sequence, confirmation.MatchIndex);
                 var answer = NewAnswer(append, sequence, success: true, matchIndex, conflictTerm: 0, conflictIndex: 0);
-                node.Tell(confirmation.Leader, answer);
-                node.CommitUpTo(confirmation.CommitIndex);
+                outbox.Tell(confirmation.Leader, answer);
+                state.CommitUpTo(confirmation.CommitIndex);
             }
         });
     }
 
     /// <summary>The log does not match the leader's. That holds at once.</summary>
-    public void Deny(AppendEntries append, LogMatch match) => node.Tell(
-        node.Sender, NewAnswer(append, append.Sequence, success: false, matchIndex: 0, match.ConflictTerm, match.ConflictIndex));
+    public void Deny(AppendEntries append, LogMatch match) => outbox.Tell(
+        outbox.Sender, NewAnswer(append, append.Sequence, success: false, matchIndex: 0, match.ConflictTerm, match.ConflictIndex));
 
     private AppendEntriesResponse NewAnswer(
         AppendEntries append, long sequence, bool success, long matchIndex, long conflictTerm, long conflictIndex) => new(
-        node.HeaderTo(append.Header.From), sequence, success, matchIndex, conflictTerm, conflictIndex, snapshots.NeedsLeaders);
+        state.HeaderTo(append.Header.From), sequence, success, matchIndex, conflictTerm, conflictIndex, snapshots.NeedsLeaders);
 
     /// <summary>
     /// The leader is heard. A heartbeat waits for no entries; only for its term, once, where that is new and not yet durable. The
@@ -91,24 +92,24 @@ internal sealed class FollowerConfirmations(
     /// </summary>
     public void Confirm(Heartbeat heartbeat)
     {
-        if (node.DurableTerm == node.Term)
+        if (state.HardState.DurableTerm == state.Term)
         {
-            Answer(node.Sender, heartbeat);
+            Answer(outbox.Sender, heartbeat);
             return;
         }
 
         if (_heldHeartbeat is null)
         {
-            node.WhenDurable(AnswerHeld);
+            state.Journal.WhenDurable(AnswerHeld);
         }
 
-        _heldHeartbeat = (node.Sender, heartbeat);
+        _heldHeartbeat = (outbox.Sender, heartbeat);
     }
 
     private void AnswerHeld()
     {
-        var term = node.Term;
-        if (_heldHeartbeat is var (leader, heartbeat) && heartbeat.Header.Term == term && node.DurableTerm == term)
+        var term = state.Term;
+        if (_heldHeartbeat is var (leader, heartbeat) && heartbeat.Header.Term == term && state.HardState.DurableTerm == term)
         {
             Answer(leader, heartbeat);
         }
@@ -122,16 +123,16 @@ internal sealed class FollowerConfirmations(
     /// </summary>
     private void Answer(IActorRef leader, Heartbeat heartbeat)
     {
-        var response = new HeartbeatResponse(node.HeaderTo(heartbeat.Header.From), heartbeat.Sequence);
-        var abilities = version.Abilities;
-        node.Tell(leader, heartbeat.KnownAbilities is not { } known
+        var response = new HeartbeatResponse(state.HeaderTo(heartbeat.Header.From), heartbeat.Sequence);
+        var abilities = machine.Version.Abilities;
+        outbox.Tell(leader, heartbeat.KnownAbilities is not { } known
             ? response
             : response with
             {
                 AbilitiesDigest = abilities.Digest,
                 Abilities = known == abilities.Digest ? null : abilities,
-                NotServing = node.NotServing,
-                State = new StateReport(state.LastApplied, faults.StoppedAt?.Index ?? 0),
+                NotServing = state.Above.NotServing,
+                State = new StateReport(machine.LastApplied, machine.StoppedAt?.Index ?? 0),
             });
     }
 }

@@ -1,5 +1,6 @@
-using Raft.Actors.Node.Contracts;
+using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Machine;
+using Raft.Actors.Node.State;
 using Raft.Actors.Protocol;
 using Raft.Actors.Replication;
 
@@ -10,27 +11,20 @@ namespace Raft.Actors.Node.Following;
 /// server has committed that much. A read of bounded staleness is answered at once where this server knows that it is fresh
 /// enough.
 /// </summary>
-/// <param name="node">The node.</param>
-/// <param name="state">Answers queries.</param>
-/// <param name="version">Whether it may.</param>
-/// <param name="faults">Whether it can.</param>
-/// <param name="firstSequence">
-/// Where the numbers of questions begin. Who does not know the number of a question cannot answer it.
-/// </param>
 internal sealed class FollowerReading(
-    INodeContext node, OwnState state, VersionSupport version, MachineFaults faults, long firstSequence)
+    NodeState state, Outbox outbox, MachineState machine, long firstSequence)
 {
     private readonly FollowerReads<PendingRead> _reads = new(firstSequence);
 
     /// <summary>What only the leader can answer.</summary>
-    public PassedOnRequests PassedOn { get; } = new(node);
+    public PassedOnRequests PassedOn { get; } = new(state, outbox);
 
     /// <summary>How many reads wait.</summary>
     public int Count => _reads.Count;
 
-    private TimeSpan? Staleness => _reads.FreshAsOf is { } fresh ? node.Now - fresh : null;
+    private TimeSpan? Staleness => _reads.FreshAsOf is { } fresh ? state.Now - fresh : null;
 
-    private bool HasLeader => node.Configuration.Contains(node.LeaderId);
+    private bool HasLeader => state.Configuration.Contains(state.Leader.Id);
 
     /// <summary>Whether a server that does not lead answers reads of a kind itself.</summary>
     public static bool Answers(ReadConsistency consistency) =>
@@ -56,17 +50,17 @@ internal sealed class FollowerReading(
     /// <summary>A read that this server answers though it may not lead.</summary>
     public void OnRead(Read read)
     {
-        if (node.NotServing is { } reason)
+        if (state.Above.NotServing is { } reason)
         {
             // At once: how long it takes to get the state nobody knows, and another server can answer.
-            node.Tell(node.Sender, new Unavailable(reason));
+            outbox.Reply(new Unavailable(reason));
             return;
         }
 
         switch (read.Consistency)
         {
             case ReadConsistency.Stale:
-                state.Answer(read.Query, node.Sender);
+                machine.Answer(read.Query, outbox.Sender);
                 break;
             case ReadConsistency.Bounded:
                 OnBoundedRead(NewRead(read));
@@ -84,9 +78,9 @@ internal sealed class FollowerReading(
     /// </summary>
     public void OnWatchFromNow(PendingRead read)
     {
-        if (node.NotServing is { } reason)
+        if (state.Above.NotServing is { } reason)
         {
-            node.Tell(read.Client, new Unavailable(reason));
+            outbox.Tell(read.Client, new Unavailable(reason));
         }
         else
         {
@@ -94,12 +88,12 @@ internal sealed class FollowerReading(
         }
     }
 
-    private PendingRead NewRead(Read read) => PendingRead.Of(read, node.Sender, node.Now, node.Settings.Reads);
+    private PendingRead NewRead(Read read) => PendingRead.Of(read, outbox.Sender, state.Now, state.Settings.Reads);
 
     private void OnBoundedRead(PendingRead read)
     {
         var bound = read.MaxStaleness!.Value;
-        if (state.TryAnswerBounded(read, Staleness))
+        if (machine.TryAnswerBounded(read, Staleness))
         {
             if (Staleness > bound / 2)
             {
@@ -114,7 +108,7 @@ internal sealed class FollowerReading(
         }
         else
         {
-            node.Tell(read.Client, new TooStale(Staleness, bound));
+            outbox.Tell(read.Client, new TooStale(Staleness, bound));
         }
     }
 
@@ -126,23 +120,23 @@ internal sealed class FollowerReading(
         }
         else
         {
-            node.Tell(read.Client, new NotLeader(default, null));
+            outbox.Tell(read.Client, new NotLeader(default, null));
         }
     }
 
     private void Add(PendingRead read)
     {
-        if (_reads.Count >= node.Settings.Intake.MaxReadsWaiting)
+        if (_reads.Count >= state.Settings.Intake.MaxReadsWaiting)
         {
-            node.Tell(read.Client, new Overloaded(_reads.Count, PendingRead.RetryAfter));
+            outbox.Tell(read.Client, new Overloaded(_reads.Count, PendingRead.RetryAfter));
             return;
         }
 
         _reads.Add(read);
         Ask();
-        if (!node.Timers.IsTimerActive(NodeTick.Reads))
+        if (!outbox.Timers.IsTimerActive(NodeTick.Reads))
         {
-            node.Timers.StartPeriodicTimer(NodeTick.Reads, NodeTick.Reads, node.Settings.HeartbeatInterval);
+            outbox.Timers.StartPeriodicTimer(NodeTick.Reads, NodeTick.Reads, state.Settings.HeartbeatInterval);
         }
     }
 
@@ -152,10 +146,10 @@ internal sealed class FollowerReading(
     /// </summary>
     private void Ask()
     {
-        var now = node.Now;
-        if (node.LeaderId != node.Self && _reads.IsDue(now, node.Settings.HeartbeatTimeout / 2) && node.KnownLeader is { } leader)
+        var now = state.Now;
+        if (state.Leader.Id != state.Self && _reads.IsDue(now, state.Settings.HeartbeatTimeout / 2) && state.KnownLeader is { } leader)
         {
-            node.Tell(leader, new RequestReadIndex(node.HeaderTo(leader.Id), _reads.Ask(now)));
+            outbox.Tell(leader, new RequestReadIndex(state.HeaderTo(leader.Id), _reads.Ask(now)));
         }
     }
 
@@ -179,15 +173,15 @@ internal sealed class FollowerReading(
     /// </summary>
     public void AnswerCommitted()
     {
-        if (!state.HasState || version.IsExceeded || state.IsHeldBack || faults.StoppedAt is not null)
+        if (!machine.HasState || machine.Version.IsExceeded || machine.IsHeldBack || machine.StoppedAt is not null)
         {
             return;
         }
 
-        var committed = _reads.Committed(node.CommitIndex);
+        var committed = _reads.Committed(state.CommitIndex);
         if (committed.Count > 0)
         {
-            state.Answer(committed, Staleness);
+            machine.Answer(committed, Staleness);
         }
 
         Ask();
@@ -196,15 +190,15 @@ internal sealed class FollowerReading(
     /// <summary>A read may have waited too long, or the leader is to be asked again.</summary>
     private void OnTick()
     {
-        var now = node.Now;
+        var now = state.Now;
         foreach (var read in _reads.TakeWhere(read => read.Deadline <= now))
         {
-            node.Tell(read.Client, new ReadTimedOut(now - read.Since));
+            outbox.Tell(read.Client, new ReadTimedOut(now - read.Since));
         }
 
         if (_reads.Count == 0)
         {
-            node.Timers.Cancel(NodeTick.Reads);
+            outbox.Timers.Cancel(NodeTick.Reads);
         }
         else
         {
@@ -220,7 +214,7 @@ internal sealed class FollowerReading(
     {
         foreach (var read in TakeAll())
         {
-            node.Tell(read.Client, reason);
+            outbox.Tell(read.Client, reason);
         }
     }
 }

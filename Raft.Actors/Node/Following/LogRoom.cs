@@ -1,12 +1,12 @@
 using Raft.Actors.Model;
-using Raft.Actors.Node.Contracts;
 using Raft.Actors.Node.Machine;
 using Raft.Actors.Node.Snapshotting;
+using Raft.Actors.Node.State;
 
 namespace Raft.Actors.Node.Following;
 
 /// <summary>Whether a follower has room for more entries in its log.</summary>
-internal sealed class LogRoom(INodeState node, MachineFaults faults, LocalSnapshots snapshots)
+internal sealed class LogRoom(NodeState state, MachineState machine, LocalSnapshots snapshots)
 {
     /// <summary>
     /// Whether the log is full of what a snapshot will let go of. Where nothing in it is known to be committed, as
@@ -18,9 +18,9 @@ internal sealed class LogRoom(INodeState node, MachineFaults faults, LocalSnapsh
     /// took in before it stopped too. Entries that no client made it takes in any case: elections may have brought many
     /// before the skip (seed 760004540).
     /// </remarks>
-    public bool MustRefuse(ReadOnlySpan<LogEntry> entries) => faults.StoppedAt is null
-        ? snapshots.Compaction.IsLogFull && (snapshots.NeedsLeaders || node.CommitIndex > snapshots.Kept.NewestIndex)
-        : snapshots.Compaction.IsLogFullBy(2) && HasEntryOfClient(entries);
+    public bool MustRefuse(ReadOnlySpan<LogEntry> entries) => machine.StoppedAt is null
+        ? state.IsLogFull && (snapshots.NeedsLeaders || state.CommitIndex > snapshots.Kept.NewestIndex)
+        : state.IsLogFullBy(2) && HasEntryOfClient(entries);
 
     private static bool HasEntryOfClient(ReadOnlySpan<LogEntry> entries)
     {

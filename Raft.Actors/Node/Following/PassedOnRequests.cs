@@ -1,8 +1,9 @@
 using Akka.Actor;
 using Raft.Actors.Dispatch;
 using Raft.Actors.Model;
-using Raft.Actors.Node.Contracts;
+using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Leading;
+using Raft.Actors.Node.State;
 using Raft.Actors.Protocol;
 using Raft.Actors.Settings;
 
@@ -13,8 +14,7 @@ namespace Raft.Actors.Node.Following;
 /// this server hears that the leader is gone and the client does not. What may be done twice is then passed on to the next
 /// leader. Of the rest nobody knows whether it was done, and its client is told so at once.
 /// </summary>
-/// <param name="node">The node.</param>
-internal sealed class PassedOnRequests(INodeContext node)
+internal sealed class PassedOnRequests(NodeState state, Outbox outbox)
 {
     // By then nobody waits any more: the request or its answer was lost on its way.
     private static readonly TimeSpan Longest = TimeSpan.FromMinutes(10);
@@ -51,7 +51,7 @@ internal sealed class PassedOnRequests(INodeContext node)
     /// <summary>Passes a request on for its sender, if that is what this server does (<c>raft.apply-on-follower</c>).</summary>
     public bool TryPassOn(IRaftRequest request)
     {
-        if (node.Settings.ApplyOnFollower != ApplyOnFollower.Forward || node.KnownLeader is not { } leader)
+        if (state.Settings.ApplyOnFollower != ApplyOnFollower.Forward || state.KnownLeader is not { } leader)
         {
             return false;
         }
@@ -66,7 +66,7 @@ internal sealed class PassedOnRequests(INodeContext node)
                 return true;
             case TransferLeadership:
                 // Who is asked to go answers when it is gone.
-                node.Resolve(leader).Tell(new ForwardedRequest(node.HeaderTo(leader.Id), request), node.Sender);
+                outbox.Resolve(leader).Tell(new ForwardedRequest(state.HeaderTo(leader.Id), request), outbox.Sender);
                 return true;
             default:
                 return false;
@@ -76,21 +76,21 @@ internal sealed class PassedOnRequests(INodeContext node)
     private void PassOn(IRaftRequest request, Server leader)
     {
         var size = RequestSize.Of(request);
-        var limits = node.Settings.Intake;
+        var limits = state.Settings.Intake;
         if (_open.Count >= limits.MaxCommandsInFlight || (_open.Count > 0 && _bytes + size > limits.MaxBytesInFlight))
         {
             // The leader has no room for more either.
-            node.Tell(node.Sender, new Overloaded(_open.Count, RetryAfter));
+            outbox.Reply(new Overloaded(_open.Count, RetryAfter));
             return;
         }
 
         if (_open.Count == 0)
         {
-            (_seen, _looksSoon) = ((node.Term, true), false);
-            node.Timers.StartSingleTimer(NodeTick.PassedOn, NodeTick.PassedOn, LookEvery);
+            (_seen, _looksSoon) = ((state.Term, true), false);
+            outbox.Timers.StartSingleTimer(NodeTick.PassedOn, NodeTick.PassedOn, LookEvery);
         }
 
-        var passed = new PassedOn(++_lastNumber, request, size, node.Sender, node.Now);
+        var passed = new PassedOn(++_lastNumber, request, size, outbox.Sender, state.Now);
         _open.Add(passed.Number, passed);
         _bytes += size;
         Send(passed, leader);
@@ -108,24 +108,24 @@ internal sealed class PassedOnRequests(INodeContext node)
         else if (Forget(passed))
         {
             // In the leader's name: a client sees by it whom to ask next.
-            passed.Client.Tell(answer, node.Sender);
+            passed.Client.Tell(answer, outbox.Sender);
         }
     }
 
     /// <summary>To be called after each message: another server may lead now, or none.</summary>
     public void FollowLeader()
     {
-        if (_open.Count == 0 || _seen == (node.Term, !node.LeaderId.IsNone))
+        if (_open.Count == 0 || _seen == (state.Term, !state.Leader.Id.IsNone))
         {
             return;
         }
 
-        _seen = (node.Term, !node.LeaderId.IsNone);
-        if (node.KnownLeader is { } leader)
+        _seen = (state.Term, !state.Leader.Id.IsNone);
+        if (state.KnownLeader is { } leader)
         {
             foreach (var passed in _open.Values)
             {
-                if (passed.Term != node.Term && RetryRule.IsRepeatable(passed.Request, inSession: false))
+                if (passed.Term != state.Term && RetryRule.IsRepeatable(passed.Request, inSession: false))
                 {
                     Send(passed, leader);
                 }
@@ -141,7 +141,7 @@ internal sealed class PassedOnRequests(INodeContext node)
         if (!_looksSoon && _open.Count > 0)
         {
             _looksSoon = true;
-            node.Timers.StartSingleTimer(NodeTick.PassedOn, NodeTick.PassedOn, node.Settings.HeartbeatTimeout / 2);
+            outbox.Timers.StartSingleTimer(NodeTick.PassedOn, NodeTick.PassedOn, state.Settings.HeartbeatTimeout / 2);
         }
     }
 
@@ -163,8 +163,8 @@ internal sealed class PassedOnRequests(INodeContext node)
         _looksSoon = false;
         foreach (var passed in _open.Values.ToArray())
         {
-            var isLeaderGone = node.LeaderId.IsNone || node.Term != passed.Term;
-            if (node.Now - passed.Since > Longest
+            var isLeaderGone = state.Leader.Id.IsNone || state.Term != passed.Term;
+            if (state.Now - passed.Since > Longest
                 || (isLeaderGone && !RetryRule.IsRepeatable(passed.Request, inSession: false)))
             {
                 End(passed, new LeaderGone(passed.Leader, passed.Term));
@@ -173,7 +173,7 @@ internal sealed class PassedOnRequests(INodeContext node)
 
         if (_open.Count > 0)
         {
-            node.Timers.StartSingleTimer(NodeTick.PassedOn, NodeTick.PassedOn, LookEvery);
+            outbox.Timers.StartSingleTimer(NodeTick.PassedOn, NodeTick.PassedOn, LookEvery);
         }
     }
 
@@ -189,17 +189,17 @@ internal sealed class PassedOnRequests(INodeContext node)
     private void Send(PassedOn passed, Server leader)
     {
         passed.Answers?.Close();
-        var client = AnswerRef.NameClient(node.Actor, ProposalSender.NameOf(passed.Client));
-        passed.Answers = new AnswerRef(node.Actor, passed, client);
-        (passed.Leader, passed.Term) = (leader.Id, node.Term);
+        var client = AnswerRef.NameClient(outbox.Self, ProposalSender.NameOf(passed.Client));
+        passed.Answers = new AnswerRef(outbox.Self, passed, client);
+        (passed.Leader, passed.Term) = (leader.Id, state.Term);
         passed.Copies++;
-        if (leader.Id == node.Self)
+        if (leader.Id == state.Self)
         {
-            node.Actor.Tell(passed.Request, passed.Answers);
+            outbox.Self.Tell(passed.Request, passed.Answers);
         }
         else
         {
-            node.Resolve(leader).Tell(new ForwardedRequest(node.HeaderTo(leader.Id), passed.Request), passed.Answers);
+            outbox.Resolve(leader).Tell(new ForwardedRequest(state.HeaderTo(leader.Id), passed.Request), passed.Answers);
         }
     }
 
@@ -207,7 +207,7 @@ internal sealed class PassedOnRequests(INodeContext node)
     {
         if (Forget(passed))
         {
-            node.Tell(passed.Client, answer);
+            outbox.Tell(passed.Client, answer);
         }
     }
 

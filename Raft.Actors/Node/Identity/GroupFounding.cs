@@ -2,8 +2,8 @@ using Akka.Actor;
 using Akka.Event;
 using Raft.Actors.Elections;
 using Raft.Actors.Model;
-using Raft.Actors.Node.Contracts;
-using Raft.Actors.Node.Questions;
+using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.State;
 using Raft.Actors.Protocol;
 using Raft.Actors.Serialization;
 
@@ -15,38 +15,35 @@ namespace Raft.Actors.Node.Identity;
 /// too. Each pledges itself to this founder, durably, by its vote in term 1: nobody leads term 1, so that the vote is free
 /// for this. With all pledges the founder makes the group's identity and writes the first entry.
 /// </summary>
-/// <param name="node">The node.</param>
-/// <param name="identity">Its identity.</param>
-/// <param name="whenBegun">Runs when this server has written the group's first entry.</param>
-internal sealed class GroupFounding(INodeContext node, NodeIdentity identity, Action whenBegun)
+internal sealed class GroupFounding(NodeState state, Outbox outbox, Action whenBegun)
 {
     private const long FoundingTerm = 1;
 
     private static readonly TimeSpan SayWhatIsAwaitedAfter = TimeSpan.FromSeconds(5);
 
     private readonly Dictionary<ServerId, JournalIdentity> _pledges = [];
-    private readonly QuestionBox _box = new(node);
+    private readonly QuestionBox _box = new(state, outbox);
     private Configuration _planned = Configuration.Empty;
     private IActorRef? _client;
     private TimeSpan _since;
     private string? _refusal;
 
     /// <summary>Whether this server has never had a part in a group, but for a pledge to let one begin.</summary>
-    public bool IsEmpty => node.Log.LastIndex == 0 && node.Term <= FoundingTerm;
+    public bool IsEmpty => state.Log.LastIndex == 0 && state.Term <= FoundingTerm;
 
     /// <summary>An operator wants the group to begin.</summary>
     public void OnBootstrap(Bootstrap request)
     {
         if (WhyNoBootstrap(request.Configuration) is { } reason)
         {
-            node.Tell(node.Sender, new ConfigurationRefused(reason));
+            outbox.Reply(new ConfigurationRefused(reason));
             return;
         }
 
-        if (!node.Sender.Equals(_client))
+        if (!outbox.Sender.Equals(_client))
         {
             AnswerClient(new ConfigurationRefused("another request to begin the group came"));
-            _client = node.Sender;
+            _client = outbox.Sender;
         }
 
         Begin(request.Configuration);
@@ -57,7 +54,7 @@ internal sealed class GroupFounding(INodeContext node, NodeIdentity identity, Ac
     {
         if (_client is { } client)
         {
-            node.Tell(client, answer);
+            outbox.Tell(client, answer);
         }
 
         _client = null;
@@ -66,15 +63,15 @@ internal sealed class GroupFounding(INodeContext node, NodeIdentity identity, Ac
     /// <summary>Why this server cannot have a part in a first configuration; null where it can.</summary>
     private string? WhyNoBootstrap(Configuration configuration) =>
         !IsEmpty ? StateInWords()
-        : !configuration.IsVoter(node.Self) ? $"server {node.Self} would not vote in it ({configuration})"
-        : !VotingRule.IsFree(node.VotedFor, FounderOf(configuration))
-            ? $"server {node.Self} has pledged itself to {node.VotedFor}"
+        : !configuration.IsVoter(state.Self) ? $"server {state.Self} would not vote in it ({configuration})"
+        : !VotingRule.IsFree(state.VotedFor, FounderOf(configuration))
+            ? $"server {state.Self} has pledged itself to {state.VotedFor}"
         : !_planned.IsEmpty && !HasSameServers(configuration, _planned)
-            ? $"server {node.Self} would begin with other servers: {_planned}"
+            ? $"server {state.Self} would begin with other servers: {_planned}"
         : null;
 
     private string StateInWords() =>
-        $"server {node.Self} has state already (term {node.Term}, last entry {node.Log.LastIndex}, group {identity.Group})";
+        $"server {state.Self} has state already (term {state.Term}, last entry {state.Log.LastIndex}, group {state.Identity.Group})";
 
     /// <summary>Who begins: the first voter by its id, so that all who know the configuration agree on it.</summary>
     private static ServerId FounderOf(Configuration configuration) =>
@@ -90,8 +87,8 @@ internal sealed class GroupFounding(INodeContext node, NodeIdentity identity, Ac
     {
         if (_planned.IsEmpty)
         {
-            _since = node.Now;
-            node.Timers.StartPeriodicTimer(NodeTick.Founding, NodeTick.Founding, node.Settings.HeartbeatTimeout / 4);
+            _since = state.Now;
+            outbox.Timers.StartPeriodicTimer(NodeTick.Founding, NodeTick.Founding, state.Settings.HeartbeatTimeout / 4);
         }
 
         _planned = configuration;
@@ -129,9 +126,9 @@ internal sealed class GroupFounding(INodeContext node, NodeIdentity identity, Ac
     {
         if (!IsEmpty || _planned.IsEmpty)
         {
-            node.Timers.Cancel(NodeTick.Founding);
+            outbox.Timers.Cancel(NodeTick.Founding);
         }
-        else if (FounderOf(_planned) == node.Self)
+        else if (FounderOf(_planned) == state.Self)
         {
             AskForPledges();
             BeginWhenAllPledged();
@@ -139,14 +136,14 @@ internal sealed class GroupFounding(INodeContext node, NodeIdentity identity, Ac
         else if (_client is not null && _planned.Find(FounderOf(_planned)) is { } founder)
         {
             // An operator told this server; the founder need not know it yet.
-            node.Tell(founder, new RequestFounding(node.HeaderTo(founder.Id, FoundingTerm), _planned));
+            outbox.Tell(founder, new RequestFounding(state.HeaderTo(founder.Id, FoundingTerm), _planned));
         }
     }
 
     /// <summary>What the beginning of the group waits for; null where this server is not about to begin one.</summary>
     public string? InWords =>
         !IsEmpty || _planned.IsEmpty ? null
-        : FounderOf(_planned) is var founder && founder != node.Self
+        : FounderOf(_planned) is var founder && founder != state.Self
             ? $"{founder} is to begin the group, once each of its first voters is up and empty"
         : _refusal ?? $"{string.Join(", ", _planned.Voters.Where(voter => !_pledges.ContainsKey(voter)))} has not answered. "
             + "A group begins when each of its first voters is up and empty";
@@ -154,7 +151,7 @@ internal sealed class GroupFounding(INodeContext node, NodeIdentity identity, Ac
     /// <summary>Another server was told to begin a group whose founder this one is.</summary>
     private void OnRequestFounding(RequestFounding request)
     {
-        if (WhyNoPledge(node.Self, request.Configuration) is null && _planned.IsEmpty)
+        if (WhyNoPledge(state.Self, request.Configuration) is null && _planned.IsEmpty)
         {
             Begin(request.Configuration);
         }
@@ -162,36 +159,36 @@ internal sealed class GroupFounding(INodeContext node, NodeIdentity identity, Ac
 
     private void AskForPledges()
     {
-        Pledge(node.Self);
+        Pledge(state.Self);
         var box = _box.Open("pledges");
-        var missing = _planned.Voters.Where(voter => voter != node.Self && !_pledges.ContainsKey(voter)).ToArray();
+        var missing = _planned.Voters.Where(voter => voter != state.Self && !_pledges.ContainsKey(voter)).ToArray();
         foreach (var voter in missing)
         {
-            var request = new RequestPledge(node.HeaderTo(voter, FoundingTerm), _planned);
-            node.Resolve(_planned.Find(voter)!).Tell(request, box);
+            var request = new RequestPledge(state.HeaderTo(voter, FoundingTerm), _planned);
+            outbox.Resolve(_planned.Find(voter)!).Tell(request, box);
         }
 
-        if (missing.Length > 0 && node.Now - _since >= SayWhatIsAwaitedAfter && node.ShouldLog(missing[0], "pledge"))
+        if (missing.Length > 0 && state.Now - _since >= SayWhatIsAwaitedAfter && outbox.ShouldLog(missing[0], "pledge"))
         {
-            node.Logger.Warning("{0} does not begin the group yet: {1}", node.Name, InWords);
+            outbox.Logger.Warning("{0} does not begin the group yet: {1}", state.Name, InWords);
         }
     }
 
     /// <summary>The vote of term 1, which is given once.</summary>
     private void Pledge(ServerId founder)
     {
-        if (node.VotedFor.IsNone)
+        if (state.VotedFor.IsNone)
         {
-            node.GiveVote(FoundingTerm, founder);
+            state.EnterTerm(FoundingTerm, founder);
         }
 
-        if (founder == node.Self && !_pledges.ContainsKey(node.Self))
+        if (founder == state.Self && !_pledges.ContainsKey(state.Self))
         {
             // The founder's own counts when it is durable, so that whatever happens it makes the same first entry again.
-            node.WhenDurable(
+            state.Journal.WhenDurable(
                 () =>
                 {
-                    _pledges[node.Self] = identity.Journal;
+                    _pledges[state.Self] = state.Identity.Journal;
                     BeginWhenAllPledged();
                 },
                 key: nameof(Pledge));
@@ -208,22 +205,22 @@ internal sealed class GroupFounding(INodeContext node, NodeIdentity identity, Ac
     private void OnRequestPledge(RequestPledge request)
     {
         var founder = request.Header.From;
-        var header = node.HeaderTo(founder);
+        var header = state.HeaderTo(founder);
         if (WhyNoPledge(founder, request.Configuration) is { } reason)
         {
-            node.Tell(node.Sender, new PledgeResponse(header, reason));
+            outbox.Reply(new PledgeResponse(header, reason));
             return;
         }
 
-        if (node.VotedFor.IsNone)
+        if (state.VotedFor.IsNone)
         {
-            node.Logger.Info("{0} leaves it to {1} to begin the group with {2}", node.Name, founder, request.Configuration);
+            outbox.Logger.Info("{0} leaves it to {1} to begin the group with {2}", state.Name, founder, request.Configuration);
         }
 
         Pledge(founder);
-        var sender = node.Sender;
-        node.WhenDurable(
-            () => node.Tell(sender, new PledgeResponse(header, Refusal: null)), key: (nameof(RequestPledge), sender));
+        var sender = outbox.Sender;
+        state.Journal.WhenDurable(
+            () => outbox.Tell(sender, new PledgeResponse(header, Refusal: null)), key: (nameof(RequestPledge), sender));
     }
 
     /// <summary>A server has answered this founder.</summary>
@@ -254,7 +251,7 @@ internal sealed class GroupFounding(INodeContext node, NodeIdentity identity, Ac
     {
         if (_client is not null)
         {
-            _planned = node.Settings.InitialConfiguration.IsVoter(node.Self) ? _planned : Configuration.Empty;
+            _planned = state.Settings.InitialConfiguration.IsVoter(state.Self) ? _planned : Configuration.Empty;
             AnswerClient(new ConfigurationRefused(refusal));
         }
     }
@@ -284,12 +281,12 @@ internal sealed class GroupFounding(INodeContext node, NodeIdentity identity, Ac
     private void WriteAndTell(Configuration configuration)
     {
         WriteFirstEntry(configuration);
-        node.WhenDurable(() =>
+        state.Journal.WhenDurable(() =>
         {
-            var others = configuration.Servers.Where(server => server.Suffrage == Suffrage.Voter && server.Id != node.Self);
+            var others = configuration.Servers.Where(server => server.Suffrage == Suffrage.Voter && server.Id != state.Self);
             foreach (var server in others)
             {
-                node.Tell(server, new BeginGroup(node.HeaderTo(server.Id, FoundingTerm), configuration));
+                outbox.Tell(server, new BeginGroup(state.HeaderTo(server.Id, FoundingTerm), configuration));
             }
         });
     }
@@ -297,7 +294,7 @@ internal sealed class GroupFounding(INodeContext node, NodeIdentity identity, Ac
     /// <summary>The founder has begun the group.</summary>
     private void OnBeginGroup(BeginGroup begin)
     {
-        if (IsEmpty && node.VotedFor == begin.Header.From && begin.Configuration.IsVoter(node.Self, identity.Journal))
+        if (IsEmpty && state.VotedFor == begin.Header.From && begin.Configuration.IsVoter(state.Self, state.Identity.Journal))
         {
             WriteFirstEntry(begin.Configuration);
         }
@@ -305,9 +302,9 @@ internal sealed class GroupFounding(INodeContext node, NodeIdentity identity, Ac
 
     private void WriteFirstEntry(Configuration configuration)
     {
-        node.Logger.Info("{0} begins group {1} with {2}", node.Name, configuration.Identity, configuration);
+        outbox.Logger.Info("{0} begins group {1} with {2}", state.Name, configuration.Identity, configuration);
         var encoded = ConfigurationCodec.Encode(configuration);
-        node.Append(new LogEntry(NodeIdentity.FirstEntry, FoundingTerm, EntryKind.Configuration, encoded, default, 0));
+        state.Append(new LogEntry(NodeIdentity.FirstEntry, FoundingTerm, EntryKind.Configuration, encoded, default, 0));
         whenBegun();
     }
 
@@ -317,12 +314,12 @@ internal sealed class GroupFounding(INodeContext node, NodeIdentity identity, Ac
     /// <summary>The first entry came, from the founder or from a leader.</summary>
     public void OnGroupBegun()
     {
-        node.Timers.Cancel(NodeTick.Founding);
+        outbox.Timers.Cancel(NodeTick.Founding);
         _box.Close();
         _pledges.Clear();
         _refusal = null;
-        var configuration = node.Configuration;
-        node.WhenDurable(() => AnswerClient(new ConfigurationChanged(NodeIdentity.FirstEntry, configuration)));
+        var configuration = state.Configuration;
+        state.Journal.WhenDurable(() => AnswerClient(new ConfigurationChanged(NodeIdentity.FirstEntry, configuration)));
     }
 
     /// <summary>A discovery asks, in a founder's place; see <see cref="OnRequestPledge"/>.</summary>
@@ -330,14 +327,14 @@ internal sealed class GroupFounding(INodeContext node, NodeIdentity identity, Ac
     {
         if (WhyNoPledge(request.Coordinator, request.Configuration) is { } reason)
         {
-            node.Tell(node.Sender, new ConfigurationRefused(reason));
+            outbox.Reply(new ConfigurationRefused(reason));
             return;
         }
 
         Pledge(request.Coordinator);
-        var client = node.Sender;
-        node.WhenDurable(
-            () => node.Tell(client, new BootstrapPledged(node.Self, request.Coordinator)),
+        var client = outbox.Sender;
+        state.Journal.WhenDurable(
+            () => outbox.Tell(client, new BootstrapPledged(state.Self, request.Coordinator)),
             key: (nameof(PledgeBootstrap), client));
     }
 }

@@ -1,33 +1,34 @@
 using Akka.Event;
 using Raft.Actors.Membership;
 using Raft.Actors.Model;
-using Raft.Actors.Node.Contracts;
+using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.State;
 
 namespace Raft.Actors.Node.Identity;
 
 /// <summary>
 /// Whether this server is a member of its group, and what it warns of when its settings and the group do not fit.
 /// </summary>
-internal sealed class OwnMembership(INodeState node)
+internal sealed class OwnMembership(NodeState state, Outbox outbox)
 {
     private bool _wasMember;
     private bool _hasWarnedOfOldList;
 
     /// <summary>Whether this server was a member in this life, knows that it was removed, and is set to stop then.</summary>
     public bool MustLeave =>
-        node.Settings.ShutdownOnRemove && _wasMember && node.Configurations.IsLatestCommitted
-        && !node.Configuration.Contains(node.Self);
+        state.Settings.ShutdownOnRemove && _wasMember && state.Configurations.IsLatestCommitted
+        && !state.Configuration.Contains(state.Self);
 
     /// <summary>A snapshot is this server's state: its configuration is committed.</summary>
-    public void Learn(Configuration committed) => _wasMember |= committed.Contains(node.Self);
+    public void Learn(Configuration committed) => _wasMember |= committed.Contains(state.Self);
 
     /// <summary>A configuration is committed.</summary>
     public void OnCommitted(long index, Configuration configuration)
     {
-        node.Logger.Info("{0} knows the configuration of entry {1} to be committed: {2}", node.Name, index, configuration);
-        if (_wasMember && !configuration.Contains(node.Self))
+        outbox.Logger.Info("{0} knows the configuration of entry {1} to be committed: {2}", state.Name, index, configuration);
+        if (_wasMember && !configuration.Contains(state.Self))
         {
-            node.Logger.Warning("{0} was removed from its group by entry {1}: stop it, or add it again", node.Name, index);
+            outbox.Logger.Warning("{0} was removed from its group by entry {1}: stop it, or add it again", state.Name, index);
         }
 
         WarnOfOldList(configuration);
@@ -41,12 +42,12 @@ internal sealed class OwnMembership(INodeState node)
     /// </summary>
     public void WarnOfBeginningAlone()
     {
-        if (LoneBeginning.Why(node.Settings) is { } setting && node.Configuration.Servers.Any(server => server.Id != node.Self))
+        if (LoneBeginning.Why(state.Settings) is { } setting && state.Configuration.Servers.Any(server => server.Id != state.Self))
         {
-            node.Logger.Warning(
+            outbox.Logger.Warning(
                 "{0} has a group ({1}), and {2}: if it lost its disk, it would begin another group by itself. "
                 + "List the others too, or leave the list empty, and restart it; it keeps its data",
-                node.Name, node.Configuration, setting);
+                state.Name, state.Configuration, setting);
         }
     }
 
@@ -56,14 +57,14 @@ internal sealed class OwnMembership(INodeState node)
     /// </summary>
     private void WarnOfOldList(Configuration configuration)
     {
-        var listed = node.Settings.InitialConfiguration.Voters;
-        if (!_hasWarnedOfOldList && !listed.IsEmpty && configuration.Contains(node.Self) && !listed.Any(configuration.IsVoter))
+        var listed = state.Settings.InitialConfiguration.Voters;
+        if (!_hasWarnedOfOldList && !listed.IsEmpty && configuration.Contains(state.Self) && !listed.Any(configuration.IsVoter))
         {
             _hasWarnedOfOldList = true;
-            node.Logger.Warning(
+            outbox.Logger.Warning(
                 "{0}: raft.servers lists the voters {1}, but the group has {2}. If the listed servers lost their disks, they "
                 + "would begin another group. List the present voters on every server, or leave the list empty",
-                node.Name, string.Join(", ", listed), string.Join(", ", configuration.Voters));
+                state.Name, string.Join(", ", listed), string.Join(", ", configuration.Voters));
         }
     }
 }

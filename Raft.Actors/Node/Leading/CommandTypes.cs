@@ -1,6 +1,7 @@
 using Raft.Actors.Membership;
 using Raft.Actors.Model;
-using Raft.Actors.Node.Contracts;
+using Raft.Actors.Node.Machine;
+using Raft.Actors.Node.State;
 using Raft.Actors.Protocol;
 using Raft.Actors.Serialization;
 
@@ -11,7 +12,7 @@ namespace Raft.Actors.Node.Leading;
 /// that a voter is known not to read. So a group that is half upgraded commits nothing at which some of its servers
 /// must stop.
 /// </summary>
-internal sealed class CommandTypes(ILeaderContext node, Followers followers)
+internal sealed class CommandTypes(NodeState state, MachineState machine, Followers followers)
 {
     // A log may have a gigabyte. Comparing this much of it keeps the leader for some hundredths of a second.
     private const long ComparedAtOnce = 16 * 1024 * 1024;
@@ -27,15 +28,15 @@ internal sealed class CommandTypes(ILeaderContext node, Followers followers)
             return null;
         }
 
-        var carried = node.Codec.TypesIn(proposal.Data);
-        if (FirstLacking(carried, node.Abilities) is { } unread)
+        var carried = machine.Codec.TypesIn(proposal.Data);
+        if (FirstLacking(carried, machine.Version.Abilities) is { } unread)
         {
-            return $"server {node.Self}, the leader, does not read the type '{unread}'";
+            return $"server {state.Self}, the leader, does not read the type '{unread}'";
         }
 
         foreach (var follower in followers.Present)
         {
-            if (node.Configuration.IsVoter(follower.Server.Id) && follower.Abilities is { } abilities
+            if (state.Configuration.IsVoter(follower.Server.Id) && follower.Abilities is { } abilities
                 && FirstLacking(carried, abilities) is { } name)
             {
                 return $"server {follower.Server.Id} does not read the type '{name}' yet: "
@@ -52,7 +53,7 @@ internal sealed class CommandTypes(ILeaderContext node, Followers followers)
     /// </summary>
     public string? WhyNotAllRead(Abilities abilities, PendingChange change)
     {
-        var log = node.Log.View;
+        var log = state.Log.View;
         var types = change.Types is { } known && known.Digest == abilities.Digest
             ? known
             : new CheckedTypes(abilities.Digest, 0, null);
@@ -84,5 +85,5 @@ internal sealed class CommandTypes(ILeaderContext node, Followers followers)
     }
 
     private string? LackedIn(LogEntry entry, Abilities abilities) =>
-        entry.Kind == EntryKind.Command ? FirstLacking(node.Codec.TypesIn(entry.Data), abilities) : null;
+        entry.Kind == EntryKind.Command ? FirstLacking(machine.Codec.TypesIn(entry.Data), abilities) : null;
 }

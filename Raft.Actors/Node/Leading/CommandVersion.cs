@@ -1,6 +1,8 @@
 using Akka.Event;
 using Raft.Actors.Model;
-using Raft.Actors.Node.Contracts;
+using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.Machine;
+using Raft.Actors.Node.State;
 
 namespace Raft.Actors.Node.Leading;
 
@@ -8,7 +10,7 @@ namespace Raft.Actors.Node.Leading;
 /// The version of the group's commands (docs/architecture.md, The version of the commands), as a leader raises it: once
 /// every member supports the next one. Nonvoters too, because they apply the same commands.
 /// </summary>
-internal sealed class CommandVersion(ILeaderContext node, Followers followers)
+internal sealed class CommandVersion(NodeState state, Outbox outbox, MachineState machine, Followers followers)
 {
     /// <summary>
     /// The configuration with the highest version that every member has just said it supports; null where that is no
@@ -16,24 +18,24 @@ internal sealed class CommandVersion(ILeaderContext node, Followers followers)
     /// </summary>
     public Configuration? Next()
     {
-        var configuration = node.Configuration;
+        var configuration = state.Configuration;
         var next = configuration.Servers.Min(server => SupportedBy(server.Id) ?? 0);
         if (next <= configuration.StateMachineVersion)
         {
             return null;
         }
 
-        node.Logger.Info(
+        outbox.Logger.Info(
             "{0}: every member supports version {1} of the commands, and the group goes on with it (before: {2}). "
             + "A server whose state machine does not support it serves nobody from now on",
-            node.Name, next, configuration.StateMachineVersion);
+            state.Name, next, configuration.StateMachineVersion);
         return configuration.WithStateMachineVersion(next);
     }
 
     /// <summary>Why a command that needs a version of the group is not taken; null where it is.</summary>
     public string? WhyNot(int needed)
     {
-        var configuration = node.Configuration;
+        var configuration = state.Configuration;
         if (needed <= configuration.StateMachineVersion)
         {
             return null;
@@ -55,7 +57,7 @@ internal sealed class CommandVersion(ILeaderContext node, Followers followers)
 
     /// <summary>The version that a member's state machine supports; null where it has not said so of late.</summary>
     private int? SupportedBy(ServerId server) =>
-        server == node.Self ? node.Abilities.StateMachineVersion
+        server == state.Self ? machine.Version.Abilities.StateMachineVersion
         : followers.IsHeard(server) ? followers.Find(server)?.Abilities?.StateMachineVersion
         : null;
 }

@@ -3,7 +3,8 @@ using Akka.Event;
 using Raft.Actors.Dispatch;
 using Raft.Actors.Membership;
 using Raft.Actors.Model;
-using Raft.Actors.Node.Contracts;
+using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.State;
 using Raft.Actors.Protocol;
 using Raft.Actors.Replication;
 using Raft.Actors.Serialization;
@@ -15,7 +16,7 @@ namespace Raft.Actors.Node.Leading;
 /// the arithmetic is in <see cref="ConfigurationRules"/>, <see cref="QuorumHealth"/> and <see cref="CatchUp"/>.
 /// </summary>
 internal sealed class ConfigurationChanges(
-    ILeaderContext node, Leadership leadership, Followers followers, HandOver handOver, Intake intake, CommandTypes types)
+    NodeState state, Outbox outbox, Leadership leadership, Followers followers, HandOver handOver, Intake intake, CommandTypes types)
 {
     private PendingChange? _change;
 
@@ -27,12 +28,12 @@ internal sealed class ConfigurationChanges(
     /// majority that needs one of them (seeds 731001130, 731005064).
     /// </summary>
     public string? WhyNotNow =>
-        leadership.QuorumSilence > node.Settings.LeaderLeaseTimeout
-            ? $"no quorum has answered the leader for {node.Settings.LeaderLeaseTimeout.TotalSeconds:0.###} s; "
+        leadership.QuorumSilence > state.Settings.LeaderLeaseTimeout
+            ? $"no quorum has answered the leader for {state.Settings.LeaderLeaseTimeout.TotalSeconds:0.###} s; "
                 + "try again in a moment"
         : !leadership.Commitment.HasCommittedInTerm
-            ? $"the leader has not committed an entry of its term {node.Term} yet; try again in a moment"
-        : !node.Configurations.IsLatestCommitted ? $"the change of entry {node.Configurations.LatestIndex} is not committed yet"
+            ? $"the leader has not committed an entry of its term {state.Term} yet; try again in a moment"
+        : !state.Configurations.IsLatestCommitted ? $"the change of entry {state.Configurations.LatestIndex} is not committed yet"
         : _change is { } other ? InWords(other)
         : null;
 
@@ -47,30 +48,30 @@ internal sealed class ConfigurationChanges(
     {
         if (handOver.IsUnderWay)
         {
-            node.Tell(node.Sender, handOver.RefusalOfNewWork());
+            outbox.Reply(handOver.RefusalOfNewWork());
             return;
         }
 
         MakeWayFor(request);
         if ((WhyNotNow ?? WhyNoCompany(request)) is { } reason)
         {
-            node.Tell(node.Sender, new ConfigurationRefused(reason));
+            outbox.Reply(new ConfigurationRefused(reason));
             return;
         }
 
-        Begin(request, node.Sender, hasAnswered: false);
+        Begin(request, outbox.Sender, hasAnswered: false);
     }
 
     /// <summary>Appends another configuration, which counts at once.</summary>
     public void Append(Configuration next)
     {
-        node.Logger.Info("{0} changes the configuration in entry {1} to {2}", node.Name, node.Log.LastIndex + 1, next);
+        outbox.Logger.Info("{0} changes the configuration in entry {1} to {2}", state.Name, state.Log.LastIndex + 1, next);
         if (_change is { } change)
         {
-            change.Index = node.Log.LastIndex + 1;
+            change.Index = state.Log.LastIndex + 1;
         }
 
-        node.Append(intake.NewEntry(EntryKind.Configuration, ConfigurationCodec.Encode(next)));
+        state.Append(intake.NewEntry(EntryKind.Configuration, ConfigurationCodec.Encode(next)));
     }
 
     /// <summary>
@@ -96,21 +97,21 @@ internal sealed class ConfigurationChanges(
     /// </summary>
     public void PromoteWhenClose()
     {
-        if (_change is not { CatchUp: { } catchUp } change || !node.Configurations.IsLatestCommitted)
+        if (_change is not { CatchUp: { } catchUp } change || !state.Configurations.IsLatestCommitted)
         {
             return;
         }
 
-        var now = node.Now;
+        var now = state.Now;
         var server = change.Request.Server;
         var progress = followers.Find(server)?.Progress;
-        if (ConfigurationRules.Promote(node.Configuration, server, progress?.Journal ?? default) is not { } next)
+        if (ConfigurationRules.Promote(state.Configuration, server, progress?.Journal ?? default) is not { } next)
         {
             End(new ConfigurationRefused($"server {server} is not a nonvoter any more"));
         }
         else if (IsClose() && (change.Waits = WhyNotPromoted(server, change)) is null)
         {
-            node.Logger.Info("{0} promotes {1}, which has caught up in {2} rounds", node.Name, server, catchUp.Rounds);
+            outbox.Logger.Info("{0} promotes {1}, which has caught up in {2} rounds", state.Name, server, catchUp.Rounds);
             change.CatchUp = null;
             Append(next);
         }
@@ -126,16 +127,16 @@ internal sealed class ConfigurationChanges(
         }
 
         bool IsClose() =>
-            catchUp.IsClose(progress?.MatchIndex ?? 0, node.Log.LastIndex, now)
-            && (node.Configuration.Identity.IsNone || progress is { Journal.IsNone: false })
+            catchUp.IsClose(progress?.MatchIndex ?? 0, state.Log.LastIndex, now)
+            && (state.Configuration.Identity.IsNone || progress is { Journal.IsNone: false })
             && leadership.Lease.LastContact(server) is { } contact
-            && now - contact <= node.Settings.LeaderLeaseTimeout;
+            && now - contact <= state.Settings.LeaderLeaseTimeout;
     }
 
     /// <summary>The server that is to be added or to move has answered, or has not in time.</summary>
     public void OnServerProbed(ServerProbed probed)
     {
-        if (_change is not { Probe: { } probe } change || !probe.Equals(node.Sender))
+        if (_change is not { Probe: { } probe } change || !probe.Equals(outbox.Sender))
         {
             return;
         }
@@ -143,7 +144,7 @@ internal sealed class ConfigurationChanges(
         _change = null;
         if (handOver.IsUnderWay)
         {
-            node.Tell(change.Client, handOver.RefusalOfNewWork());
+            outbox.Tell(change.Client, handOver.RefusalOfNewWork());
         }
         else if (probed.HasAnswered)
         {
@@ -153,13 +154,13 @@ internal sealed class ConfigurationChanges(
         {
             var address = change.Request is AddVoter voter ? voter.Address : ((AddNonvoter)change.Request).Address;
             var server = change.Request.Server;
-            node.Logger.Warning(
-                "{0} leaves the configuration as it is: nobody answers at {1} as {2}", node.Name, address, server);
-            var waited = node.Settings.Membership.AnswerTimeout.TotalSeconds;
-            node.Tell(
+            outbox.Logger.Warning(
+                "{0} leaves the configuration as it is: nobody answers at {1} as {2}", state.Name, address, server);
+            var waited = state.Settings.Membership.AnswerTimeout.TotalSeconds;
+            outbox.Tell(
                 change.Client,
                 new ConfigurationRefused(
-                    $"nobody answers at {address} as server {server} of group '{node.Settings.Group}' within {waited:0.###} s. "
+                    $"nobody answers at {address} as server {server} of group '{state.Settings.Group}' within {waited:0.###} s. "
                     + "Is it running, under that id, and can the leader reach it? A server with another group's data does not "
                     + "answer either: its log says so. Force the change if the server is to be down"));
         }
@@ -176,7 +177,7 @@ internal sealed class ConfigurationChanges(
             GiveUpProbe(asked, new NotLeader(default, null));
         }
 
-        End(new LeadershipLost(Math.Max(_change?.Index ?? 0, node.Configurations.LatestIndex), leadership.Term));
+        End(new LeadershipLost(Math.Max(_change?.Index ?? 0, state.Configurations.LatestIndex), leadership.Term));
     }
 
     /// <summary>The node ends: says so.</summary>
@@ -198,7 +199,7 @@ internal sealed class ConfigurationChanges(
     {
         // Its server is given up, so that what it waits for is no reason to let it stay.
         if (request is RemoveServer && _change is { CatchUp: not null } abandoned && abandoned.Request.Server == request.Server
-            && node.Configurations.IsLatestCommitted)
+            && state.Configurations.IsLatestCommitted)
         {
             End(new ConfigurationRefused($"server {request.Server} was removed before it had caught up"));
         }
@@ -208,7 +209,7 @@ internal sealed class ConfigurationChanges(
             GiveUpProbe(asked, new ConfigurationRefused($"server {request.Server} was to be removed before it had answered"));
         }
 
-        if (_change is { CatchUp: not null } own && own.Client.IsNobody() && node.Configurations.IsLatestCommitted)
+        if (_change is { CatchUp: not null } own && own.Client.IsNobody() && state.Configurations.IsLatestCommitted)
         {
             // A lost journal's server, which the leader makes a voter again by itself, goes on afterwards.
             _change = null;
@@ -218,17 +219,17 @@ internal sealed class ConfigurationChanges(
     /// <summary>Begins a change, or asks its server first whether it is there.</summary>
     private void Begin(MembershipRequest request, IActorRef client, bool hasAnswered)
     {
-        var (configuration, latestIndex) = (node.Configuration, node.Configurations.LatestIndex);
+        var (configuration, latestIndex) = (state.Configuration, state.Configurations.LatestIndex);
         var step = ConfigurationRules.Step(configuration, latestIndex, request);
         if ((step.Refusal ?? (step.Next is { } result ? WhyNoMajority(request, result) : null)) is { } refusal)
         {
-            node.Tell(client, new ConfigurationRefused(refusal));
+            outbox.Tell(client, new ConfigurationRefused(refusal));
             return;
         }
 
         if (step is { Next: null, Promotes: false })
         {
-            node.Tell(client, new ConfigurationChanged(latestIndex, configuration));
+            outbox.Tell(client, new ConfigurationChanged(latestIndex, configuration));
             return;
         }
 
@@ -253,8 +254,8 @@ internal sealed class ConfigurationChanges(
 
     private void BeginCatchUp(PendingChange change)
     {
-        var timeout = (change.Request as AddVoter)?.CatchUpTimeout ?? node.Settings.Membership.CatchUpTimeout;
-        change.CatchUp = new CatchUp(node.Log.LastIndex, node.Now, node.Settings.ElectionTimeout, timeout);
+        var timeout = (change.Request as AddVoter)?.CatchUpTimeout ?? state.Settings.Membership.CatchUpTimeout;
+        change.CatchUp = new CatchUp(state.Log.LastIndex, state.Now, state.Settings.ElectionTimeout, timeout);
         _change = change;
         PromoteWhenClose();
     }
@@ -262,46 +263,46 @@ internal sealed class ConfigurationChanges(
     /// <summary>Why this server must not get company yet (<see cref="LoneBeginning"/>); null where it may.</summary>
     private string? WhyNoCompany(MembershipRequest request) =>
         request is AddVoter or AddNonvoter
-        && !node.Configuration.Contains(request.Server)
-        && node.Configuration.Servers is [var only] && only.Id == node.Self
-        && LoneBeginning.Why(node.Settings) is { } setting
+        && !state.Configuration.Contains(request.Server)
+        && state.Configuration.Servers is [var only] && only.Id == state.Self
+        && LoneBeginning.Why(state.Settings) is { } setting
             ? $"{setting}: if it lost its disk it would begin another group by itself. "
                 + "Name the servers to come too, or none, and restart it; its data stay as they are"
             : null;
 
     /// <summary>Why the change would leave no majority that follows; null where it would not, or is forced.</summary>
     private string? WhyNoMajority(MembershipRequest request, Configuration next) =>
-        request.Force ? null : QuorumHealth.WhyNot(node.Configuration, next, IsHealthy);
+        request.Force ? null : QuorumHealth.WhyNot(state.Configuration, next, IsHealthy);
 
     /// <summary>Whether a voter answers heartbeats with the journal that its vote belongs to. The leader hears itself.</summary>
     private bool IsHealthy(ServerId voter) =>
-        voter == node.Self
-            ? node.Configuration.Counts(node.Self, node.Journal)
+        voter == state.Self
+            ? state.Configuration.Counts(state.Self, state.Identity.Journal)
             : followers.Find(voter) is { } follower
-                && node.Configuration.Counts(voter, follower.KnownJournal)
+                && state.Configuration.Counts(voter, follower.KnownJournal)
                 && leadership.Lease.IsHeard(
-                    voter, hasConfirmed: followers.MatchOf(follower) > 0, node.Now, node.Settings.LeaderLeaseTimeout);
+                    voter, hasConfirmed: followers.MatchOf(follower) > 0, state.Now, state.Settings.LeaderLeaseTimeout);
 
     /// <summary>
     /// Whether the server has to answer before the configuration says where it is. A leader need not ask itself.
     /// </summary>
     private bool MustAnswerFirst(MembershipRequest request) =>
-        !request.Force && request is AddVoter or AddNonvoter && request.Server != node.Self;
+        !request.Force && request is AddVoter or AddNonvoter && request.Server != state.Self;
 
     /// <summary>Asks the server whether it is there. No other change is begun meanwhile.</summary>
     private void Probe(MembershipRequest request, IActorRef client, Server server)
     {
-        var (link, settings) = (followers.LinkTo(server), node.Settings);
+        var (link, settings) = (followers.LinkTo(server), state.Settings);
         var probe = Props.Create(() => new ProbeActor(link, settings.HeartbeatInterval, settings.Membership.AnswerTimeout));
         _change = new PendingChange(request, client)
         {
-            Probe = node.Spawn(probe.On(settings.Dispatcher), $"probe-{followers.NewName(server.Id)}"),
+            Probe = outbox.Spawn(probe.On(settings.Dispatcher), $"probe-{followers.NewName(server.Id)}"),
         };
     }
 
     private void GiveUpProbe(PendingChange change, IRaftReply answer)
     {
-        node.Stop(change.Probe!);
+        outbox.Stop(change.Probe!);
         End(answer);
     }
 
@@ -310,12 +311,12 @@ internal sealed class ConfigurationChanges(
     /// apply what it commits, or would have the leader refuse commands that the group uses.
     /// </summary>
     private string? WhyNotPromoted(ServerId server, PendingChange change) =>
-        followers.Find(server) is not { } follower || !(follower.AnsweredSentAt >= (change.CloseSince ??= node.Now))
+        followers.Find(server) is not { } follower || !(follower.AnsweredSentAt >= (change.CloseSince ??= state.Now))
             ? "it has not answered a heartbeat since it caught up"
         : follower.NotServing is { } reason ? $"it serves nobody: {reason}"
-        : (follower.Abilities?.StateMachineVersion ?? 0) < node.Configuration.StateMachineVersion
+        : (follower.Abilities?.StateMachineVersion ?? 0) < state.Configuration.StateMachineVersion
             ? $"its state machine supports version {follower.Abilities?.StateMachineVersion ?? 0}, "
-                + $"and the group's commands are of version {node.Configuration.StateMachineVersion}"
+                + $"and the group's commands are of version {state.Configuration.StateMachineVersion}"
         : follower.Abilities is { } abilities ? types.WhyNotAllRead(abilities, change)
         : null;
 
@@ -323,7 +324,7 @@ internal sealed class ConfigurationChanges(
     {
         if (_change is { } change)
         {
-            node.Tell(change.Client, answer);
+            outbox.Tell(change.Client, answer);
         }
 
         _change = null;

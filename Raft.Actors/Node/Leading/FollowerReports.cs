@@ -1,5 +1,7 @@
 using Raft.Actors.Model;
-using Raft.Actors.Node.Contracts;
+using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.Machine;
+using Raft.Actors.Node.State;
 using Raft.Actors.Observation;
 using Raft.Actors.Protocol;
 using Raft.Actors.Replication;
@@ -8,22 +10,22 @@ using Raft.Actors.Telemetry;
 namespace Raft.Actors.Node.Leading;
 
 /// <summary>What observers and operators hear of a leader's followers. Nothing here decides anything.</summary>
-internal sealed class FollowerReports(ILeaderContext node, Leadership leadership, Followers followers, Observing observing)
+internal sealed class FollowerReports(NodeState state, MachineState machine, Leadership leadership, Followers followers, Observing observing)
 {
     private readonly FollowerSilence _silence = new();
-    private readonly TimeSpan _since = node.Now;
+    private readonly TimeSpan _since = state.Now;
 
     /// <summary>
     /// Tells observers which followers have fallen silent, which answer again, and how far snapshots have come.
     /// </summary>
     public void OnTick()
     {
-        var (group, self, now) = (node.Settings.Group, node.Self, node.Now);
+        var (group, self, now) = (state.Settings.Group, state.Self, state.Now);
         _silence.Retain(follower => followers.Find(follower) is not null);
         foreach (var follower in followers.Present)
         {
             var id = follower.Server.Id;
-            switch (_silence.Look(id, leadership.Lease.LastContact(id), now, node.Settings.HeartbeatTimeout))
+            switch (_silence.Look(id, leadership.Lease.LastContact(id), now, state.Settings.HeartbeatTimeout))
             {
                 case { } silentFor when silentFor > TimeSpan.Zero:
                     observing.Tell(new HeartbeatFailed(group, self, id, silentFor));
@@ -43,7 +45,7 @@ internal sealed class FollowerReports(ILeaderContext node, Leadership leadership
 
         if (ServerMetrics.AreFollowersWatched)
         {
-            node.Metrics.Show(leadership.Term, [.. followers.Present.Select(SeenOf)]);
+            state.Metrics.Show(leadership.Term, [.. followers.Present.Select(SeenOf)]);
         }
     }
 
@@ -52,7 +54,7 @@ internal sealed class FollowerReports(ILeaderContext node, Leadership leadership
 
     private FollowerSeen SeenOf(FollowerActors follower) => new(
         follower.Server.Id,
-        Math.Max(0, node.Log.LastIndex - (follower.Progress?.MatchIndex ?? 0)),
+        Math.Max(0, state.Log.LastIndex - (follower.Progress?.MatchIndex ?? 0)),
         leadership.Lease.LastContact(follower.Server.Id) ?? _since);
 
     private FollowerStatus StatusOf(FollowerActors follower) => new(
@@ -60,10 +62,10 @@ internal sealed class FollowerReports(ILeaderContext node, Leadership leadership
         follower.Progress?.State ?? ProgressState.Probe,
         follower.Progress?.MatchIndex ?? 0,
         follower.Progress?.NextIndex ?? leadership.Commitment.StartIndex,
-        leadership.Lease.LastContact(follower.Server.Id) is { } contact ? node.Now - contact : null)
+        leadership.Lease.LastContact(follower.Server.Id) is { } contact ? state.Now - contact : null)
     {
         Transfer = follower.Transfer?.Progress,
         Software = follower.Abilities?.Software,
-        LacksTypes = follower.Abilities is { } abilities ? node.Abilities.Types.Count(type => !abilities.Reads(type)) : 0,
+        LacksTypes = follower.Abilities is { } abilities ? machine.Version.Abilities.Types.Count(type => !abilities.Reads(type)) : 0,
     };
 }

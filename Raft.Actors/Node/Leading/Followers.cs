@@ -2,7 +2,8 @@ using Akka.Actor;
 using Akka.Event;
 using Raft.Actors.Dispatch;
 using Raft.Actors.Model;
-using Raft.Actors.Node.Contracts;
+using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.State;
 using Raft.Actors.Replication;
 
 namespace Raft.Actors.Node.Leading;
@@ -11,7 +12,7 @@ namespace Raft.Actors.Node.Leading;
 /// A leader's followers: an actor that replicates and one that sends heartbeats for each, from the term's start to its
 /// end.
 /// </summary>
-internal sealed class Followers(ILeaderContext node, Leadership leadership)
+internal sealed class Followers(NodeState state, Outbox outbox, Leadership leadership)
 {
     private readonly List<FollowerActors> _present = [];
     private readonly List<FollowerActors> _leaving = [];
@@ -28,15 +29,15 @@ internal sealed class Followers(ILeaderContext node, Leadership leadership)
     public FollowerActors? Find(ServerId follower) => _present.Find(known => known.Server.Id == follower);
 
     /// <summary>
-    /// A name for a follower's actor that no other has had and nobody can guess (<see cref="Questions.AnswerBox"/>).
+    /// A name for a follower's actor that no other has had and nobody can guess (<see cref="AnswerBox"/>).
     /// </summary>
-    public string NewName(ServerId follower) => $"{follower}-{node.NewSecret()}-{leadership.Term}";
+    public string NewName(ServerId follower) => $"{follower}-{outbox.NewSecret()}-{leadership.Term}";
 
     /// <summary>The connection to a server in this term.</summary>
     public FollowerLink LinkTo(Server server) =>
-        new(node.Settings.Group, node.Self, server.Id, leadership.Term, node.Resolve(server))
+        new(state.Settings.Group, state.Self, server.Id, leadership.Term, outbox.Resolve(server))
         {
-            Identity = node.IdentityTo(server.Id),
+            Identity = state.Identity.To(server.Id),
         };
 
     /// <summary>
@@ -44,20 +45,20 @@ internal sealed class Followers(ILeaderContext node, Leadership leadership)
     /// configuration knows.
     /// </summary>
     public long MatchOf(FollowerActors follower) =>
-        follower.Progress is { } progress && node.Configuration.Counts(follower.Server.Id, progress.Journal)
+        follower.Progress is { } progress && state.Configuration.Counts(follower.Server.Id, progress.Journal)
             ? progress.MatchIndex
             : 0;
 
     /// <summary>Whether a server has answered a heartbeat of late, with whatever journal.</summary>
     public bool IsHeard(ServerId server) =>
-        Find(server)?.HeardAt is { } heardAt && node.Now - heardAt <= node.Settings.LeaderLeaseTimeout;
+        Find(server)?.HeardAt is { } heardAt && state.Now - heardAt <= state.Settings.LeaderLeaseTimeout;
 
     /// <summary>Starts the actors of members that have none yet.</summary>
     public void Start()
     {
-        foreach (var server in node.Configuration.Servers)
+        foreach (var server in state.Configuration.Servers)
         {
-            if (server.Id != node.Self && Find(server.Id) is null)
+            if (server.Id != state.Self && Find(server.Id) is null)
             {
                 _present.Add(Start(server));
             }
@@ -69,20 +70,20 @@ internal sealed class Followers(ILeaderContext node, Leadership leadership)
         var link = LinkTo(server);
 
         // Akka.NET compiles whatever is computed inside of the expression, each time.
-        var (settings, random) = (node.Settings, new Random(node.Random.Next()));
-        var log = new LogAdvanced(node.Log.View, node.CommitIndex, node.Log.Skips.All);
+        var (settings, random) = (state.Settings, new Random(state.Random.Next()));
+        var log = new LogAdvanced(state.Log.View, state.CommitIndex, state.Log.Skips.All);
         var (last, interval, timeout) = (log.Log.LastIndex, settings.HeartbeatInterval, settings.HeartbeatTimeout);
         var replicator = Props.Create(() => new ReplicatorActor(link, settings, random, log, last));
         var heartbeat = Props.Create(() => new HeartbeatActor(link, interval, timeout));
         var name = NewName(server.Id);
         var follower = new FollowerActors(
             server,
-            node.Spawn(replicator.On(settings.Dispatcher), $"replicator-{name}"),
-            node.Spawn(heartbeat.On(settings.Dispatcher), $"heartbeat-{name}"));
+            outbox.Spawn(replicator.On(settings.Dispatcher), $"replicator-{name}"),
+            outbox.Spawn(heartbeat.On(settings.Dispatcher), $"heartbeat-{name}"));
         if (_round > 0)
         {
             // Those who read now wait for this server too, if it votes.
-            node.Tell(follower.Heartbeat, new BeginRound(_round));
+            outbox.Tell(follower.Heartbeat, new BeginRound(_round));
         }
 
         return follower;
@@ -111,12 +112,12 @@ internal sealed class Followers(ILeaderContext node, Leadership leadership)
     {
         foreach (var follower in _present.ToArray())
         {
-            if (node.Configuration.Find(follower.Server.Id) is not { } server)
+            if (state.Configuration.Find(follower.Server.Id) is not { } server)
             {
                 _present.Remove(follower);
                 _leaving.Add(follower);
-                follower.RemovedAt = node.Configurations.LatestIndex;
-                node.Tell(follower.Replicator, new FinishAt(follower.RemovedAt));
+                follower.RemovedAt = state.Configurations.LatestIndex;
+                outbox.Tell(follower.Replicator, new FinishAt(follower.RemovedAt));
             }
             else if (server.Address != follower.Server.Address)
             {
@@ -129,7 +130,7 @@ internal sealed class Followers(ILeaderContext node, Leadership leadership)
             }
         }
 
-        foreach (var returned in _leaving.Where(leaving => node.Configuration.Contains(leaving.Server.Id)).ToArray())
+        foreach (var returned in _leaving.Where(leaving => state.Configuration.Contains(leaving.Server.Id)).ToArray())
         {
             LetGo(returned.Server.Id);
         }
@@ -142,11 +143,11 @@ internal sealed class Followers(ILeaderContext node, Leadership leadership)
     {
         foreach (var leaving in _leaving.ToArray())
         {
-            if (leaving.LeavesUntil is null && leaving.RemovedAt <= node.CommitIndex)
+            if (leaving.LeavesUntil is null && leaving.RemovedAt <= state.CommitIndex)
             {
-                leaving.LeavesUntil = node.Now + node.Settings.ElectionTimeout;
+                leaving.LeavesUntil = state.Now + state.Settings.ElectionTimeout;
             }
-            else if (leaving.LeavesUntil <= node.Now)
+            else if (leaving.LeavesUntil <= state.Now)
             {
                 LetGo(leaving.Server.Id);
             }
@@ -169,21 +170,21 @@ internal sealed class Followers(ILeaderContext node, Leadership leadership)
     /// </summary>
     public void Publish()
     {
-        var log = node.Log.View;
-        if (_published is { } published && ReferenceEquals(published.Log, log) && published.CommitIndex == node.CommitIndex)
+        var log = state.Log.View;
+        if (_published is { } published && ReferenceEquals(published.Log, log) && published.CommitIndex == state.CommitIndex)
         {
             return;
         }
 
-        _published = new LogAdvanced(log, node.CommitIndex, node.Log.Skips.All);
+        _published = new LogAdvanced(log, state.CommitIndex, state.Log.Skips.All);
         foreach (var follower in _present)
         {
-            node.Tell(follower.Replicator, _published);
+            outbox.Tell(follower.Replicator, _published);
         }
 
         foreach (var leaving in _leaving)
         {
-            node.Tell(leaving.Replicator, _published);
+            outbox.Tell(leaving.Replicator, _published);
         }
     }
 
@@ -194,20 +195,20 @@ internal sealed class Followers(ILeaderContext node, Leadership leadership)
         var begin = new BeginRound(round);
         foreach (var follower in _present)
         {
-            node.Tell(follower.Heartbeat, begin);
+            outbox.Tell(follower.Heartbeat, begin);
         }
     }
 
     /// <summary>A follower that was silent answers again: what waits for it need not wait any longer.</summary>
     public void OnReturned(FollowerReturned returned)
     {
-        node.Logger.Info("{0} hears from {1} again after {2}", node.Name, returned.Follower, returned.SilentFor);
+        outbox.Logger.Info("{0} hears from {1} again after {2}", state.Name, returned.Follower, returned.SilentFor);
         if (Find(returned.Follower) is { } follower)
         {
-            node.Tell(follower.Replicator, returned);
+            outbox.Tell(follower.Replicator, returned);
             if (follower.Transfer is { } transfer)
             {
-                node.Tell(transfer.Sender, returned);
+                outbox.Tell(transfer.Sender, returned);
             }
         }
     }
@@ -215,20 +216,20 @@ internal sealed class Followers(ILeaderContext node, Leadership leadership)
     /// <summary>Heartbeats go on at another pace.</summary>
     public void SetPace()
     {
-        var pace = new HeartbeatPace(node.Settings.HeartbeatInterval, node.Settings.HeartbeatTimeout);
+        var pace = new HeartbeatPace(state.Settings.HeartbeatInterval, state.Settings.HeartbeatTimeout);
         foreach (var follower in _present.Concat(_leaving))
         {
-            node.Tell(follower.Heartbeat, pace);
+            outbox.Tell(follower.Heartbeat, pace);
         }
     }
 
     private void Stop(FollowerActors follower)
     {
-        node.Stop(follower.Replicator);
-        node.Stop(follower.Heartbeat);
+        outbox.Stop(follower.Replicator);
+        outbox.Stop(follower.Heartbeat);
         if (follower.Transfer is { } transfer)
         {
-            node.Stop(transfer.Sender);
+            outbox.Stop(transfer.Sender);
         }
     }
 }

@@ -1,7 +1,8 @@
 using Akka.Actor;
 using Raft.Actors.Elections;
 using Raft.Actors.Model;
-using Raft.Actors.Node.Contracts;
+using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.State;
 using Raft.Actors.Protocol;
 
 namespace Raft.Actors.Node.Leading;
@@ -10,12 +11,12 @@ namespace Raft.Actors.Node.Leading;
 /// A hand-over of leadership to another server (dissertation 3.10), from its start until the client knows how it ended.
 /// It outlives the leadership: who leads next is known only afterwards.
 /// </summary>
-internal sealed class HandOver(INodeContext node)
+internal sealed class HandOver(NodeState state, Outbox outbox)
 {
     private LeadershipTransfer? _current;
 
     /// <summary>Whether this leader takes nothing new because another is about to lead.</summary>
-    public bool IsUnderWay => node.Role == RaftRole.Leader && _current?.Term == node.Term;
+    public bool IsUnderWay => state.Role == RaftRole.Leader && _current?.Term == state.Term;
 
     /// <summary>Whether the node stops once another server leads.</summary>
     public bool ShutsDownNext { get; private set; }
@@ -36,8 +37,8 @@ internal sealed class HandOver(INodeContext node)
     /// <summary>Leadership of this term is about to go to another server.</summary>
     public void Begin(ServerId to, IActorRef? client)
     {
-        _current = new LeadershipTransfer(to, client, node.Term);
-        node.Timers.StartSingleTimer(NodeTick.Transfer, NodeTick.Transfer, node.Settings.ElectionTimeout);
+        _current = new LeadershipTransfer(to, client, state.Term);
+        outbox.Timers.StartSingleTimer(NodeTick.Transfer, NodeTick.Transfer, state.Settings.ElectionTimeout);
     }
 
     /// <summary>The successor is told to call for an election: it may come to lead at any time from now on.</summary>
@@ -48,15 +49,15 @@ internal sealed class HandOver(INodeContext node)
     /// </summary>
     public void OnLeadershipMoved()
     {
-        if (_current is { } current && node.Role != RaftRole.Leader && !node.LeaderId.IsNone && node.Term > current.Term)
+        if (_current is { } current && state.Role != RaftRole.Leader && !state.Leader.Id.IsNone && state.Term > current.Term)
         {
-            End(new LeadershipTransferred(node.LeaderId, node.Term));
+            End(new LeadershipTransferred(state.Leader.Id, state.Term));
         }
 
-        if (ShutsDownNext && node.Role != RaftRole.Leader)
+        if (ShutsDownNext && state.Role != RaftRole.Leader)
         {
             // After what is being handled: the vote that ended the leadership is still to be given.
-            node.TellSelf(NodeTick.ShutDown);
+            outbox.Tell(outbox.Self, NodeTick.ShutDown);
         }
     }
 
@@ -77,10 +78,10 @@ internal sealed class HandOver(INodeContext node)
     {
         if (_current?.Client is { } client)
         {
-            node.Tell(client, answer);
+            outbox.Tell(client, answer);
         }
 
         _current = null;
-        node.Timers.Cancel(NodeTick.Transfer);
+        outbox.Timers.Cancel(NodeTick.Transfer);
     }
 }

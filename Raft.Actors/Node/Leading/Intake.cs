@@ -1,6 +1,8 @@
 using Akka.Actor;
 using Raft.Actors.Model;
-using Raft.Actors.Node.Contracts;
+using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.Machine;
+using Raft.Actors.Node.State;
 using Raft.Actors.Protocol;
 using Raft.Actors.Serialization;
 using Raft.Actors.Sessions;
@@ -10,7 +12,7 @@ namespace Raft.Actors.Node.Leading;
 
 /// <summary>What a leader takes in: each request becomes an entry, waits for room, or is refused.</summary>
 internal sealed class Intake(
-    ILeaderContext node, Leadership leadership, ProposalQueue proposals, CommandTypes types, CommandVersion version)
+    NodeState state, Outbox outbox, MachineState machine, Leadership leadership, ProposalQueue proposals, CommandTypes types, CommandVersion version)
 {
     // Longer waits are cut to this: a client's number must not overflow the clock.
     private static readonly TimeSpan MaxEnqueueTimeout = TimeSpan.FromDays(1);
@@ -24,30 +26,30 @@ internal sealed class Intake(
         EncodedPayload data;
         try
         {
-            data = node.Codec.EncodeReadable(apply.Command);
+            data = machine.Codec.EncodeReadable(apply.Command);
         }
         catch (PayloadException unfit)
         {
-            Refuse(node.Sender, Carriage.RefusalOf(node, unfit));
+            Refuse(outbox.Sender, Carriage.RefusalOf(state, unfit));
             return;
         }
 
         var size = (long)data.Length + apply.Extensions.Length;
         if (data.Format == PayloadFormat.Null)
         {
-            Refuse(node.Sender, new InvalidRequest("a command may not be null"));
+            Refuse(outbox.Sender, new InvalidRequest("a command may not be null"));
         }
-        else if (size > node.Settings.Intake.MaxCommandBytes)
+        else if (size > state.Settings.Intake.MaxCommandBytes)
         {
-            Refuse(node.Sender, new TooLarge(size, node.Settings.Intake.MaxCommandBytes));
+            Refuse(outbox.Sender, new TooLarge(size, state.Settings.Intake.MaxCommandBytes));
         }
         else if (apply.Session?.Flaw is { } flaw)
         {
-            Refuse(node.Sender, new InvalidRequest(flaw));
+            Refuse(outbox.Sender, new InvalidRequest(flaw));
         }
         else
         {
-            var proposal = new Proposal(EntryKind.Command, data, apply.Extensions, node.Sender)
+            var proposal = new Proposal(EntryKind.Command, data, apply.Extensions, outbox.Sender)
             {
                 Session = apply.Session,
                 MinimumVersion = apply.MinimumVersion,
@@ -59,7 +61,7 @@ internal sealed class Intake(
 
     /// <summary>A barrier: answered once everything before it is applied.</summary>
     public void Propose(ApplyBarrier barrier) =>
-        Propose(new Proposal(EntryKind.Barrier, EncodedPayload.None, default, node.Sender), barrier.EnqueueTimeout);
+        Propose(new Proposal(EntryKind.Barrier, EncodedPayload.None, default, outbox.Sender), barrier.EnqueueTimeout);
 
     /// <summary>A client's session begins, goes on or ends. How long it lives is decided where the log is applied.</summary>
     public void ProposeSession(IRaftRequest request)
@@ -67,8 +69,8 @@ internal sealed class Intake(
         switch (request)
         {
             case RegisterSession register:
-                var limits = SessionLimits.Of(node.Settings.Sessions).Encode();
-                Propose(new Proposal(EntryKind.RegisterSession, limits, default, node.Sender), register.EnqueueTimeout);
+                var limits = SessionLimits.Of(state.Settings.Sessions).Encode();
+                Propose(new Proposal(EntryKind.RegisterSession, limits, default, outbox.Sender), register.EnqueueTimeout);
                 break;
             case KeepSessionAlive { SessionId: > 0, LowestUnanswered: > 0 } keep:
                 var lowest = keep.LowestUnanswered;
@@ -78,7 +80,7 @@ internal sealed class Intake(
                 ProposeSession(EntryKind.CloseSession, new CommandSession(close.SessionId, 1, 1));
                 break;
             default:
-                Refuse(node.Sender, new InvalidRequest($"{request} names no session"));
+                Refuse(outbox.Sender, new InvalidRequest($"{request} names no session"));
                 break;
         }
     }
@@ -88,26 +90,26 @@ internal sealed class Intake(
     /// <param name="enqueueTimeout">How long it may wait; null: as long as the settings say.</param>
     public void Propose(Proposal proposal, TimeSpan? enqueueTimeout)
     {
-        var timeout = enqueueTimeout ?? node.Settings.Intake.EnqueueTimeout;
+        var timeout = enqueueTimeout ?? state.Settings.Intake.EnqueueTimeout;
         timeout = timeout < MaxEnqueueTimeout ? timeout : MaxEnqueueTimeout;
-        if (proposals.HasRoomFor(proposal) && !node.IsLogFull && KnowsReaders(proposal))
+        if (proposals.HasRoomFor(proposal) && !state.IsLogFull && KnowsReaders(proposal))
         {
             Accept(proposal);
         }
-        else if (timeout > TimeSpan.Zero && proposals.TryWait(proposal, node.Now, timeout))
+        else if (timeout > TimeSpan.Zero && proposals.TryWait(proposal, state.Now, timeout))
         {
             _waitsForReaders |= !KnowsReaders(proposal);
-            WatchDeadline(node.Now + timeout);
+            WatchDeadline(state.Now + timeout);
         }
         else if (!KnowsReaders(proposal))
         {
             Refuse(
                 proposal.Client,
-                new Unavailable($"leader {node.Self} has not heard yet which types the others read; try again in a moment"));
+                new Unavailable($"leader {state.Self} has not heard yet which types the others read; try again in a moment"));
         }
         else
         {
-            Refuse(proposal.Client, new Overloaded(proposals.InFlight, proposals.RetryAfter(node.Now)));
+            Refuse(proposal.Client, new Overloaded(proposals.InFlight, proposals.RetryAfter(state.Now)));
         }
     }
 
@@ -121,27 +123,27 @@ internal sealed class Intake(
         }
 
         var entry = NewEntry(proposal.Kind, proposal.Data, proposal.Extensions, proposal.Session);
-        proposals.Accept(entry.Index, proposal, node.Now);
+        proposals.Accept(entry.Index, proposal, state.Now);
         if (proposal.TraceParent is not { } cause)
         {
-            node.Append(entry);
+            state.Append(entry);
             return;
         }
 
-        var since = node.Now;
-        node.Append(entry with { TraceParent = cause });
-        node.WhenDurable(() => node.Metrics.Trace("raft.journal", cause, since));
+        var since = state.Now;
+        state.Append(entry with { TraceParent = cause });
+        state.Journal.WhenDurable(() => state.Metrics.Trace("raft.journal", cause, since));
     }
 
     /// <summary>The next entry of the log.</summary>
     public LogEntry NewEntry(
         EntryKind kind, EncodedPayload data, ReadOnlyMemory<byte> extensions = default, CommandSession? session = null) =>
-        new(node.Log.LastIndex + 1, node.Term, kind, data, extensions, leadership.Stamp) { Session = session };
+        new(state.Log.LastIndex + 1, state.Term, kind, data, extensions, leadership.Stamp) { Session = session };
 
     /// <summary>Room was made: proposals that wait come in, in their order.</summary>
     public void AcceptWaiting()
     {
-        while (node.Role == RaftRole.Leader && !node.IsLogFull && (!_waitsForReaders || leadership.HasHeardQuorum)
+        while (state.Role == RaftRole.Leader && !state.IsLogFull && (!_waitsForReaders || leadership.HasHeardQuorum)
             && proposals.TryTakeWaiting(out var proposal))
         {
             Accept(proposal);
@@ -151,7 +153,7 @@ internal sealed class Intake(
     /// <summary>Proposals may have waited too long.</summary>
     public void OnDeadline()
     {
-        foreach (var (client, waited) in proposals.TakeExpired(node.Now))
+        foreach (var (client, waited) in proposals.TakeExpired(state.Now))
         {
             Refuse(client, new EnqueueTimedOut(waited));
         }
@@ -167,23 +169,23 @@ internal sealed class Intake(
     /// <summary>Tells a client that its request becomes no entry.</summary>
     public void Refuse(IActorRef client, RaftFailure reason)
     {
-        node.Metrics.Refused(reason);
-        node.Tell(client, reason);
+        state.Metrics.Refused(reason);
+        outbox.Tell(client, reason);
     }
 
     private void ProposeSession(EntryKind kind, CommandSession session) =>
-        Propose(new Proposal(kind, EncodedPayload.None, default, node.Sender) { Session = session }, enqueueTimeout: null);
+        Propose(new Proposal(kind, EncodedPayload.None, default, outbox.Sender) { Session = session }, enqueueTimeout: null);
 
     private bool KnowsReaders(Proposal proposal) => !proposal.Data.IsObject || leadership.HasHeardQuorum;
 
     /// <summary>Sets the timer for the earliest deadline of the proposals that wait.</summary>
     private void WatchDeadline(TimeSpan deadline)
     {
-        if (!node.Timers.IsTimerActive(NodeTick.EnqueueDeadline) || deadline < _deadline)
+        if (!outbox.Timers.IsTimerActive(NodeTick.EnqueueDeadline) || deadline < _deadline)
         {
             _deadline = deadline;
-            var remaining = deadline - node.Now;
-            node.Timers.StartSingleTimer(
+            var remaining = deadline - state.Now;
+            outbox.Timers.StartSingleTimer(
                 NodeTick.EnqueueDeadline,
                 NodeTick.EnqueueDeadline,
                 remaining > TimeSpan.Zero ? remaining : TimeSpan.FromMilliseconds(1));

@@ -1,6 +1,7 @@
 using Raft.Actors.Model;
-using Raft.Actors.Node.Contracts;
+using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Machine;
+using Raft.Actors.Node.State;
 using Raft.Actors.Protocol;
 using Raft.Actors.Replication;
 
@@ -11,9 +12,9 @@ namespace Raft.Actors.Node.Leading;
 /// The state machine is sent everything up to the commit index before a query, and so answers after it.
 /// </summary>
 internal sealed class LeaderReads(
-    ILeaderContext node, Leadership leadership, Followers followers, HandOver handOver, OwnState state)
+    NodeState state, Outbox outbox, Leadership leadership, Followers followers, HandOver handOver, MachineState machine)
 {
-    private readonly ReadIndexQueue<PendingRead> _waiting = new(node.Self);
+    private readonly ReadIndexQueue<PendingRead> _waiting = new(state.Self);
 
     /// <summary>The reads that wait for this leader to be confirmed.</summary>
     public int Count => _waiting.Count;
@@ -24,19 +25,19 @@ internal sealed class LeaderReads(
     /// leader cannot know when they were answered.
     /// </summary>
     private bool HasLease =>
-        node.Settings.Reads.Lease
+        state.Settings.Reads.Lease
         && leadership.Commitment.HasCommittedInTerm
         && !handOver.IsUnderWay
         && !leadership.HasToldSuccessor
         && leadership.ConfirmedAt is { } confirmed
-        && node.Now - confirmed < node.Settings.ReadLease;
+        && state.Now - confirmed < state.Settings.ReadLease;
 
     /// <summary>
     /// How old this leader's knowledge of the log may be: it was certainly the leader that long ago. Null where it does
     /// not know.
     /// </summary>
     private TimeSpan? Staleness =>
-        leadership.Commitment.HasCommittedInTerm && leadership.ConfirmedAt is { } confirmed ? node.Now - confirmed : null;
+        leadership.Commitment.HasCommittedInTerm && leadership.ConfirmedAt is { } confirmed ? state.Now - confirmed : null;
 
     /// <summary>
     /// Whether reads wait for a round, and the one before is over. One round is under way at a time; reads that come
@@ -44,16 +45,16 @@ internal sealed class LeaderReads(
     /// would tell.
     /// </summary>
     private bool IsRoundDue =>
-        leadership.Commitment.HasCommittedInTerm && _waiting.NeedsRound && _waiting.IsConfirmed(node.Configuration.Voters);
+        leadership.Commitment.HasCommittedInTerm && _waiting.NeedsRound && _waiting.IsConfirmed(state.Configuration.Voters);
 
     /// <summary>A client reads.</summary>
     public void Answer(Read read, PendingRead pending)
     {
         if (read.Consistency == ReadConsistency.Lease && HasLease)
         {
-            state.Answer(read.Query, node.Sender);
+            machine.Answer(read.Query, outbox.Sender);
         }
-        else if (pending.MaxStaleness is null || !state.TryAnswerBounded(pending, Staleness))
+        else if (pending.MaxStaleness is null || !machine.TryAnswerBounded(pending, Staleness))
         {
             Confirm(pending);
         }
@@ -65,18 +66,18 @@ internal sealed class LeaderReads(
     /// </summary>
     public void OnRequestReadIndex(RequestReadIndex asked)
     {
-        if (_waiting.Count < node.Settings.Intake.MaxReadsWaiting)
+        if (_waiting.Count < state.Settings.Intake.MaxReadsWaiting)
         {
-            Confirm(new PendingRead(null, node.Sender, node.Now, node.Now + node.Settings.Reads.Timeout) { Asked = asked });
+            Confirm(new PendingRead(null, outbox.Sender, state.Now, state.Now + state.Settings.Reads.Timeout) { Asked = asked });
         }
     }
 
     /// <summary>Answers a read once a quorum has confirmed that this server still leads.</summary>
     public void Confirm(PendingRead read)
     {
-        if (_waiting.Count >= node.Settings.Intake.MaxReadsWaiting)
+        if (_waiting.Count >= state.Settings.Intake.MaxReadsWaiting)
         {
-            node.Tell(read.Client, new Overloaded(_waiting.Count, PendingRead.RetryAfter));
+            outbox.Tell(read.Client, new Overloaded(_waiting.Count, PendingRead.RetryAfter));
             return;
         }
 
@@ -115,10 +116,10 @@ internal sealed class LeaderReads(
     /// <summary>Answers the reads whose round a quorum has confirmed.</summary>
     public void AnswerConfirmed()
     {
-        var confirmed = _waiting.TakeConfirmed(node.Configuration.Voters);
+        var confirmed = _waiting.TakeConfirmed(state.Configuration.Voters);
         if (confirmed.Count > 0)
         {
-            state.Answer(confirmed, Staleness);
+            machine.Answer(confirmed, Staleness);
         }
 
         RequestRoundIfDue();
@@ -127,7 +128,7 @@ internal sealed class LeaderReads(
     /// <summary>Gives up the reads that have waited too long.</summary>
     public void GiveUpLate()
     {
-        var now = node.Now;
+        var now = state.Now;
         foreach (var read in _waiting.TakeWhere(read => read.Deadline <= now))
         {
             Refuse(read, new ReadTimedOut(now - read.Since));
@@ -148,7 +149,7 @@ internal sealed class LeaderReads(
     {
         if (read.Asked is null)
         {
-            node.Tell(read.Client, reason);
+            outbox.Tell(read.Client, reason);
         }
     }
 
@@ -160,7 +161,7 @@ internal sealed class LeaderReads(
     {
         if (IsRoundDue)
         {
-            node.RequestFlush();
+            state.Above.RequestFlush();
         }
     }
 }

@@ -1,5 +1,6 @@
-using Raft.Actors.Node.Contracts;
+using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Machine;
+using Raft.Actors.Node.State;
 using Raft.Actors.Protocol;
 using Raft.Actors.Replication;
 
@@ -7,23 +8,23 @@ namespace Raft.Actors.Node.Leading;
 
 /// <summary>What clients ask of a leader: what each request becomes, and when it is refused at once.</summary>
 internal sealed class LeaderRequests(
-    ILeaderContext node, Leadership leadership, Followers followers, HandOver handOver, Intake intake, LeaderReads reads,
-    RestoreRequests restores, OwnState state)
+    NodeState state, Outbox outbox, Leadership leadership, Followers followers, HandOver handOver, Intake intake, LeaderReads reads,
+    RestoreRequests restores, MachineState machine)
 {
-    private readonly SkipRequests _skips = new(node, leadership, followers, intake, state);
+    private readonly SkipRequests _skips = new(state, outbox, leadership, followers, intake, machine);
 
     /// <summary>A request that only a leader answers.</summary>
     public void On(IRaftRequest request)
     {
         if (handOver.IsUnderWay && request is IEntryRequest)
         {
-            intake.Refuse(node.Sender, handOver.RefusalOfNewWork());
+            intake.Refuse(outbox.Sender, handOver.RefusalOfNewWork());
             return;
         }
 
-        if (node.StoppedInWords is { } stopped && request is not (SkipEntry or VerifyLeader))
+        if (machine.StoppedInWords is { } stopped && request is not (SkipEntry or VerifyLeader))
         {
-            node.Tell(node.Sender, new Unavailable(stopped));
+            outbox.Reply(new Unavailable(stopped));
             return;
         }
 
@@ -45,26 +46,26 @@ internal sealed class LeaderRequests(
                 _skips.On(skip);
                 break;
             case VerifyLeader:
-                reads.Confirm(new PendingRead(null, node.Sender, node.Now, node.Now + node.Settings.Reads.Timeout));
+                reads.Confirm(new PendingRead(null, outbox.Sender, state.Now, state.Now + state.Settings.Reads.Timeout));
                 break;
             case Read read:
                 On(read);
                 break;
             default:
-                node.Tell(node.Sender, new InvalidRequest($"a leader does nothing with {request.GetType().Name}"));
+                outbox.Reply(new InvalidRequest($"a leader does nothing with {request.GetType().Name}"));
                 break;
         }
     }
 
     private void On(Read read)
     {
-        if (Carriage.WhyNot(node, read) is { } unfit)
+        if (Carriage.WhyNot(state, machine.Codec, read) is { } unfit)
         {
-            node.Tell(node.Sender, unfit);
+            outbox.Reply(unfit);
         }
         else
         {
-            reads.Answer(read, PendingRead.Of(read, node.Sender, node.Now, node.Settings.Reads));
+            reads.Answer(read, PendingRead.Of(read, outbox.Sender, state.Now, state.Settings.Reads));
         }
     }
 }

@@ -1,9 +1,11 @@
 using Akka.Event;
 using Raft.Actors.Applying;
 using Raft.Actors.Model;
-using Raft.Actors.Node.Contracts;
+using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.Identity;
 using Raft.Actors.Node.Machine;
 using Raft.Actors.Node.Snapshotting;
+using Raft.Actors.Node.State;
 using Raft.Actors.Protocol;
 using Raft.Actors.Replication;
 using Raft.Actors.Snapshots;
@@ -16,7 +18,8 @@ namespace Raft.Actors.Node.Leading;
 /// </summary>
 internal sealed class LeaderRole : ILeading
 {
-    private readonly ILeaderContext _node;
+    private readonly NodeState _state;
+    private readonly Outbox _outbox;
     private readonly ProposalQueue _proposals;
     private readonly HandOver _handOver;
     private readonly Leadership _leadership;
@@ -30,23 +33,23 @@ internal sealed class LeaderRole : ILeading
 
     /// <summary>A server was elected: its next entry is the first of its term.</summary>
     public LeaderRole(
-        ILeaderContext node, ProposalQueue proposals, HandOver handOver, RestoreRequests restores,
-        OwnState state, LocalSnapshots snapshots, Observing observing)
+        NodeState state, Outbox outbox, ProposalQueue proposals, HandOver handOver, RestoreRequests restores,
+        MachineState machine, LocalSnapshots snapshots, Observing observing, DateTimeOffset wallClock)
     {
-        (_node, _proposals, _handOver) = (node, proposals, handOver);
-        _leadership = new Leadership(node);
-        _lastTick = node.Now;
-        Followers = new Followers(node, _leadership);
-        Reads = new LeaderReads(node, _leadership, Followers, handOver, state);
-        _version = new CommandVersion(node, Followers);
-        var types = new CommandTypes(node, Followers);
-        Intake = new Intake(node, _leadership, proposals, types, _version);
-        _requests = new LeaderRequests(node, _leadership, Followers, handOver, Intake, Reads, restores, state);
-        _changes = new ConfigurationChanges(node, _leadership, Followers, handOver, Intake, types);
-        _journals = new MemberJournals(node, Followers, _changes);
-        Succession = new Succession(node, _leadership, Followers, handOver, proposals);
-        Transfers = new SnapshotTransfers(node, _leadership, Followers, snapshots, observing);
-        _reports = new FollowerReports(node, _leadership, Followers, observing);
+        (_state, _outbox, _proposals, _handOver) = (state, outbox, proposals, handOver);
+        _leadership = new Leadership(state, wallClock);
+        _lastTick = state.Now;
+        Followers = new Followers(state, outbox, _leadership);
+        Reads = new LeaderReads(state, outbox, _leadership, Followers, handOver, machine);
+        _version = new CommandVersion(state, outbox, machine, Followers);
+        var types = new CommandTypes(state, machine, Followers);
+        Intake = new Intake(state, outbox, machine, _leadership, proposals, types, _version);
+        _requests = new LeaderRequests(state, outbox, _leadership, Followers, handOver, Intake, Reads, restores, machine);
+        _changes = new ConfigurationChanges(state, outbox, _leadership, Followers, handOver, Intake, types);
+        _journals = new MemberJournals(state, outbox, Followers, _changes);
+        Succession = new Succession(state, outbox, machine, _leadership, Followers, handOver, proposals);
+        Transfers = new SnapshotTransfers(state, outbox, _leadership, Followers, snapshots, observing);
+        _reports = new FollowerReports(state, machine, _leadership, Followers, observing);
     }
 
     /// <summary>Its followers.</summary>
@@ -83,10 +86,10 @@ internal sealed class LeaderRole : ILeading
     /// <param name="readsTakenBefore">Reads that this server took in as a follower.</param>
     public void Begin(IReadOnlyList<PendingRead> readsTakenBefore)
     {
-        _node.Logger.Info("{0} leads term {1} from entry {2} on", _node.Name, _node.Term, _leadership.Commitment.StartIndex);
+        _outbox.Logger.Info("{0} leads term {1} from entry {2} on", _state.Name, _state.Term, _leadership.Commitment.StartIndex);
 
         // Only an entry of its own term tells the leader what is committed (6.4); clients may be slow to bring one.
-        _node.Append(Intake.NewEntry(EntryKind.Noop, EncodedPayload.None));
+        _state.Append(Intake.NewEntry(EntryKind.Noop, EncodedPayload.None));
         Followers.Start();
         Reads.TakeOver(readsTakenBefore);
         StartTimer();
@@ -141,13 +144,13 @@ internal sealed class LeaderRole : ILeading
     }
 
     /// <summary>The leader counts its own log only as far as it is durable.</summary>
-    public void OnLogDurable(long durableIndex) => OnMatch(_node.Self, durableIndex);
+    public void OnLogDurable(long durableIndex) => OnMatch(_state.Self, durableIndex);
 
     /// <summary>Another configuration is in force. Its voters count from here on.</summary>
     public void OnConfigurationChanged()
     {
         Followers.OnConfigurationChanged();
-        var commits = _leadership.Commitment.SetVoters(_node.Configuration.Voters);
+        var commits = _leadership.Commitment.SetVoters(_state.Configuration.Voters);
         foreach (var follower in Followers.Present)
         {
             // One that was a nonvoter and is a voter now was heard before it counted.
@@ -156,7 +159,7 @@ internal sealed class LeaderRole : ILeading
 
         if (commits)
         {
-            _node.CommitUpTo(_leadership.Commitment.CommitIndex);
+            _state.CommitUpTo(_leadership.Commitment.CommitIndex);
         }
     }
 
@@ -186,25 +189,25 @@ internal sealed class LeaderRole : ILeading
     public void End()
     {
         var term = _leadership.Term;
-        _node.Timers.Cancel(NodeTick.Leadership);
-        _node.Timers.Cancel(NodeTick.EnqueueDeadline);
+        _outbox.Timers.Cancel(NodeTick.Leadership);
+        _outbox.Timers.Cancel(NodeTick.EnqueueDeadline);
         Followers.StopAll();
         foreach (var pending in _proposals.TakeUncommitted())
         {
-            _node.Tell(pending.Client, new LeadershipLost(pending.Index, term));
+            _outbox.Tell(pending.Client, new LeadershipLost(pending.Index, term));
         }
 
         _changes.LoseLeadership();
         foreach (var client in _proposals.TakeWaiting())
         {
-            _node.Tell(client, new NotLeader(default, null));
+            _outbox.Tell(client, new NotLeader(default, null));
         }
 
         Reads.RefuseAll(new LeadershipLost(0, term));
     }
 
     private void StartTimer() =>
-        _node.Timers.StartPeriodicTimer(NodeTick.Leadership, NodeTick.Leadership, _node.Settings.HeartbeatInterval);
+        _outbox.Timers.StartPeriodicTimer(NodeTick.Leadership, NodeTick.Leadership, _state.Settings.HeartbeatInterval);
 
     /// <summary>What the leader's own actors tell it.</summary>
     private void OnReport(IFollowerReport report)
@@ -254,9 +257,9 @@ internal sealed class LeaderRole : ILeading
     private void OnHeartbeatAcknowledged(HeartbeatAcknowledged acknowledged)
     {
         var header = acknowledged.Header;
-        Followers.Find(header.From)?.OnHeartbeatAcknowledged(acknowledged, _node.Now);
-        _node.Metrics.Answered(header.From, acknowledged.SentAt);
-        if (_node.Counts(header))
+        Followers.Find(header.From)?.OnHeartbeatAcknowledged(acknowledged, _state.Now);
+        _state.Metrics.Answered(header.From, acknowledged.SentAt);
+        if (KnownJournals.Counts(_state, _outbox, header))
         {
             _leadership.Lease.Contact(header.From, acknowledged.SentAt);
             Reads.OnRoundAnswered(header.From, acknowledged.Round);
@@ -267,10 +270,10 @@ internal sealed class LeaderRole : ILeading
     private void OnLaterTermSeen(LaterTermSeen seen)
     {
         // A server that was removed deposes no leader any more, whatever term it has come to.
-        if (seen.Term > _node.Term && Followers.Find(seen.Follower) is not null)
+        if (seen.Term > _state.Term && Followers.Find(seen.Follower) is not null)
         {
-            _node.Logger.Info("{0} steps down: {1} is in term {2}", _node.Name, seen.Follower, seen.Term);
-            _node.StepDownTo(seen.Term);
+            _outbox.Logger.Info("{0} steps down: {1} is in term {2}", _state.Name, seen.Follower, seen.Term);
+            _state.Above.StepDownTo(seen.Term);
         }
     }
 
@@ -278,9 +281,9 @@ internal sealed class LeaderRole : ILeading
     {
         if (_leadership.Commitment.Match(server, matchIndex))
         {
-            _node.CommitUpTo(_leadership.Commitment.CommitIndex);
+            _state.CommitUpTo(_leadership.Commitment.CommitIndex);
             Reads.AnswerConfirmed();
-            _node.RequestFlush();
+            _state.Above.RequestFlush();
             StepDownWhenRemoved();
             Succession.TellSuccessor();
         }
@@ -288,25 +291,25 @@ internal sealed class LeaderRole : ILeading
 
     private void OnTick()
     {
-        var now = _node.Now;
+        var now = _state.Now;
 
         // The answers may lie in the mailbox when the look itself is late, as after a pause: the next one finds them. Only one in
         // a row is excused, or a leader on a machine that is always late would never step down.
-        _hasExcusedTick = !_hasExcusedTick && now - _lastTick > 2 * _node.Settings.HeartbeatInterval;
+        _hasExcusedTick = !_hasExcusedTick && now - _lastTick > 2 * _state.Settings.HeartbeatInterval;
         _lastTick = now;
-        if (_node.IsJournalStalled)
+        if (_state.IsJournalStalled)
         {
-            _node.Logger.Error(
+            _outbox.Logger.Error(
                 "{0} steps down: its journal has not answered for more than {1}; look at the disk or the database",
-                _node.Name, _node.Settings.Journal.StallTimeout);
-            _node.StepDown();
+                _state.Name, _state.Settings.Journal.StallTimeout);
+            _state.Above.StepDown();
         }
-        else if (!_hasExcusedTick && _leadership.QuorumSilence > _node.Settings.LeaderLeaseTimeout)
+        else if (!_hasExcusedTick && _leadership.QuorumSilence > _state.Settings.LeaderLeaseTimeout)
         {
-            _node.Logger.Warning(
+            _outbox.Logger.Warning(
                 "{0} steps down from term {1}: no quorum has answered for {2}",
-                _node.Name, _node.Term, _node.Settings.LeaderLeaseTimeout);
-            _node.StepDown();
+                _state.Name, _state.Term, _state.Settings.LeaderLeaseTimeout);
+            _state.Above.StepDown();
         }
         else
         {
@@ -326,7 +329,7 @@ internal sealed class LeaderRole : ILeading
             _journals.OnTick();
         }
 
-        if (!_handOver.IsUnderWay && !_node.Configuration.Identity.IsNone
+        if (!_handOver.IsUnderWay && !_state.Configuration.Identity.IsNone
             && _changes.WhyNotNow is null && _version.Next() is { } next)
         {
             _changes.Append(next);
@@ -338,12 +341,12 @@ internal sealed class LeaderRole : ILeading
     /// <summary>A leader without a vote leads until that is committed, without counting itself, and no longer (4.2.2).</summary>
     private void StepDownWhenRemoved()
     {
-        if (_node.Configurations.IsLatestCommitted && !_node.Configuration.IsVoter(_node.Self, _node.Journal))
+        if (_state.Configurations.IsLatestCommitted && !_state.Configuration.IsVoter(_state.Self, _state.Identity.Journal))
         {
-            _node.Logger.Info("{0} steps down: it has no vote any more ({1})", _node.Name, _node.Configuration);
+            _outbox.Logger.Info("{0} steps down: it has no vote any more ({1})", _state.Name, _state.Configuration);
             Succession.TellBest();
-            _node.StepDown();
-            _node.LeaveWhenRemoved();
+            _state.Above.StepDown();
+            _state.Above.LeaveWhenRemoved();
         }
     }
 }

@@ -1,5 +1,5 @@
 using Raft.Actors.Log;
-using Raft.Actors.Node.Contracts;
+using Raft.Actors.Node.State;
 using Raft.Actors.Replication;
 
 namespace Raft.Actors.Node.Leading;
@@ -9,20 +9,20 @@ namespace Raft.Actors.Node.Leading;
 /// </summary>
 internal sealed class Leadership
 {
-    private readonly ILeaderContext _node;
+    private readonly NodeState _state;
     private readonly LogClock _clock;
     private bool _hasHeardQuorum;
 
     /// <summary>Begins a term: the next entry is the first of it.</summary>
-    public Leadership(ILeaderContext node)
+    public Leadership(NodeState state, DateTimeOffset wallClock)
     {
-        _node = node;
-        Term = node.Term;
-        var log = node.Log;
+        _state = state;
+        Term = state.Term;
+        var log = state.Log;
         var lastStamp = log.LastIndex > log.BaseIndex ? log[log.LastIndex].Timestamp : 0;
-        _clock = new LogClock(node.WallClock, lastStamp, node.Now);
-        Commitment = new Commitment(node.Configuration.Voters, log.LastIndex + 1, node.CommitIndex);
-        Lease = new LeaderLease(node.Self, node.Now);
+        _clock = new LogClock(wallClock, lastStamp, state.Now);
+        Commitment = new Commitment(state.Configuration.Voters, log.LastIndex + 1, state.CommitIndex);
+        Lease = new LeaderLease(state.Self, state.Now);
     }
 
     /// <summary>The term that it leads.</summary>
@@ -47,13 +47,13 @@ internal sealed class Leadership
     public bool HasHeardQuorum => _hasHeardQuorum |= ConfirmedAt is not null;
 
     /// <summary>When a majority certainly followed this leader; null where that is not known.</summary>
-    public TimeSpan? ConfirmedAt => Lease.ConfirmedAt(_node.Configuration.Voters, _node.Now);
+    public TimeSpan? ConfirmedAt => Lease.ConfirmedAt(_state.Configuration.Voters, _state.Now);
 
     /// <summary>The time since a majority was heard.</summary>
-    public TimeSpan QuorumSilence => _node.Now - Lease.QuorumContact(_node.Configuration.Voters, _node.Now);
+    public TimeSpan QuorumSilence => _state.Now - Lease.QuorumContact(_state.Configuration.Voters, _state.Now);
 
     /// <summary>The stamp of an entry that is appended now.</summary>
-    public long Stamp => _clock.Stamp(_node.Now);
+    public long Stamp => _clock.Stamp(_state.Now);
 
     /// <summary>Another server is told to call for an election.</summary>
     public void TellSuccessor() => HasToldSuccessor = true;

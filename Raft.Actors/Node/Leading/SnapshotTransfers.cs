@@ -2,8 +2,9 @@ using Akka.Actor;
 using Akka.Event;
 using Raft.Actors.Dispatch;
 using Raft.Actors.Model;
-using Raft.Actors.Node.Contracts;
+using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Snapshotting;
+using Raft.Actors.Node.State;
 using Raft.Actors.Protocol;
 using Raft.Actors.Replication;
 using Raft.Actors.Snapshots;
@@ -15,7 +16,7 @@ namespace Raft.Actors.Node.Leading;
 /// a snapshot.
 /// </summary>
 internal sealed class SnapshotTransfers(
-    ILeaderContext node, Leadership leadership, Followers followers, LocalSnapshots snapshots, Observing observing)
+    NodeState state, Outbox outbox, Leadership leadership, Followers followers, LocalSnapshots snapshots, Observing observing)
 {
     /// <summary>The numbers of the snapshots that are on their way.</summary>
     public IEnumerable<long> Numbers => followers.Present
@@ -30,14 +31,14 @@ internal sealed class SnapshotTransfers(
             return;
         }
 
-        if (snapshots.Kept.Newest is not { } snapshot || node.Now < follower.NoTransferBefore)
+        if (snapshots.Kept.Newest is not { } snapshot || state.Now < follower.NoTransferBefore)
         {
             if (snapshots.Kept.Newest is null)
             {
                 snapshots.TakeIfPossible();
             }
 
-            node.Tell(follower.Replicator, SnapshotNotInstalled.Instance);
+            outbox.Tell(follower.Replicator, SnapshotNotInstalled.Instance);
             return;
         }
 
@@ -62,10 +63,10 @@ internal sealed class SnapshotTransfers(
             .ToArray();
         foreach (var follower in outdated)
         {
-            node.Logger.Info(
+            outbox.Logger.Info(
                 "{0}: {1} has received nothing yet of the snapshot of entry {2}, and gets that of entry {3} instead",
-                node.Name, follower.Server.Id, follower.Transfer!.Snapshot.Index, newest.Index);
-            node.Stop(follower.Transfer.Sender);
+                state.Name, follower.Server.Id, follower.Transfer!.Snapshot.Index, newest.Index);
+            outbox.Stop(follower.Transfer.Sender);
             Begin(follower, newest);
         }
 
@@ -130,11 +131,11 @@ internal sealed class SnapshotTransfers(
 
     private void Begin(FollowerActors follower, StoredSnapshot snapshot)
     {
-        var (store, settings) = (snapshots.Kept.Store, node.Settings);
-        var (link, random) = (followers.LinkTo(follower.Server), new Random(node.Random.Next()));
+        var (store, settings) = (snapshots.Kept.Store, state.Settings);
+        var (link, random) = (followers.LinkTo(follower.Server), new Random(state.Random.Next()));
         var props = Props.Create(() => new SnapshotSender(link, snapshot, store, settings, random));
         follower.Transfer = new Transfer(
-            node.Spawn(props.On(settings.Dispatcher), $"snapshot-{followers.NewName(follower.Server.Id)}"),
+            outbox.Spawn(props.On(settings.Dispatcher), $"snapshot-{followers.NewName(follower.Server.Id)}"),
             snapshot,
             new SnapshotTransfer(snapshot.Index, 0, snapshot.Content.Bytes));
         follower.GoesOnFrom = null;
@@ -147,12 +148,12 @@ internal sealed class SnapshotTransfers(
     private bool HasNothingOf(Transfer transfer, FollowerActors follower) =>
         transfer.Progress.BytesSent == 0
         || leadership.Lease.LastContact(follower.Server.Id) is not { } contact
-        || node.Now - contact > node.Settings.Replication.TransferSilence;
+        || state.Now - contact > state.Settings.Replication.TransferSilence;
 
     private void OnInstalled(FollowerActors follower, StoredSnapshot snapshot)
     {
         follower.GoesOnFrom = snapshot.Index;
-        node.Tell(follower.Replicator, new SnapshotInstalled(snapshot.Index));
+        outbox.Tell(follower.Replicator, new SnapshotInstalled(snapshot.Index));
         var bytes = snapshot.Content.Bytes;
         observing.TellSnapshot(SnapshotActivity.Sent, follower.Server.Id, snapshot.Index, bytes, bytes);
         LetGoOfWhatWasHeldFor(follower);
@@ -163,8 +164,8 @@ internal sealed class SnapshotTransfers(
         var snapshot = ended.Snapshot;
         if (ended.IsUnreadable)
         {
-            node.Logger.Error(
-                "{0}: its snapshot of entry {1} cannot be read any more; it takes another one", node.Name, snapshot.Index);
+            outbox.Logger.Error(
+                "{0}: its snapshot of entry {1} cannot be read any more; it takes another one", state.Name, snapshot.Index);
             snapshots.Kept.Remove(snapshot);
         }
 
@@ -172,8 +173,8 @@ internal sealed class SnapshotTransfers(
             SnapshotActivity.Failed, ended.Follower, snapshot.Index, transfer.Progress.BytesSent, snapshot.Content.Bytes);
 
         // A newer one may be what the follower needs.
-        follower.NoTransferBefore = node.Now + node.Settings.Replication.MaxBackoff;
+        follower.NoTransferBefore = state.Now + state.Settings.Replication.MaxBackoff;
         snapshots.TakeIfPossible();
-        node.Tell(follower.Replicator, SnapshotNotInstalled.Instance);
+        outbox.Tell(follower.Replicator, SnapshotNotInstalled.Instance);
     }
 }

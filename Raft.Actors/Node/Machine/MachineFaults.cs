@@ -2,7 +2,8 @@ using System.Collections.Immutable;
 using Akka.Event;
 using Raft.Actors.Applying;
 using Raft.Actors.Dispatch;
-using Raft.Actors.Node.Contracts;
+using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.State;
 using Raft.Actors.Protocol;
 
 namespace Raft.Actors.Node.Machine;
@@ -13,12 +14,8 @@ namespace Raft.Actors.Node.Machine;
 /// replicates and commits, so that the group can decide to skip the entry. Once a skip is committed, each server whose state was
 /// made with the entry, or stopped at it, builds its state anew without it (<see cref="Log.SkippedEntries"/>).
 /// </summary>
-/// <param name="node">The node.</param>
-/// <param name="state">The state of its state machine.</param>
-/// <param name="failedBefore">Where the state machine threw in an earlier life; null where it did not.</param>
-/// <param name="refuseWaiting">Refuses all that waits here to be taken in, or to be read.</param>
 internal sealed class MachineFaults(
-    INodeContext node, OwnState state, FailedEntries? failedBefore, Action<RaftFailure> refuseWaiting)
+    NodeState state, Outbox outbox, MachineState machine, LastWords lastWords, FailedEntries? failedBefore, Action<RaftFailure> refuseWaiting)
 {
     // Whether an election was left to servers that have a state since a leader was heard last.
     private bool _hasWaitedLonger;
@@ -26,31 +23,20 @@ internal sealed class MachineFaults(
     // Whether the state is to be built anew as soon as this server does not lead.
     private bool _rebuilds;
 
-    /// <summary>The entry at which the state machine threw in two lives in a row; null while it has not.</summary>
-    public StateMachineFault? StoppedAt { get; private set; }
-
-    /// <summary>Why this server does without a state. The same words in every life.</summary>
-    public string? StoppedInWords => StoppedAt is { } fault
-        ? fault.InWords + (fault.IsUnreadable
-            ? ". Start this server with the release before, or with one that reads it (docs/state-machines.md, The next release)"
-            : ". Mend the state machine, or have the group skip the entry "
-                + "(docs/operations.md, A command that no state machine can apply)")
-        : null;
-
-    private bool IsAlone => node.Configuration.Voters is [_];
+    private bool IsAlone => state.Configuration.Voters is [_];
 
     /// <summary>The state machine has thrown. A node that is stopping anyway does not stay.</summary>
-    public void OnFault(StateMachineFault fault, bool isStopping)
+    public void OnFault(StateMachineFault fault)
     {
         var failed = fault.Entries with { Times = failedBefore?.Holds(fault) == true ? failedBefore.Times + 1 : 1 };
-        if (failed.Times > 1 && !isStopping)
+        if (failed.Times > 1 && !lastWords.IsStopping)
         {
             StayWithoutState(fault, failed.Times);
             return;
         }
 
-        node.Logger.Error(fault.Cause, "{0} stops, and starts again with a fresh state machine: {1}", node.Name, fault.InWords);
-        node.Fail(
+        outbox.Logger.Error(fault.Cause, "{0} stops, and starts again with a fresh state machine: {1}", state.Name, fault.InWords);
+        lastWords.Fail(
             new NodeFailed(fault.InWords, index => new StateMachineFailed(index, fault.Cause.Message, Outcome.Unknown))
             {
                 Entries = failed,
@@ -63,15 +49,15 @@ internal sealed class MachineFaults(
     /// </summary>
     private void StayWithoutState(StateMachineFault fault, int times)
     {
-        StoppedAt = fault;
-        node.Logger.Error(fault.Cause, "{0} stays up without a state: {1}", node.Name, StoppedInWords);
-        refuseWaiting(new Unavailable(StoppedInWords!));
-        var shortest = 6 * node.Settings.RestartMaxBackoff;
-        StartRetryTimer(Backoff.Exponential(shortest, 60 * shortest, times - 1, node.Random));
+        machine.StopAt(fault);
+        outbox.Logger.Error(fault.Cause, "{0} stays up without a state: {1}", state.Name, machine.StoppedInWords);
+        refuseWaiting(new Unavailable(machine.StoppedInWords!));
+        var shortest = 6 * state.Settings.RestartMaxBackoff;
+        StartRetryTimer(Backoff.Exponential(shortest, 60 * shortest, times - 1, state.Random));
         RebuildIfSkipped(fault);
     }
 
-    private void StartRetryTimer(TimeSpan pause) => node.Timers.StartSingleTimer(NodeTick.Retry, NodeTick.Retry, pause);
+    private void StartRetryTimer(TimeSpan pause) => outbox.Timers.StartSingleTimer(NodeTick.Retry, NodeTick.Retry, pause);
 
     /// <summary>Handles the time to try again, and the time to build the state anew.</summary>
     /// <returns>False where the message is about something else.</returns>
@@ -83,7 +69,7 @@ internal sealed class MachineFaults(
                 OnRetry();
                 return true;
             case NodeTick.Rebuild:
-                node.WhenDurable(() => RestartAtOnce("it builds its state anew, without a skipped entry"));
+                state.Journal.WhenDurable(() => RestartAtOnce("it builds its state anew, without a skipped entry"));
                 return true;
             default:
                 return false;
@@ -96,14 +82,14 @@ internal sealed class MachineFaults(
     /// </summary>
     private void OnRetry()
     {
-        if (StoppedAt is not { } fault)
+        if (machine.StoppedAt is not { } fault)
         {
             return;
         }
 
-        if (node.Role == RaftRole.Leader && !IsAlone)
+        if (state.Role == RaftRole.Leader && !IsAlone)
         {
-            StartRetryTimer(node.Settings.RestartMaxBackoff);
+            StartRetryTimer(state.Settings.RestartMaxBackoff);
             return;
         }
 
@@ -115,9 +101,9 @@ internal sealed class MachineFaults(
     /// </summary>
     public void RestartAtOnce(string reason)
     {
-        var failed = StoppedAt?.Entries;
-        node.Logger.Info("{0} starts again: {1}", node.Name, reason);
-        node.Fail(
+        var failed = machine.StoppedAt?.Entries;
+        outbox.Logger.Info("{0} starts again: {1}", state.Name, reason);
+        lastWords.Fail(
             new NodeFailed(reason, index => new StateMachineFailed(index, reason, Outcome.Unknown))
             {
                 Entries = failed is null ? null : failed with { Times = failedBefore!.Times + 1 },
@@ -132,7 +118,7 @@ internal sealed class MachineFaults(
     /// <summary>Whether a server without a state leaves an election to those that have one, this once.</summary>
     public bool LeavesElectionToOthers()
     {
-        _hasWaitedLonger = StoppedAt is not null && !_hasWaitedLonger;
+        _hasWaitedLonger = machine.StoppedAt is not null && !_hasWaitedLonger;
         return _hasWaitedLonger;
     }
 
@@ -146,24 +132,24 @@ internal sealed class MachineFaults(
     public bool OnSkipsCommitted(long before, ref ImmutableArray<PendingReply> replies)
     {
         var isWrong = false;
-        foreach (var skip in node.Log.Skips.CommittedBetween(before, node.CommitIndex))
+        foreach (var skip in state.Log.Skips.CommittedBetween(before, state.CommitIndex))
         {
-            node.Logger.Warning("{0} skips entry {1} of term {2}, by entry {3}", node.Name, skip.Index, skip.Term, skip.At);
+            outbox.Logger.Warning("{0} skips entry {1} of term {2}, by entry {3}", state.Name, skip.Index, skip.Term, skip.At);
             foreach (var pending in replies.Where(pending => pending.Index == skip.At))
             {
-                node.Tell(pending.Client, new EntrySkipped(skip.Index, skip.Term, skip.At));
+                outbox.Tell(pending.Client, new EntrySkipped(skip.Index, skip.Term, skip.At));
             }
 
             replies = replies.RemoveAll(pending => pending.Index == skip.At);
-            if (StoppedAt is { } fault)
+            if (machine.StoppedAt is { } fault)
             {
                 RebuildIfSkipped(fault);
             }
-            else if (state.HandedOut >= skip.Index)
+            else if (machine.HandedOut >= skip.Index)
             {
-                node.Logger.Error(
+                outbox.Logger.Error(
                     "{0} has applied entry {1}, which the group skips: it gives up its state and builds it anew",
-                    node.Name, skip.Index);
+                    state.Name, skip.Index);
                 isWrong = true;
             }
         }
@@ -173,7 +159,7 @@ internal sealed class MachineFaults(
             foreach (var pending in replies)
             {
                 var answer = new StateMachineFailed(pending.Index, "an entry before it is skipped", Outcome.Unknown);
-                node.Tell(pending.Client, answer);
+                outbox.Tell(pending.Client, answer);
             }
 
             RestartAtOnce("its state was made with an entry that is skipped");
@@ -184,7 +170,7 @@ internal sealed class MachineFaults(
 
     private void RebuildIfSkipped(StateMachineFault fault)
     {
-        var skips = node.Log.Skips.Committed(node.CommitIndex);
+        var skips = state.Log.Skips.Committed(state.CommitIndex);
         _rebuilds |= skips.Any(skip => skip.Index >= fault.Index && skip.Index <= fault.LastIndex);
         RebuildIfFree();
     }
@@ -194,10 +180,10 @@ internal sealed class MachineFaults(
     /// </summary>
     public void RebuildIfFree()
     {
-        if (_rebuilds && (node.Role != RaftRole.Leader || IsAlone))
+        if (_rebuilds && (state.Role != RaftRole.Leader || IsAlone))
         {
             _rebuilds = false;
-            node.TellSelf(NodeTick.Rebuild);
+            outbox.Tell(outbox.Self, NodeTick.Rebuild);
         }
     }
 }

@@ -1,5 +1,5 @@
 using Raft.Actors.Model;
-using Raft.Actors.Node.Contracts;
+using Raft.Actors.Node.State;
 using Raft.Actors.Protocol;
 
 namespace Raft.Actors.Node.Machine;
@@ -9,9 +9,7 @@ namespace Raft.Actors.Node.Machine;
 /// configuration (docs/architecture.md, The version of the commands). A server whose state machine does not support it keeps its
 /// log and its votes, applies nothing and serves nobody.
 /// </summary>
-/// <param name="node">The node.</param>
-/// <param name="abilities">What this server can read. The version that its state machine supports is not known yet.</param>
-internal sealed class VersionSupport(INodeState node, Abilities abilities)
+internal sealed class VersionSupport(NodeState state, Abilities abilities)
 {
     /// <summary>What this server can read, and the version that its state machine supports: 0 until it has said so.</summary>
     public Abilities Abilities { get; private set; } = abilities;
@@ -27,14 +25,14 @@ internal sealed class VersionSupport(INodeState node, Abilities abilities)
     /// <summary>Why nobody is served; null where the version keeps nobody from it.</summary>
     public string? NotServing => IsExceeded ? ExceededInWords : null;
 
-    private int Group => node.Configuration.StateMachineVersion;
+    private int Group => state.Configuration.StateMachineVersion;
 
     /// <summary>
     /// Up to which of the committed entries the state machine may apply. The version never goes back, so the latest tells.
     /// </summary>
     /// <param name="index">The last committed entry.</param>
     public long LimitOf(long index) =>
-        IsExceeded && node.Configurations.FirstAbove(Abilities.StateMachineVersion) is { } first
+        IsExceeded && state.Configurations.FirstAbove(Abilities.StateMachineVersion) is { } first
             ? Math.Min(index, first - 1)
             : index;
 

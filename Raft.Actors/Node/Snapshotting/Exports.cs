@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Raft.Actors.Dispatch;
-using Raft.Actors.Node.Contracts;
+using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.State;
 using Raft.Actors.Protocol;
 using Raft.Actors.Snapshots;
 
@@ -9,7 +10,7 @@ namespace Raft.Actors.Node.Snapshotting;
 /// <summary>
 /// Stored snapshots that somebody copies. Each has a reader of its own, and stays in the store as long as that one reads.
 /// </summary>
-internal sealed class Exports(INodeContext node, KeptSnapshots kept)
+internal sealed class Exports(NodeState state, Outbox outbox, KeptSnapshots kept)
 {
     private readonly SortedDictionary<long, IActorRef> _readers = [];
     private long _started;
@@ -27,17 +28,17 @@ internal sealed class Exports(INodeContext node, KeptSnapshots kept)
             if (snapshot is null)
             {
                 var reason = number == 0 ? "this server has no snapshot yet" : $"this server has no snapshot {number} any more";
-                node.Tell(node.Sender, new SnapshotNotFound(reason));
+                outbox.Reply(new SnapshotNotFound(reason));
                 return;
             }
 
-            var (store, keys, maxPiece) = (kept.Store, kept.Keys, node.Settings.Replication.MaxBytesPerMessage);
+            var (store, keys, maxPiece) = (kept.Store, kept.Keys, state.Settings.Replication.MaxBytesPerMessage);
             var props = Props.Create(() => new SnapshotReader(snapshot, store, keys, maxPiece));
-            reader = node.Spawn(props.On(node.Settings.StateMachineDispatcher), $"export-{number}-{++_started}");
+            reader = outbox.Spawn(props.On(state.Settings.StateMachineDispatcher), $"export-{number}-{++_started}");
             _readers.Add(number, reader);
         }
 
-        reader.Tell(request, node.Sender);
+        reader.Tell(request, outbox.Sender);
     }
 
     /// <summary>A reader has ended.</summary>

@@ -1,8 +1,9 @@
 using Akka.Actor;
 using Akka.Event;
 using Raft.Actors.Model;
-using Raft.Actors.Node.Contracts;
+using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Machine;
+using Raft.Actors.Node.State;
 using Raft.Actors.Protocol;
 using Raft.Actors.Replication;
 using Raft.Actors.Snapshots;
@@ -16,18 +17,18 @@ namespace Raft.Actors.Node.Snapshotting;
 /// cref="OnInstalled"/>). Before that event everything is as it was.
 /// </summary>
 internal sealed class Installation(
-    INodeContext node, LocalSnapshots snapshots, OwnState state, MachineFaults faults, Observing observing)
+    NodeState state, Outbox outbox, LocalSnapshots snapshots, MachineState machine, MachineFaults faults, Observing observing)
 {
     /// <summary>A piece of a snapshot, of the leader that this server follows.</summary>
     public void OnInstallSnapshot(InstallSnapshot install)
     {
         if (Holds(install.Content))
         {
-            ConfirmInstalled(install, node.Sender);
+            ConfirmInstalled(install, outbox.Sender);
         }
         else if (WhyNot(install.Content) is not null)
         {
-            Refuse(install, node.Sender);
+            Refuse(install, outbox.Sender);
         }
         else if (snapshots.UnderWay is { First: { } first } receiving
             && (first.Header.From, first.Header.Term) == (install.Header.From, install.Header.Term)
@@ -42,7 +43,7 @@ internal sealed class Installation(
         }
         else if (install.Offset > 0)
         {
-            Answer(node.Sender, install, InstallStatus.Receiving, 0);
+            Answer(outbox.Sender, install, InstallStatus.Receiving, 0);
         }
         else
         {
@@ -52,25 +53,25 @@ internal sealed class Installation(
 
     /// <summary>Whether this server has, or is about to have, all that is in a snapshot, without being sent it.</summary>
     private bool Holds(SnapshotDescriptor content) =>
-        state.IsOnItsWay && (content.Index <= node.CommitIndex || node.Log.TermAt(content.Index) == content.Term);
+        machine.IsOnItsWay && (content.Index <= state.CommitIndex || state.Log.TermAt(content.Index) == content.Term);
 
     private string? WhyNot(SnapshotDescriptor content) =>
-        !node.Settings.Snapshots.AreOn ? "this server has no snapshot store"
+        !state.Settings.Snapshots.AreOn ? "this server has no snapshot store"
         : content.Configuration.Voters.IsEmpty || content.ConfigurationIndex > content.Index ? "its configuration cannot be"
         : content.Index is < 1 or > EntryRules.HighestIndex ? $"entry {content.Index} cannot be"
-        : content.Term < 1 || content.Term > node.Term
-            ? $"its last entry is of term {content.Term}, and the leader's term is {node.Term}"
-        : content.Index < node.Log.BaseIndex ? "it is older than the log, which could not go on behind it"
+        : content.Term < 1 || content.Term > state.Term
+            ? $"its last entry is of term {content.Term}, and the leader's term is {state.Term}"
+        : content.Index < state.Log.BaseIndex ? "it is older than the log, which could not go on behind it"
         : null;
 
     /// <summary>This server does not take the snapshot; says so in the log where that is worth a line.</summary>
     public void Refuse(InstallSnapshot install, IActorRef leader)
     {
-        if (WhyNot(install.Content) is { } reason && node.ShouldLog(install.Header.From, reason))
+        if (WhyNot(install.Content) is { } reason && outbox.ShouldLog(install.Header.From, reason))
         {
-            node.Logger.Warning(
+            outbox.Logger.Warning(
                 "{0} refused the snapshot of entry {1} of {2}: {3}",
-                node.Name, install.Content.Index, install.Header.From, reason);
+                state.Name, install.Content.Index, install.Header.From, reason);
         }
 
         Answer(leader, install, InstallStatus.Refused, 0);
@@ -81,13 +82,13 @@ internal sealed class Installation(
     /// </summary>
     private void ConfirmInstalled(InstallSnapshot install, IActorRef leader)
     {
-        node.WhenDurable(
+        state.Journal.WhenDurable(
             () =>
             {
-                if (node.Term == install.Header.Term)
+                if (state.Term == install.Header.Term)
                 {
                     Answer(leader, install, InstallStatus.Installed, install.Content.Bytes);
-                    node.CommitUpTo(install.Content.Index);
+                    state.CommitUpTo(install.Content.Index);
                 }
             },
             key: nameof(InstallSnapshot));
@@ -96,17 +97,17 @@ internal sealed class Installation(
     private void BeginReceiving(InstallSnapshot install)
     {
         snapshots.Abandon("a snapshot of the leader is being received");
-        node.Logger.Info(
+        outbox.Logger.Info(
             "{0} receives a snapshot of entry {1} ({2} bytes) from {3}",
-            node.Name, install.Content.Index, install.Content.Bytes, install.Header.From);
+            state.Name, install.Content.Index, install.Content.Bytes, install.Header.From);
         var number = snapshots.Begin(install);
         observing.TellSnapshot(SnapshotActivity.Receiving, install.Header.From, install.Content.Index, 0, install.Content.Bytes);
-        var sender = node.Sender;
-        node.WhenDurable(() =>
+        var sender = outbox.Sender;
+        state.Journal.WhenDurable(() =>
         {
             if (snapshots.UnderWay?.Number == number)
             {
-                node.Tell(snapshots.Kept.Keeper, new BeginReceive(number, install, sender));
+                outbox.Tell(snapshots.Kept.Keeper, new BeginReceive(number, install, sender));
             }
         });
     }
@@ -116,7 +117,7 @@ internal sealed class Installation(
         snapshots.Receive(install);
         if (receiving.Stored is null)
         {
-            node.Tell(snapshots.Kept.Keeper, new ReceivePiece(receiving.Number, install, node.Sender));
+            outbox.Tell(snapshots.Kept.Keeper, new ReceivePiece(receiving.Number, install, outbox.Sender));
         }
     }
 
@@ -155,31 +156,31 @@ internal sealed class Installation(
             return;
         }
 
-        snapshots.Complete(snapshot, discardsLog: node.Log.TermAt(content.Index) != content.Term);
+        snapshots.Complete(snapshot, discardsLog: state.Log.TermAt(content.Index) != content.Term);
     }
 
     /// <summary>It is this server's snapshot from now on. The leader is told; the state machine is to have its state.</summary>
     public void OnInstalled(StoredSnapshot snapshot, SnapshotUnderWay underWay)
     {
         var (index, bytes) = (snapshot.Index, snapshot.Content.Bytes);
-        node.Logger.Info("{0} has installed a snapshot of entry {1} ({2} bytes)", node.Name, index, bytes);
+        outbox.Logger.Info("{0} has installed a snapshot of entry {1} ({2} bytes)", state.Name, index, bytes);
         var (message, leader) = underWay.Latest!.Value;
-        if (node.Term == message.Header.Term)
+        if (state.Term == message.Header.Term)
         {
             Answer(leader, message, InstallStatus.Installed, bytes);
         }
 
         observing.TellSnapshot(SnapshotActivity.Installed, message.Header.From, index, bytes, bytes);
-        node.AdoptSnapshot(snapshot);
-        if (faults.StoppedAt is { } fault)
+        state.Above.AdoptSnapshot(snapshot);
+        if (machine.StoppedAt is { } fault)
         {
             faults.RestartAtOnce($"the leader's snapshot of entry {index} goes beyond {fault.Place}");
             return;
         }
 
-        state.Load(snapshot, libraryOnly: false);
+        machine.Load(snapshot, libraryOnly: false);
     }
 
     private void Answer(IActorRef leader, InstallSnapshot install, InstallStatus status, long offset) =>
-        node.Tell(leader, new InstallSnapshotResponse(node.HeaderTo(install.Header.From), install.Sequence, status, offset));
+        outbox.Tell(leader, new InstallSnapshotResponse(state.HeaderTo(install.Header.From), install.Sequence, status, offset));
 }

@@ -1,13 +1,13 @@
 using System.Collections.Immutable;
 using Akka.Actor;
 using Raft.Actors.Model;
-using Raft.Actors.Node.Contracts;
+using Raft.Actors.Node.State;
 using Raft.Actors.Snapshots;
 
 namespace Raft.Actors.Node.Snapshotting;
 
 /// <summary>The complete snapshots of this server, and the store that has them.</summary>
-internal sealed class KeptSnapshots(INodeContext node)
+internal sealed class KeptSnapshots(NodeState state)
 {
     /// <summary>The snapshot store; nobody where snapshots are off.</summary>
     public IActorRef Store { get; private set; } = ActorRefs.Nobody;
@@ -28,7 +28,7 @@ internal sealed class KeptSnapshots(INodeContext node)
     public long HighestNumber { get; private set; }
 
     /// <summary>Where this server's snapshots are in the store.</summary>
-    public SnapshotKeys Keys { get; } = new(SnapshotKeys.PersistenceIdOf(node.Name));
+    public SnapshotKeys Keys { get; } = new(SnapshotKeys.PersistenceIdOf(state.Name));
 
     /// <summary>The node has started, and has a store.</summary>
     public void Start(IActorRef store, IActorRef keeper) => (Store, Keeper) = (store, keeper);
@@ -41,13 +41,13 @@ internal sealed class KeptSnapshots(INodeContext node)
     {
         All = completed.Snapshots;
         RecoverNumber(completed.Newest.Number);
-        node.Metrics.HasSnapshot(completed.Newest.Content.Bytes);
+        state.Metrics.HasSnapshot(completed.Newest.Content.Bytes);
     }
 
     /// <summary>A number for a new snapshot. It was never used, and is in the journal before it is.</summary>
     public long DrawNumber()
     {
-        node.Persist(new SnapshotBegun(++HighestNumber));
+        state.Persist(new SnapshotBegun(++HighestNumber));
         return HighestNumber;
     }
 
@@ -55,7 +55,7 @@ internal sealed class KeptSnapshots(INodeContext node)
     public void Replace(ImmutableArray<StoredSnapshot> snapshots)
     {
         All = snapshots;
-        node.Metrics.HasSnapshot(snapshots[0].Content.Bytes);
+        state.Metrics.HasSnapshot(snapshots[0].Content.Bytes);
     }
 
     /// <summary>A snapshot cannot be read. The next sweep removes it.</summary>

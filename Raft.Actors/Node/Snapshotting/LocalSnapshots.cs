@@ -3,9 +3,9 @@ using Akka.Actor;
 using Akka.Event;
 using Raft.Actors.Dispatch;
 using Raft.Actors.Model;
-using Raft.Actors.Node.Contracts;
-using Raft.Actors.Node.Identity;
+using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Machine;
+using Raft.Actors.Node.State;
 using Raft.Actors.Protocol;
 using Raft.Actors.Snapshots;
 
@@ -18,10 +18,9 @@ namespace Raft.Actors.Node.Snapshotting;
 /// </summary>
 internal sealed class LocalSnapshots
 {
-    private readonly INodeContext _node;
-    private readonly OwnState _state;
-    private readonly MachineFaults _faults;
-    private readonly NodeIdentity _identity;
+    private readonly NodeState _state;
+    private readonly Outbox _outbox;
+    private readonly MachineState _machine;
     private readonly Observing _observing;
     private readonly SnapshotPolicy _policy;
     private readonly List<IActorRef> _awaiting = [];
@@ -30,15 +29,15 @@ internal sealed class LocalSnapshots
     private bool _hasWritten;
     private bool _sweepIsDue;
 
-    public LocalSnapshots(INodeContext node, OwnState state, MachineFaults faults, NodeIdentity identity, Observing observing)
+    public LocalSnapshots(NodeState state, Outbox outbox, MachineState machine, MachineFaults faults, Observing observing)
     {
-        (_node, _state, _faults, _identity, _observing) = (node, state, faults, identity, observing);
-        _policy = new SnapshotPolicy(node.Settings.Snapshots, node.Settings.RestartMinBackoff, node.Settings.RestartMaxBackoff);
-        Kept = new KeptSnapshots(node);
-        Compaction = new Compaction(node, Kept, state);
-        Exports = new Exports(node, Kept);
-        StateLoading = new StateLoading(node, Kept, state);
-        Installation = new Installation(node, this, state, faults, observing);
+        (_state, _outbox, _machine, _observing) = (state, outbox, machine, observing);
+        _policy = new SnapshotPolicy(state.Settings.Snapshots, state.Settings.RestartMinBackoff, state.Settings.RestartMaxBackoff);
+        Kept = new KeptSnapshots(state);
+        Compaction = new Compaction(state, outbox, Kept, machine);
+        Exports = new Exports(state, outbox, Kept);
+        StateLoading = new StateLoading(state, outbox, Kept, machine);
+        Installation = new Installation(state, outbox, this, machine, faults, observing);
     }
 
     /// <summary>The complete snapshots.</summary>
@@ -60,35 +59,35 @@ internal sealed class LocalSnapshots
     public SnapshotUnderWay? UnderWay { get; private set; }
 
     /// <summary>Whether the last one failed so short a time ago that another is not tried yet.</summary>
-    public bool IsPausing => _policy.IsPausing(_node.Now);
+    public bool IsPausing => _policy.IsPausing(_state.Now);
 
     /// <summary>Whether only a snapshot of the leader can give this server its state back.</summary>
-    public bool NeedsLeaders => !_state.IsOnItsWay && UnderWay is null;
+    public bool NeedsLeaders => !_machine.IsOnItsWay && UnderWay is null;
 
     /// <summary>The node has a snapshot store.</summary>
     public void Start(IActorRef store)
     {
-        var settings = _node.Settings;
+        var settings = _state.Settings;
         var props = Props.Create(() => new SnapshotKeeper(settings, store)).On(settings.StateMachineDispatcher);
-        Kept.Start(store, _node.Spawn(props, "snapshots"));
+        Kept.Start(store, _outbox.Spawn(props, "snapshots"));
         StartTimer();
     }
 
     /// <summary>The journal is read.</summary>
-    public void Begin() => _policy.Begin(Kept.NewestIndex, _node.Now);
+    public void Begin() => _policy.Begin(Kept.NewestIndex, _state.Now);
 
     /// <summary>There are other settings.</summary>
     public void ChangeSettings()
     {
-        _policy.Settings = _node.Settings.Snapshots;
+        _policy.Settings = _state.Settings.Snapshots;
         StartTimer();
     }
 
     private void StartTimer()
     {
-        if (_node.Settings.Snapshots.AreOn)
+        if (_state.Settings.Snapshots.AreOn)
         {
-            _node.Timers.StartPeriodicTimer(NodeTick.Snapshot, NodeTick.Snapshot, _policy.Tick);
+            _outbox.Timers.StartPeriodicTimer(NodeTick.Snapshot, NodeTick.Snapshot, _policy.Tick);
         }
     }
 
@@ -97,11 +96,11 @@ internal sealed class LocalSnapshots
     {
         if (WhyNot() is { } reason)
         {
-            _node.Tell(_node.Sender, new SnapshotNotTaken(reason));
+            _outbox.Reply(new SnapshotNotTaken(reason));
             return;
         }
 
-        _awaiting.Add(_node.Sender);
+        _awaiting.Add(_outbox.Sender);
         BeginTaking();
     }
 
@@ -112,13 +111,13 @@ internal sealed class LocalSnapshots
     public void TakeIfDue()
     {
         if (UnderWay is { IsReceived: true, Stored: null } received
-            && _node.Now - received.LastPieceAt > _node.Settings.Replication.TransferSilence)
+            && _state.Now - received.LastPieceAt > _state.Settings.Replication.TransferSilence)
         {
             // Its leader has gone or has thought better of it.
             Abandon("its leader has fallen silent");
         }
 
-        if (WhyNot() is null && (_policy.IsDue(_state.LastApplied, _node.Now) || (Compaction.IsLogFull && !IsPausing)))
+        if (WhyNot() is null && (_policy.IsDue(_machine.LastApplied, _state.Now) || (_state.IsLogFull && !IsPausing)))
         {
             BeginTaking();
         }
@@ -134,24 +133,24 @@ internal sealed class LocalSnapshots
     }
 
     private string? WhyNot() =>
-        !_node.Settings.Snapshots.AreOn ? "there is no snapshot store; name one by raft.snapshots.plugin"
+        !_state.Settings.Snapshots.AreOn ? "there is no snapshot store; name one by raft.snapshots.plugin"
         : UnderWay is { IsReceived: true } ? "one is being received from the leader"
         : UnderWay is not null ? "one is under way"
-        : !_state.HasState ? "the state machine waits for its own state"
-        : _faults.StoppedInWords is { } stopped ? stopped
-        : _node.Log.Skips.Cover(_state.LastApplied) ? "an entry is being skipped"
-        : _state.LastApplied <= Kept.NewestIndex ? "nothing is new since the last one"
+        : !_machine.HasState ? "the state machine waits for its own state"
+        : _machine.StoppedInWords is { } stopped ? stopped
+        : _state.Log.Skips.Cover(_machine.LastApplied) ? "an entry is being skipped"
+        : _machine.LastApplied <= Kept.NewestIndex ? "nothing is new since the last one"
         : null;
 
     private void BeginTaking()
     {
         var number = Begin(first: null);
-        _node.WhenDurable(() =>
+        _state.Journal.WhenDurable(() =>
         {
             if (UnderWay?.Number == number)
             {
                 _observing.TellSnapshot(SnapshotActivity.Taking, default, 0, 0, 0);
-                _state.Tell(new TakeView(number));
+                _machine.Tell(new TakeView(number));
             }
         });
     }
@@ -163,15 +162,15 @@ internal sealed class LocalSnapshots
     {
         UnderWay = new SnapshotUnderWay(Kept.DrawNumber(), first)
         {
-            LastPieceAt = _node.Now,
-            Latest = first is null ? null : (first, _node.Sender),
+            LastPieceAt = _state.Now,
+            Latest = first is null ? null : (first, _outbox.Sender),
         };
         return UnderWay.Number;
     }
 
     /// <summary>A piece of the one that is received has come.</summary>
     public void Receive(InstallSnapshot piece) =>
-        UnderWay = UnderWay! with { LastPieceAt = _node.Now, Latest = (piece, _node.Sender) };
+        UnderWay = UnderWay! with { LastPieceAt = _state.Now, Latest = (piece, _outbox.Sender) };
 
     /// <summary>The state machine has given a view of its state.</summary>
     public void OnViewTaken(ViewTaken view)
@@ -182,16 +181,16 @@ internal sealed class LocalSnapshots
             return;
         }
 
-        if (_node.Log.Skips.Cover(view.Index))
+        if (_state.Log.Skips.Cover(view.Index))
         {
             view.View.Dispose();
             OnFailed(view.Number, "an entry is being skipped");
             return;
         }
 
-        var (index, configuration) = _node.Configurations.At(view.Index);
-        _node.Logger.Debug("{0} writes a snapshot of entry {1}", _node.Name, view.Index);
-        _node.Tell(Kept.Keeper, new WriteSnapshot(view, configuration, index));
+        var (index, configuration) = _state.Configurations.At(view.Index);
+        _outbox.Logger.Debug("{0} writes a snapshot of entry {1}", _state.Name, view.Index);
+        _outbox.Tell(Kept.Keeper, new WriteSnapshot(view, configuration, index));
     }
 
     /// <summary>All of it is in the store; it counts when the journal says so.</summary>
@@ -221,23 +220,23 @@ internal sealed class LocalSnapshots
 
         // The log does not go on after older ones any more where it was discarded.
         ImmutableArray<StoredSnapshot> snapshots =
-            [snapshot, .. discardsLog ? [] : Kept.All.Take(_node.Settings.Snapshots.Retain - 1)];
-        var completed = new SnapshotCompleted(snapshots, discardsLog, _node.Term, _node.VotedFor)
+            [snapshot, .. discardsLog ? [] : Kept.All.Take(_state.Settings.Snapshots.Retain - 1)];
+        var completed = new SnapshotCompleted(snapshots, discardsLog, _state.Term, _state.VotedFor)
         {
-            Journal = _identity.WrittenJournal,
-            Group = _identity.Group,
+            Journal = _state.Identity.WrittenJournal,
+            Group = _state.Identity.Group,
         };
         if (discardsLog)
         {
-            _node.ReplaceLog(completed);
+            _state.ReplaceLog(completed);
         }
         else
         {
-            _node.Persist(completed);
+            _state.Persist(completed);
         }
 
-        _node.WhenDurable(() => OnCompleted(snapshots));
-        _node.RequestFlush();
+        _state.Journal.WhenDurable(() => OnCompleted(snapshots));
+        _state.Above.RequestFlush();
     }
 
     private void OnCompleted(ImmutableArray<StoredSnapshot> snapshots)
@@ -245,16 +244,16 @@ internal sealed class LocalSnapshots
         var (underWay, newest, bytes) = (UnderWay!, snapshots[0], snapshots[0].Content.Bytes);
         UnderWay = null;
         Kept.Replace(snapshots);
-        _node.Leading?.RenewTransfers();
-        var sizeOfRest = _node.Log.SizeOf(Math.Max(newest.Index, _node.Log.BaseIndex) + 1, _node.CommitIndex);
-        _policy.Taken(newest.Index, sizeOfRest, _node.Now);
+        _state.Above.Leading?.RenewTransfers();
+        var sizeOfRest = _state.Log.SizeOf(Math.Max(newest.Index, _state.Log.BaseIndex) + 1, _state.CommitIndex);
+        _policy.Taken(newest.Index, sizeOfRest, _state.Now);
         if (underWay.IsReceived)
         {
             Installation.OnInstalled(newest, underWay);
         }
         else
         {
-            _node.Logger.Info("{0} has taken a snapshot of entry {1} ({2} bytes)", _node.Name, newest.Index, bytes);
+            _outbox.Logger.Info("{0} has taken a snapshot of entry {1} ({2} bytes)", _state.Name, newest.Index, bytes);
             _observing.TellSnapshot(SnapshotActivity.Taken, default, newest.Index, bytes, bytes);
         }
 
@@ -262,9 +261,9 @@ internal sealed class LocalSnapshots
         Sweep();
         Compaction.Compact();
         TakeIfDue();
-        if (_node.Role == RaftRole.Leader)
+        if (_state.Role == RaftRole.Leader)
         {
-            _node.RequestFlush();
+            _state.Above.RequestFlush();
         }
     }
 
@@ -276,9 +275,9 @@ internal sealed class LocalSnapshots
             return;
         }
 
-        _node.Logger.Warning("{0} could not {1} a snapshot: {2}", _node.Name, underWay.IsReceived ? "receive" : "take", reason);
+        _outbox.Logger.Warning("{0} could not {1} a snapshot: {2}", _state.Name, underWay.IsReceived ? "receive" : "take", reason);
         GiveUp(underWay);
-        _policy.Failed(_node.Now);
+        _policy.Failed(_state.Now);
         AnswerAwaiting(new SnapshotNotTaken(reason));
         Sweep();
     }
@@ -289,7 +288,7 @@ internal sealed class LocalSnapshots
         if (UnderWay is { Stored: null } underWay)
         {
             GiveUp(underWay);
-            _node.Tell(Kept.Keeper, new AbandonSnapshot(underWay.Number));
+            _outbox.Tell(Kept.Keeper, new AbandonSnapshot(underWay.Number));
             AnswerAwaiting(new SnapshotNotTaken(reason));
         }
     }
@@ -310,7 +309,7 @@ internal sealed class LocalSnapshots
     {
         foreach (var client in _awaiting)
         {
-            _node.Tell(client, answer);
+            _outbox.Tell(client, answer);
         }
 
         _awaiting.Clear();
@@ -340,9 +339,9 @@ internal sealed class LocalSnapshots
         }
 
         var used = Kept.All.Select(static snapshot => snapshot.Number)
-            .Concat(_node.Leading?.SnapshotsOnTheirWay ?? [])
+            .Concat(_state.Above.Leading?.SnapshotsOnTheirWay ?? [])
             .Concat(Exports.Numbers);
         used = UnderWay is { } underWay ? used.Append(underWay.Number) : used;
-        _node.Tell(Kept.Keeper, new SweepSnapshots([.. used], Kept.HighestNumber));
+        _outbox.Tell(Kept.Keeper, new SweepSnapshots([.. used], Kept.HighestNumber));
     }
 }

@@ -1,13 +1,14 @@
 using Akka.Event;
 using Raft.Actors.Model;
-using Raft.Actors.Node.Contracts;
+using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Machine;
+using Raft.Actors.Node.State;
 using Raft.Actors.Snapshots;
 
 namespace Raft.Actors.Node.Snapshotting;
 
 /// <summary>Which of its snapshots a server takes its state from when it starts, and when one of them cannot be read.</summary>
-internal sealed class StateLoading(INodeState node, KeptSnapshots kept, OwnState state)
+internal sealed class StateLoading(NodeState state, Outbox outbox, KeptSnapshots kept, MachineState machine)
 {
     /// <summary>
     /// Loads the newest state that was surely made without what the log skips. An older one serves, or no state at all where
@@ -17,24 +18,24 @@ internal sealed class StateLoading(INodeState node, KeptSnapshots kept, OwnState
     /// <param name="newest">The newest snapshot.</param>
     public void LoadTrusted(StoredSnapshot newest)
     {
-        if (node.Log.Skips.Cover(newest.Index))
+        if (state.Log.Skips.Cover(newest.Index))
         {
-            node.Logger.Warning(
-                "{0} does not trust its snapshot of entry {1}: it may hold what a later entry skips", node.Name, newest.Index);
-            kept.RemoveAll(snapshot => snapshot.Index < node.Log.BaseIndex || node.Log.Skips.Cover(snapshot.Index));
+            outbox.Logger.Warning(
+                "{0} does not trust its snapshot of entry {1}: it may hold what a later entry skips", state.Name, newest.Index);
+            kept.RemoveAll(snapshot => snapshot.Index < state.Log.BaseIndex || state.Log.Skips.Cover(snapshot.Index));
         }
 
         if (kept.Newest is { } trusted)
         {
-            state.Load(trusted, libraryOnly: !node.Settings.Snapshots.RestoreOnStart);
+            machine.Load(trusted, libraryOnly: !state.Settings.Snapshots.RestoreOnStart);
         }
-        else if (node.Log.BaseIndex == 0)
+        else if (state.Log.BaseIndex == 0)
         {
-            state.HandOut([]);
+            machine.HandOut([]);
         }
         else
         {
-            state.Lack();
+            machine.Lack();
         }
     }
 
@@ -44,25 +45,25 @@ internal sealed class StateLoading(INodeState node, KeptSnapshots kept, OwnState
     /// </summary>
     public void OnLoadFailed(RestoreFailed failed)
     {
-        if (!state.TryFailLoad(failed.Snapshot))
+        if (!machine.TryFailLoad(failed.Snapshot))
         {
             return;
         }
 
         var failedIndex = failed.Snapshot.Index;
         kept.Remove(failed.Snapshot);
-        if (kept.All.FirstOrDefault(older => older.Index < failedIndex && older.Index >= node.Log.BaseIndex) is { } older)
+        if (kept.All.FirstOrDefault(older => older.Index < failedIndex && older.Index >= state.Log.BaseIndex) is { } older)
         {
-            node.Logger.Error(
+            outbox.Logger.Error(
                 "{0} cannot restore its snapshot of entry {1} ({2}); it takes the older one of entry {3}",
-                node.Name, failedIndex, failed.Reason, older.Index);
-            state.Load(older, libraryOnly: !node.Settings.Snapshots.RestoreOnStart);
+                state.Name, failedIndex, failed.Reason, older.Index);
+            machine.Load(older, libraryOnly: !state.Settings.Snapshots.RestoreOnStart);
             return;
         }
 
-        node.Logger.Error(
+        outbox.Logger.Error(
             "{0} cannot restore its snapshot of entry {1} ({2}) and has no other to go on from; "
             + "it waits for a snapshot from the leader",
-            node.Name, failedIndex, failed.Reason);
+            state.Name, failedIndex, failed.Reason);
     }
 }

@@ -1,7 +1,7 @@
 using Akka.Actor;
 using Raft.Actors.Applying;
 using Raft.Actors.Dispatch;
-using Raft.Actors.Node.Contracts;
+using Raft.Actors.Node.Effects;
 using Raft.Actors.Protocol;
 using Raft.Actors.Settings;
 

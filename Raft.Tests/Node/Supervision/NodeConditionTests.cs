@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Raft.Actors.Applying;
-using Raft.Actors.Node.Contracts;
+using Raft.Actors.Model;
+using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Supervision;
 using Raft.Actors.Protocol;
 using Raft.Actors.Settings;

@@ -1,44 +1,45 @@
 using Raft.Actors.Model;
+using Raft.Actors.Node.State;
 using Raft.Actors.Protocol;
 
-namespace Raft.Actors.Node.Contracts;
+namespace Raft.Actors.Node.Effects;
 
 /// <summary>
 /// What observers are told (hashicorp/raft's observers). It goes through the supervisor, which knows them. After each message the
 /// node's state is compared with what was told last, so that no place which changes a role or a term has to think of it. Nothing
 /// here decides anything.
 /// </summary>
-internal sealed class Observing(INodeContext node)
+internal sealed class Observing(NodeState state, Outbox outbox)
 {
-    private ObservedState _told = ObservedState.Unknown(node.Settings.Group, node.Self);
+    private ObservedState _told = ObservedState.Unknown(state.Settings.Group, state.Self);
 
-    private string Group => node.Settings.Group;
+    private string Group => state.Settings.Group;
 
     /// <summary>The node has handled a message.</summary>
     public void TellWhatChanged()
     {
-        node.Metrics.Handled(node.CommitIndex);
-        if (node.Role == RaftRole.Recovering)
+        state.Metrics.Handled(state.CommitIndex);
+        if (state.Role == RaftRole.Recovering)
         {
             return;
         }
 
-        var (term, configurations) = (node.Term, node.Configurations);
+        var (term, configurations) = (state.Term, state.Configurations);
         var (index, isCommitted) = (configurations.LatestIndex, configurations.IsLatestCommitted);
         if (_told.ConfigurationIndex != index || _told.IsCommitted != isCommitted)
         {
-            Tell(new MembershipChanged(Group, node.Self, index, configurations.Latest, isCommitted));
+            Tell(new MembershipChanged(Group, state.Self, index, configurations.Latest, isCommitted));
         }
 
-        var address = node.LeaderAddress;
-        if (_told.LeaderId != node.LeaderId || (_told.LeaderAddress != address && !node.LeaderId.IsNone))
+        var address = state.LeaderAddress;
+        if (_told.LeaderId != state.Leader.Id || (_told.LeaderAddress != address && !state.Leader.Id.IsNone))
         {
-            Tell(new LeaderChanged(Group, node.Self, term, node.LeaderId, address));
+            Tell(new LeaderChanged(Group, state.Self, term, state.Leader.Id, address));
         }
 
-        if (_told.Role != node.Role || _told.Term != term)
+        if (_told.Role != state.Role || _told.Term != term)
         {
-            Tell(new RoleChanged(Group, node.Self, node.Role, term));
+            Tell(new RoleChanged(Group, state.Self, state.Role, term));
         }
     }
 
@@ -46,10 +47,10 @@ internal sealed class Observing(INodeContext node)
     public void Tell(RaftObservation observation)
     {
         _told = _told.After(observation);
-        node.TellSupervisor(observation);
+        outbox.Tell(outbox.Supervisor, observation);
     }
 
     /// <summary>Tells the observers of a snapshot.</summary>
     public void TellSnapshot(SnapshotActivity activity, ServerId peer, long index, long bytesDone, long bytes) =>
-        Tell(new SnapshotProgress(Group, node.Self, activity, peer, index, bytesDone, bytes));
+        Tell(new SnapshotProgress(Group, state.Self, activity, peer, index, bytesDone, bytes));
 }

@@ -1,7 +1,7 @@
 using Raft.Actors.Elections;
 using Raft.Actors.Model;
 
-namespace Raft.Actors.Node;
+namespace Raft.Actors.Node.State;
 
 /// <summary>The term and the vote in it: with the log, the persistent state of figure 3.1.</summary>
 internal sealed class HardState

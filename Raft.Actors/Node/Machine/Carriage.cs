@@ -1,7 +1,8 @@
+using Raft.Actors.Node.State;
 using Raft.Actors.Protocol;
 using Raft.Actors.Serialization;
 
-namespace Raft.Actors.Node.Contracts;
+namespace Raft.Actors.Node.Machine;
 
 /// <summary>
 /// Whether what a request carries can go to another server. A request over the wire has shown that already; one from this process
@@ -10,17 +11,17 @@ namespace Raft.Actors.Node.Contracts;
 internal static class Carriage
 {
     /// <summary>Why a request's command or query cannot be sent; null where it can.</summary>
-    public static RaftFailure? WhyNot(INodeState node, IRaftRequest request)
+    public static RaftFailure? WhyNot(NodeState state, PayloadCodec codec, IRaftRequest request)
     {
         try
         {
             switch (request)
             {
                 case Apply apply:
-                    _ = node.Codec.EncodeReadable(apply.Command);
+                    _ = codec.EncodeReadable(apply.Command);
                     break;
                 case Read read:
-                    _ = node.Codec.EncodeReadable(read.Query);
+                    _ = codec.EncodeReadable(read.Query);
                     break;
             }
 
@@ -28,12 +29,12 @@ internal static class Carriage
         }
         catch (PayloadException unfit)
         {
-            return RefusalOf(node, unfit);
+            return RefusalOf(state, unfit);
         }
     }
 
     /// <summary>What the client of a payload that cannot be sent is told.</summary>
-    public static RaftFailure RefusalOf(INodeState node, PayloadException unfit) => unfit.Size is { } encoded
-        ? new TooLarge(encoded, node.Settings.Intake.MaxCommandBytes)
+    public static RaftFailure RefusalOf(NodeState state, PayloadException unfit) => unfit.Size is { } encoded
+        ? new TooLarge(encoded, state.Settings.Intake.MaxCommandBytes)
         : new InvalidRequest(unfit.Message);
 }

@@ -1,7 +1,7 @@
 using Raft.Actors.Applying;
 using Raft.Actors.Protocol;
 
-namespace Raft.Actors.Node.Contracts;
+namespace Raft.Actors.Node.Effects;
 
 /// <summary>To the supervisor: why the node is about to stop, and what a client is told whose entry was not answered.</summary>
 internal sealed record NodeFailed(string Reason, Func<long, RaftFailure> OpenOutcome)

@@ -1,4 +1,4 @@
-namespace Raft.Actors.Node;
+namespace Raft.Actors.Node.State;
 
 /// <summary>
 /// What a node throws that finds its group's safety broken. It has changed nothing until then, and says nothing afterwards.

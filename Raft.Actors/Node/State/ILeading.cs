@@ -1,4 +1,4 @@
-namespace Raft.Actors.Node.Contracts;
+namespace Raft.Actors.Node.State;
 
 /// <summary>What a node that leads does for the parts that every node has.</summary>
 internal interface ILeading

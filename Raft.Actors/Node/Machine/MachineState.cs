@@ -3,9 +3,11 @@ using Akka.Actor;
 using Akka.Event;
 using Raft.Actors.Applying;
 using Raft.Actors.Model;
-using Raft.Actors.Node.Contracts;
+using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.State;
 using Raft.Actors.Protocol;
 using Raft.Actors.Replication;
+using Raft.Actors.Serialization;
 using Raft.Actors.Snapshots;
 
 namespace Raft.Actors.Node.Machine;
@@ -14,12 +16,9 @@ namespace Raft.Actors.Node.Machine;
 /// The state that this server's state machine has: up to where it was given the log, how far it has come, and the snapshot that
 /// it reads a state from. A server without a state has its log and its votes, but can serve nobody.
 /// </summary>
-/// <param name="node">The node.</param>
-/// <param name="version">Which version of the commands the state machine supports.</param>
-/// <param name="refuseReads">Refuses the reads that wait here although the node does not lead.</param>
-internal sealed class OwnState(INodeContext node, VersionSupport version, Action<RaftFailure> refuseReads)
+internal sealed class MachineState(NodeState state, Outbox outbox, VersionSupport version, PayloadCodec codec, Action<RaftFailure> refuseReads)
 {
-    private IActorRef _machine = ActorRefs.Nobody;
+    private IActorRef _actor = ActorRefs.Nobody;
     private bool _hasAskedVersion;
 
     // The snapshot whose state the state machine does not support.
@@ -27,6 +26,9 @@ internal sealed class OwnState(INodeContext node, VersionSupport version, Action
 
     /// <summary>Which version of the commands it supports.</summary>
     public VersionSupport Version => version;
+
+    /// <summary>Reads and writes its commands and queries.</summary>
+    public PayloadCodec Codec => codec;
 
     /// <summary>False while the state machine is to have the state of a snapshot and does not have it yet.</summary>
     public bool HasState { get; private set; } = true;
@@ -43,8 +45,19 @@ internal sealed class OwnState(INodeContext node, VersionSupport version, Action
     /// <summary>Up to where the state machine was given the log, whether it has come so far or not.</summary>
     public long HandedOut { get; private set; }
 
+    /// <summary>The entry at which the state machine threw in two lives in a row; null while it has not.</summary>
+    public StateMachineFault? StoppedAt { get; private set; }
+
+    /// <summary>Why this server does without a state. The same words in every life.</summary>
+    public string? StoppedInWords => StoppedAt is { } fault
+        ? fault.InWords + (fault.IsUnreadable
+            ? ". Start this server with the release before, or with one that reads it (docs/state-machines.md, The next release)"
+            : ". Mend the state machine, or have the group skip the entry "
+                + "(docs/operations.md, A command that no state machine can apply)")
+        : null;
+
     /// <summary>Whether committed entries are not applied, because it is not known yet whether one of them is skipped.</summary>
-    public bool IsHeldBack => node.Log.Skips.Limit(node.CommitIndex) < node.CommitIndex;
+    public bool IsHeldBack => state.Log.Skips.Limit(state.CommitIndex) < state.CommitIndex;
 
     /// <summary>Whether the state will be as far as the log without a snapshot of the leader.</summary>
     public bool IsOnItsWay => HasState || Loading is not null || version.IsExceeded;
@@ -57,13 +70,13 @@ internal sealed class OwnState(INodeContext node, VersionSupport version, Action
         : "it has no state, for its snapshot cannot be read or holds what the group skips; it waits for a snapshot of the leader";
 
     /// <summary>The node has started its state machine's actor.</summary>
-    public void Start(IActorRef machine) => _machine = machine;
+    public void Start(IActorRef actor) => _actor = actor;
 
     /// <summary>Whether an actor is the state machine's.</summary>
-    public bool Is(IActorRef actor) => actor.Equals(_machine);
+    public bool Is(IActorRef actor) => actor.Equals(_actor);
 
     /// <summary>Tells the state machine something.</summary>
-    public void Tell(object message) => node.Tell(_machine, message);
+    public void Tell(object message) => outbox.Tell(_actor, message);
 
     /// <summary>Has a query answered, once all that was handed out is applied.</summary>
     public void Answer(object query, IActorRef client) => Tell(RunQueries.One(query, client));
@@ -97,14 +110,14 @@ internal sealed class OwnState(INodeContext node, VersionSupport version, Action
             switch (read)
             {
                 case { Asked: { } asked }:
-                    node.Tell(
-                        read.Client, new ReadIndexResponse(node.HeaderTo(asked.Header.From), asked.Sequence, node.CommitIndex));
+                    outbox.Tell(
+                        read.Client, new ReadIndexResponse(state.HeaderTo(asked.Header.From), asked.Sequence, state.CommitIndex));
                     break;
                 case { AsksForNow: true }:
-                    node.Tell(read.Client, new ChangesRead(node.CommitIndex + 1, []));
+                    outbox.Tell(read.Client, new ChangesRead(state.CommitIndex + 1, []));
                     break;
                 case { Query: null }:
-                    node.Tell(read.Client, new LeaderVerified(node.Term, node.CommitIndex));
+                    outbox.Tell(read.Client, new LeaderVerified(state.Term, state.CommitIndex));
                     break;
                 case { MaxStaleness: null, Query: { } query }:
                     queries.Add(new ClientQuery(query, read.Client));
@@ -112,7 +125,7 @@ internal sealed class OwnState(INodeContext node, VersionSupport version, Action
                 case { MaxStaleness: { } bound }:
                     if (!TryAnswerBounded(read, staleness))
                     {
-                        node.Tell(read.Client, new TooStale(staleness, bound));
+                        outbox.Tell(read.Client, new TooStale(staleness, bound));
                     }
 
                     break;
@@ -129,7 +142,7 @@ internal sealed class OwnState(INodeContext node, VersionSupport version, Action
     public void Advance(AppliedUpTo applied)
     {
         (LastApplied, RestoreByHand) = (applied.Index, applied.Restore);
-        node.Metrics.LastApplied = applied.Index;
+        state.Metrics.LastApplied = applied.Index;
     }
 
     /// <summary>
@@ -140,10 +153,10 @@ internal sealed class OwnState(INodeContext node, VersionSupport version, Action
     {
         if (HasState || Loading is not null)
         {
-            var skips = node.Log.Skips;
-            var limit = version.LimitOf(skips.Limit(node.CommitIndex));
+            var skips = state.Log.Skips;
+            var limit = version.LimitOf(skips.Limit(state.CommitIndex));
             HandedOut = Math.Max(HandedOut, limit);
-            Tell(new ApplyCommitted(node.Log.View, limit, replies) { Skips = skips.Committed(node.CommitIndex) });
+            Tell(new ApplyCommitted(state.Log.View, limit, replies) { Skips = skips.Committed(state.CommitIndex) });
         }
     }
 
@@ -158,7 +171,7 @@ internal sealed class OwnState(INodeContext node, VersionSupport version, Action
     {
         HasState = false;
         Loading = snapshot;
-        refuseReads(new Unavailable(node.NotServing!));
+        refuseReads(new Unavailable(state.Above.NotServing!));
         if (version.Supports(snapshot))
         {
             Tell(new RestoreState(snapshot, libraryOnly));
@@ -179,7 +192,7 @@ internal sealed class OwnState(INodeContext node, VersionSupport version, Action
             return false;
         }
 
-        node.Logger.Info("{0} has the state of the snapshot of entry {1}", node.Name, snapshot.Index);
+        outbox.Logger.Info("{0} has the state of the snapshot of entry {1}", state.Name, snapshot.Index);
         Loading = null;
         HasState = true;
         HandedOut = Math.Max(HandedOut, snapshot.Index);
@@ -199,6 +212,9 @@ internal sealed class OwnState(INodeContext node, VersionSupport version, Action
         Loading = null;
         return true;
     }
+
+    /// <summary>The state machine applies nothing more in this life.</summary>
+    public void StopAt(StateMachineFault fault) => StoppedAt = fault;
 
     /// <summary>There is nothing to make a state from.</summary>
     public void Lack() => HasState = false;
@@ -226,7 +242,7 @@ internal sealed class OwnState(INodeContext node, VersionSupport version, Action
         version.Learn(supported);
         if (version.IsExceeded)
         {
-            node.Logger.Error("{0} applies nothing and serves nobody: {1}", node.Name, version.ExceededInWords);
+            outbox.Logger.Error("{0} applies nothing and serves nobody: {1}", state.Name, version.ExceededInWords);
             return false;
         }
 

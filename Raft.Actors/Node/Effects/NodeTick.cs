@@ -1,4 +1,7 @@
-namespace Raft.Actors.Node.Contracts;
+using Raft.Actors.Node.Following;
+using Raft.Actors.Node.Leading;
+
+namespace Raft.Actors.Node.Effects;
 
 /// <summary>The node's timers and its messages to itself.</summary>
 internal enum NodeTick

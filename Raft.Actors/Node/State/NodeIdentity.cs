@@ -1,18 +1,15 @@
 using Akka.Event;
 using Raft.Actors.Model;
-using Raft.Actors.Node.Contracts;
 using Raft.Actors.Protocol;
 
-namespace Raft.Actors.Node.Identity;
+namespace Raft.Actors.Node.State;
 
 /// <summary>
 /// Which group this server belongs to, and which journal it has (docs/architecture.md, Identity). A member of a group is a
 /// server with its journal: one that comes back with an empty disk is another member, which votes and counts for nothing
 /// until it is made a voter again.
 /// </summary>
-/// <param name="node">The node.</param>
-/// <param name="newIdentity">Draws identities; no number twice.</param>
-internal sealed class NodeIdentity(INodeContext node, Func<UInt128> newIdentity)
+internal sealed class NodeIdentity(NodeState state)
 {
     /// <summary>The index of the first entry that a group has. It belongs to one group only.</summary>
     public const long FirstEntry = 1;
@@ -32,7 +29,7 @@ internal sealed class NodeIdentity(INodeContext node, Func<UInt128> newIdentity)
     public JournalIdentity WrittenJournal => _isWritten ? Journal : default;
 
     /// <summary>Whether the journal is the one that the configuration in force knows as this server's.</summary>
-    public bool IsKnown => node.Configuration.Counts(node.Self, Journal);
+    public bool IsKnown => state.Configuration.Counts(state.Self, Journal);
 
     /// <summary>The journal tells what it is.</summary>
     /// <exception cref="InvalidOperationException">It has told otherwise before.</exception>
@@ -41,7 +38,7 @@ internal sealed class NodeIdentity(INodeContext node, Func<UInt128> newIdentity)
         if ((!Journal.IsNone && journal != Journal) || (!Group.IsNone && group != Group))
         {
             throw new InvalidOperationException(
-                $"the journal of {node.Name} is of two: journal {Journal} of group {Group}, "
+                $"the journal of {state.Name} is of two: journal {Journal} of group {Group}, "
                 + $"and journal {journal} of group {group}; remove this server's data and let it join anew");
         }
 
@@ -64,7 +61,7 @@ internal sealed class NodeIdentity(INodeContext node, Func<UInt128> newIdentity)
             }
         }
 
-        var (index, configuration) = node.Configurations.At(FirstEntry);
+        var (index, configuration) = state.Configurations.At(FirstEntry);
         if (index == FirstEntry)
         {
             Join(configuration.Identity);
@@ -76,7 +73,7 @@ internal sealed class NodeIdentity(INodeContext node, Func<UInt128> newIdentity)
         JournalIdentity drawn;
         do
         {
-            drawn = new JournalIdentity((ulong)newIdentity());
+            drawn = new JournalIdentity((ulong)state.Above.NewIdentity());
         }
         while (drawn.IsNone);
         return drawn;
@@ -86,7 +83,7 @@ internal sealed class NodeIdentity(INodeContext node, Func<UInt128> newIdentity)
     {
         _isWritten = true;
         _latest = null;
-        node.Persist(new JournalIdentified(Journal, Group));
+        state.Persist(new JournalIdentified(Journal, Group));
     }
 
     /// <summary>
@@ -102,7 +99,7 @@ internal sealed class NodeIdentity(INodeContext node, Func<UInt128> newIdentity)
 
         Group = identity;
         Write();
-        node.Leading?.RestartFollowers();
+        state.Above.Leading?.RestartFollowers();
     }
 
     /// <summary>
@@ -120,7 +117,7 @@ internal sealed class NodeIdentity(INodeContext node, Func<UInt128> newIdentity)
         if (!_isWritten)
         {
             // The group has taken up this journal under the identity of an earlier life, which was not written down.
-            Journal = configuration.Find(node.Self) is { Journal: { IsNone: false } known } ? known : Journal;
+            Journal = configuration.Find(state.Self) is { Journal: { IsNone: false } known } ? known : Journal;
             Write();
         }
 
@@ -141,29 +138,8 @@ internal sealed class NodeIdentity(INodeContext node, Func<UInt128> newIdentity)
             return identity;
         }
 
-        identity = new PeerIdentity(Group, Journal, node.Configuration.Find(server)?.Journal ?? default);
+        identity = new PeerIdentity(Group, Journal, state.Configuration.Find(server)?.Journal ?? default);
         _latest = (server, identity);
         return identity;
-    }
-
-    /// <summary>Whether what a server says counts for the group. Says so in the log where it does not.</summary>
-    public bool Counts(PeerHeader header)
-    {
-        var configuration = node.Configuration;
-        if (configuration.Counts(header.From, header.Journal))
-        {
-            return true;
-        }
-
-        if (node.ShouldLog(header.From, "journal"))
-        {
-            node.Logger.Warning(
-                "{0} does not count what {1} says: its journal is {2}, and the group knows {3}. Has it lost its disk? "
-                + "It votes again when a leader has sent it the log. If a majority of the voters lost their disks, "
-                + "nobody can be elected until you recover one of the others (docs/operations.md)",
-                node.Name, header.From, header.Journal, configuration.Find(header.From)?.Journal);
-        }
-
-        return false;
     }
 }

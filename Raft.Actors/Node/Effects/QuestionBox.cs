@@ -1,8 +1,8 @@
 using Akka.Actor;
 using Raft.Actors.Dispatch;
-using Raft.Actors.Node.Contracts;
+using Raft.Actors.Node.State;
 
-namespace Raft.Actors.Node.Questions;
+namespace Raft.Actors.Node.Effects;
 
 /// <summary>
 /// Where the answers to one kind of question come in. Whoever reaches the port can send what looks like another server's
@@ -10,7 +10,7 @@ namespace Raft.Actors.Node.Questions;
 /// answers, whose name nobody can guess: only who was asked, and who listens on the wire, can answer. Servers of all versions
 /// answer the sender of a question, whoever it is.
 /// </summary>
-internal sealed class QuestionBox(INodeContext node)
+internal sealed class QuestionBox(NodeState state, Outbox outbox)
 {
     private IActorRef _box = ActorRefs.Nobody;
 
@@ -21,7 +21,7 @@ internal sealed class QuestionBox(INodeContext node)
     {
         if (_box.IsNobody())
         {
-            _box = node.Spawn(AnswerBox.Props.On(node.Settings.Dispatcher), $"{question}-{node.NewSecret()}");
+            _box = outbox.Spawn(AnswerBox.Props.On(state.Settings.Dispatcher), $"{question}-{outbox.NewSecret()}");
         }
 
         return _box;
@@ -32,7 +32,7 @@ internal sealed class QuestionBox(INodeContext node)
     {
         if (!_box.IsNobody())
         {
-            node.Stop(_box);
+            outbox.Stop(_box);
             _box = ActorRefs.Nobody;
         }
     }

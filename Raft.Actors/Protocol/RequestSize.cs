@@ -1,7 +1,6 @@
 using Raft.Actors.Model;
-using Raft.Actors.Protocol;
 
-namespace Raft.Actors.Node.Contracts;
+namespace Raft.Actors.Protocol;
 
 /// <summary>What requests take of the bounds for their bytes.</summary>
 internal static class RequestSize

@@ -1,6 +1,6 @@
 using Raft.Actors.Model;
 
-namespace Raft.Actors.Node;
+namespace Raft.Actors.Node.State;
 
 /// <summary>The leader that a server knows, and when and where it heard it.</summary>
 /// <param name="startedAt">When this life of the server began.</param>

@@ -1,0 +1,31 @@
+using Akka.Event;
+using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.State;
+using Raft.Actors.Protocol;
+
+namespace Raft.Actors.Node.Identity;
+
+/// <summary>A vote belongs to a journal (docs/architecture.md, Identity).</summary>
+internal static class KnownJournals
+{
+    /// <summary>Whether what a server says counts for the group. Says so in the log where it does not.</summary>
+    public static bool Counts(NodeState state, Outbox outbox, PeerHeader header)
+    {
+        var configuration = state.Configuration;
+        if (configuration.Counts(header.From, header.Journal))
+        {
+            return true;
+        }
+
+        if (outbox.ShouldLog(header.From, "journal"))
+        {
+            outbox.Logger.Warning(
+                "{0} does not count what {1} says: its journal is {2}, and the group knows {3}. Has it lost its disk? "
+                + "It votes again when a leader has sent it the log. If a majority of the voters lost their disks, "
+                + "nobody can be elected until you recover one of the others (docs/operations.md)",
+                state.Name, header.From, header.Journal, configuration.Find(header.From)?.Journal);
+        }
+
+        return false;
+    }
+}

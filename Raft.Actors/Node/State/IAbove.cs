@@ -1,0 +1,20 @@
+using Raft.Actors.Model;
+
+namespace Raft.Actors.Node.State;
+
+#pragma warning disable CS1591
+/// <summary>The calls that still point up. They go one after the other, as the node learns to settle.</summary>
+internal interface IAbove
+{
+    string? NotServing { get; }
+    ILeading? Leading { get; }
+    void RequestFlush();
+    void OnConfigurationAppended(long index);
+    void OnConfigurationChanged();
+    void OnCommitted(long before);
+    void AdoptSnapshot(StoredSnapshot snapshot);
+    UInt128 NewIdentity();
+    void StepDown();
+    void StepDownTo(long term);
+    void LeaveWhenRemoved();
+}
