@@ -40,6 +40,9 @@ internal sealed class JournalQueue(int maxEntriesPerEvent, long maxBytesPerEvent
     /// <summary>Whether a write is on its way to the journal.</summary>
     public bool IsWriting { get; private set; }
 
+    /// <summary>Whether something has gathered, and no write is in flight.</summary>
+    public bool IsWriteDue => !IsWriting && HasGathered;
+
     /// <summary>Whether everything is durable.</summary>
     public bool IsEmpty => !IsWriting && !HasGathered;
 
@@ -142,7 +145,7 @@ internal sealed class JournalQueue(int maxEntriesPerEvent, long maxBytesPerEvent
     /// <param name="events">The events to be persisted together; empty if there is nothing to begin.</param>
     public bool TryBegin(TimeSpan now, out ImmutableArray<IJournalEvent> events)
     {
-        if (IsWriting || !HasGathered)
+        if (!IsWriteDue)
         {
             events = [];
             return false;

@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using Akka.Actor;
 using Raft.Actors.Model;
 using Raft.Actors.Protocol;
@@ -46,12 +45,7 @@ internal static class ConfigurationRules
     /// <param name="journal">The journal that it has caught up with, which its vote will belong to.</param>
     public static Configuration? Promote(Configuration current, ServerId id, JournalIdentity journal) =>
         current.Find(id) is { Suffrage: Suffrage.Nonvoter } server
-            ? current.With(server with
-            {
-                Suffrage = Suffrage.Voter,
-                Journal = current.Identity.IsNone ? default : journal,
-                RegainsVote = false,
-            })
+            ? current.With(server with { Suffrage = Suffrage.Voter, Journal = journal, RegainsVote = false })
             : null;
 
     /// <summary>
@@ -63,18 +57,6 @@ internal static class ConfigurationRules
         current.Find(id) is { Suffrage: Suffrage.Voter } server && current.Voters.Length > 1
             ? current.With(server with { Suffrage = Suffrage.Nonvoter, Journal = default, RegainsVote = true })
             : null;
-
-    /// <summary>
-    /// The configuration that gives a group of before there were identities its own, and each server the journal that it has;
-    /// null where a server's journal is not known, or the group has an identity.
-    /// </summary>
-    public static Configuration? Identify(
-        Configuration current, GroupIdentity identity, Func<ServerId, JournalIdentity> journalOf)
-    {
-        ImmutableArray<Server> servers = [.. current.Servers.Select(server => server with { Journal = journalOf(server.Id) })];
-        return !current.Identity.IsNone || servers.Any(static server => server.Journal.IsNone) ? null
-            : new Configuration(servers, identity, current.StateMachineVersion);
-    }
 
     private static ConfigurationStep Place(Configuration current, ServerId id, string address, bool isToVote)
     {

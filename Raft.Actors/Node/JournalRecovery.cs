@@ -59,18 +59,21 @@ internal sealed class JournalRecovery(
 
     /// <summary>All of the journal is read.</summary>
     /// <exception cref="InvalidOperationException">
-    /// The log does not go on after the newest snapshot, or its term cannot be.
+    /// The log does not go on after the newest snapshot, names no group, or has a term that cannot be.
     /// </exception>
     public void Check()
     {
         if (state.Term > TermLimits.Highest)
         {
             throw new InvalidOperationException(
-                $"the journal of {state.Name} has term {state.Term}, which cannot be: a hostile message brought it, "
-                + "and an earlier version believed it. Stop the group, and recover one server");
+                $"the journal of {state.Name} has term {state.Term}, which cannot be. Stop the group, and recover one server");
         }
 
         CheckSnapshotFits();
+        if (state.Log.LastIndex > 0 && (state.Identity.Journal.IsNone || state.Identity.Group.IsNone))
+        {
+            throw new InvalidOperationException($"the journal of {state.Name} has entries and names no group: {WhatToDo}");
+        }
     }
 
     /// <summary>Says what the server begins with.</summary>
@@ -143,11 +146,7 @@ internal sealed class JournalRecovery(
     private void ReadSnapshot(SnapshotCompleted completed)
     {
         state.HardState.Recover(completed.Term, completed.VotedFor);
-        if (!completed.Journal.IsNone)
-        {
-            state.Identity.Recover(completed.Journal, completed.Group);
-        }
-
+        state.Identity.Recover(completed.Journal, completed.Group);
         snapshots.Kept.Recover(completed);
         var content = completed.Newest.Content;
         if (completed.DiscardsLog || content.Index > state.Log.LastIndex)

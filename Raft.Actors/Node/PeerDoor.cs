@@ -83,7 +83,7 @@ internal sealed class PeerDoor(NodeState state, Outbox outbox)
                 "this server asked nobody to answer there: somebody made the answer up, or a server runs another program");
         }
 
-        var own = new LocalIdentity(state.Identity.Group, state.Identity.Journal, state.Log.LastIndex > 0, state.Term);
+        var own = new LocalIdentity(state.Identity.Group, state.Log.LastIndex > 0, state.Term);
         return _gate.Refusal(message, state.Configuration, state.Leader.Id, state.HasLiveLeader, own)
             ?? (message is AppendEntries append && EntryRules.WhyNot(append) is { } senseless
                 ? new PeerRefusal(PeerRefusalKind.Senseless, senseless)

@@ -17,8 +17,7 @@ namespace Raft.Actors.Node;
 /// </remarks>
 /// <remarks>
 /// The identities say which group of that name a message belongs to, and which data this server has. A server without an
-/// identity may answer questions, because a leader fills it up; it may ask none. A server whose entries are from before
-/// there were identities follows only a group that knows its journal.
+/// identity may answer questions, because a leader fills it up; it may ask only for the group to begin.
 /// </remarks>
 internal sealed class PeerGate(string group, ServerId self)
 {
@@ -31,7 +30,7 @@ internal sealed class PeerGate(string group, ServerId self)
     /// <param name="configuration">The configuration in force here.</param>
     /// <param name="leader">The leader that this server follows; none where it knows none.</param>
     /// <param name="hasLiveLeader">Whether a leader was heard of late, or is this server.</param>
-    /// <param name="own">Which group and journal this server has, and whether it has any entries.</param>
+    /// <param name="own">This server's group and term, and whether it has any entries.</param>
     public PeerRefusal? Refusal(
         IPeerMessage message, Configuration configuration, ServerId leader, bool hasLiveLeader, LocalIdentity own)
     {
@@ -69,7 +68,7 @@ internal sealed class PeerGate(string group, ServerId self)
             return null;
         }
 
-        if (IdentityRefusal(message, configuration, own) is { } foreign)
+        if (IdentityRefusal(message, own.Group) is { } foreign)
         {
             return new(PeerRefusalKind.Identity, foreign);
         }
@@ -86,30 +85,20 @@ internal sealed class PeerGate(string group, ServerId self)
             : new(PeerRefusalKind.Member, $"server {header.From} is not a member ({configuration})");
     }
 
-    private static string? IdentityRefusal(IPeerMessage message, Configuration configuration, LocalIdentity own)
+    private static string? IdentityRefusal(IPeerMessage message, GroupIdentity own)
     {
-        var (theirs, receiver) = (message.Header.Identity?.Group ?? default, message.Header.Identity?.Receiver ?? default);
-        if (!own.Group.IsNone && !theirs.IsNone && own.Group != theirs)
+        var theirs = message.Header.Identity?.Group ?? default;
+        if (theirs.IsNone)
         {
-            return $"it belongs to another group of this name (identity {theirs}; this server's is {own.Group}): "
+            return message is IPeerAnswer || (message is RequestFounding && own.IsNone)
+                ? null
+                : $"its sender does not know the identity of this group ({own}): is it empty?";
+        }
+
+        return own.IsNone || own == theirs
+            ? null
+            : $"it belongs to another group of this name (identity {theirs}; this server's is {own}): "
                 + "one of the two was begun anew, or a server has another group's data";
-        }
-
-        // A member whose journal is known here only has not heard yet that the group has an identity.
-        if (!own.Group.IsNone && theirs.IsNone && message is not IPeerAnswer
-            && !(message.Header.Journal is { IsNone: false } journal
-                && configuration.Find(message.Header.From)?.Journal == journal))
-        {
-            return $"its sender does not know the identity of this group ({own.Group}): "
-                + "it is empty, runs an older version, or has another group's data";
-        }
-
-        // The entries of an older version name no group. A group that knows this journal is the right one.
-        return own.Group.IsNone && !theirs.IsNone && own.HasEntries && receiver != own.Journal && message is not IPeerAnswer
-            ? $"it belongs to a group (identity {theirs}) that does not know this server's journal: "
-                + "this server has another group's data, or was away while the group got its identity. "
-                + "If it has, remove its data, and it is filled up again"
-            : null;
     }
 
     /// <summary>
@@ -158,7 +147,6 @@ internal sealed record PeerRefusal(PeerRefusalKind Kind, string Reason);
 
 /// <summary>What a server knows of itself, for <see cref="PeerGate"/>.</summary>
 /// <param name="Group">The identity of its group; none while it does not know it for certain.</param>
-/// <param name="Journal">Its journal.</param>
 /// <param name="HasEntries">Whether it has any entries.</param>
 /// <param name="Term">Its current term.</param>
-internal readonly record struct LocalIdentity(GroupIdentity Group, JournalIdentity Journal, bool HasEntries, long Term = 0);
+internal readonly record struct LocalIdentity(GroupIdentity Group, bool HasEntries, long Term = 0);

@@ -75,7 +75,7 @@ internal sealed partial class RaftNode
     private void OnTimeoutNow(TimeoutNow message)
     {
         if (message.Header.Term == _state.Term && message.Header.From == _state.Leader.Id && _state.Role == RaftRole.Follower
-            && _state.Configuration.IsVoter(_state.Self, _state.Identity.Journal) && _machine.HasState && !_machine.Version.IsExceeded
+            && _state.IsVoter && _machine.HasState && !_machine.Version.IsExceeded
             && !_state.IsJournalStalled)
         {
             _logger.Info("{0} calls for an election: {1} hands over", PersistenceId, message.Header.From);

@@ -12,13 +12,12 @@ internal sealed partial class RaftNode : IAbove
     void IAbove.OnConfigurationChanged() => OnConfigurationChanged();
     void IAbove.OnCommitted(long before) => OnCommitted(before);
     void IAbove.AdoptSnapshot(StoredSnapshot snapshot) => AdoptCommitted(snapshot);
-    UInt128 IAbove.NewIdentity() => _environment.NewIdentity();
     void IAbove.StepDown() => BecomeFollower(default);
     void IAbove.StepDownTo(long term) => StepDownTo(term);
 
     void IAbove.OnConfigurationAppended(long index)
     {
-        if (index == NodeIdentity.FirstEntry)
+        if (index == 1)
         {
             _founding.OnGroupBegun();
         }

@@ -179,7 +179,7 @@ internal sealed partial class RaftNode
         _state.Leader.Hear(_state.Now);
         _faults.HearLeader();
         _campaign.ExtendTimer();
-        _state.Identity.Join(leader.Identity?.Group ?? default);
+        _state.Identity.Join(leader.Identity!.Group);
         return true;
     }
 }

@@ -25,7 +25,11 @@ internal sealed partial class RaftNode
         _recovery.Check();
         _state.Journal.Recovered(_state.Log.LastIndex);
         _snapshots.Begin();
-        _state.Identity.Begin(isNewJournal: LastSequenceNr == 0);
+        if (_state.Identity.Journal.IsNone)
+        {
+            _state.Identity.BeginJournal(_environment.NewIdentity);
+        }
+
         if (StaysExcluded())
         {
             return;
@@ -77,7 +81,7 @@ internal sealed partial class RaftNode
     private void CampaignWhenAlone()
     {
         if (_state.Role == RaftRole.Follower && _state.Configuration.Voters is [var onlyVoter] && onlyVoter == _state.Self
-            && _state.Identity.IsKnown && !MayHaveForgottenLeader)
+            && _state.IsVoter && !MayHaveForgottenLeader)
         {
             // There is nobody to wait for.
             OnLeaderSilent();

@@ -72,12 +72,10 @@ internal sealed partial class RaftNode
     /// <summary>
     /// Whether the configuration lets a server be voted for. A server that does not vote in the configuration in force
     /// here may vote in a later one that this server does not know; then its log is ahead of this one (dissertation 4.1).
-    /// A server without entries may have lost them: the candidate decides whether its vote counts, and it votes for no
-    /// candidate that cannot tell.
+    /// A server without entries may have lost them: the candidate decides whether its vote counts.
     /// </summary>
     private bool MayVoteFor(PeerHeader candidate, long lastLogTerm, long lastLogIndex) =>
-        (_state.Log.LastIndex == 0 && (candidate.Identity?.Group ?? default).IsNone) ? false
-        : _state.Configuration.IsVoter(candidate.From)
+        _state.Configuration.IsVoter(candidate.From)
         || !VotingRule.IsUpToDate(_state.Log.LastTerm, _state.Log.LastIndex, lastLogTerm, lastLogIndex);
 
     private void AnswerVote(ServerId to, bool granted) => _outbox.Reply(new VoteResponse(_state.HeaderTo(to), granted));

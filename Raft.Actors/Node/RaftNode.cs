@@ -149,6 +149,11 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
     protected override bool AroundReceive(Receive receive, object message)
     {
         var handled = base.AroundReceive(receive, message);
+        if (_state.Journal.IsWriteDue)
+        {
+            RequestFlush();
+        }
+
         _reading.PassedOn.FollowLeader();
         _observing.TellWhatChanged();
         return handled;
@@ -197,7 +202,6 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
         foreach (var (configurationIndex, configuration) in _state.Configurations.Commit(index))
         {
             _membership.OnCommitted(configurationIndex, configuration);
-            _state.Identity.Join(configuration.Identity);
             _leader?.OnConfigurationCommitted(configurationIndex, configuration);
         }
 
@@ -206,7 +210,6 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
 
     private void OnConfigurationChanged()
     {
-        _state.Identity.OnConfigurationChanged();
         _machine.CheckVersion();
         _leader?.OnConfigurationChanged();
     }

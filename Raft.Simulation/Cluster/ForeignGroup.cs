@@ -14,14 +14,10 @@ internal static class ForeignGroup
     /// As every group begins: entry 1 of term 1, then a leader in term 2, so that indexes and terms fit those of the group
     /// that it comes to.
     /// </summary>
-    public static IEnumerable<IJournalEvent> Events(Configuration configuration, ServerId server, bool isIdentified)
+    public static IEnumerable<IJournalEvent> Events(Configuration configuration, ServerId server)
     {
-        if (isIdentified)
-        {
-            yield return new JournalIdentified(
-                configuration.Find(server)?.Journal ?? new JournalIdentity(0xFFFF), configuration.Identity);
-        }
-
+        yield return new JournalIdentified(
+            configuration.Find(server)?.Journal ?? new JournalIdentity(0xFFFF), configuration.Identity);
         yield return new HardStateChanged(2, default);
         yield return new EntriesAppended(
         [

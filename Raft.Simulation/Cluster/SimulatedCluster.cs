@@ -365,16 +365,15 @@ internal sealed class SimulatedCluster
     }
 
     /// <summary>
-    /// A server dies and comes back with the data of another group of the same name and servers, with an identity or from
-    /// before there were any.
+    /// A server dies and comes back with the data of another group of the same name and servers.
     /// </summary>
-    public void MountForeignDisk(SimulatedServer server, TimeSpan down, bool isIdentified)
+    public void MountForeignDisk(SimulatedServer server, TimeSpan down)
     {
         var disk = NewDisk(server, server.Disk.Faults, isForeign: true);
         var servers = _configuration.Servers.Select(
-            member => member with { Journal = isIdentified ? new JournalIdentity(0xF000 + (ulong)member.Id.Value[1]) : default });
-        var foreign = new Configuration([.. servers], isIdentified ? new GroupIdentity(0xF0) : default);
-        disk.BeginWith(ForeignGroup.Events(foreign, server.Id, isIdentified));
+            member => member with { Journal = new JournalIdentity(0xF000 + (ulong)member.Id.Value[1]) });
+        var foreign = new Configuration([.. servers], new GroupIdentity(0xF0));
+        disk.BeginWith(ForeignGroup.Events(foreign, server.Id));
         ReplaceDisk(server, down, disk);
     }
 

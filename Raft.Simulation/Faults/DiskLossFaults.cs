@@ -39,11 +39,10 @@ internal sealed record DiskReturn(ServerId Server, TimeSpan Down) : Fault
 /// A server is started with another group's data, until somebody notices and gives it its own disk back. One at a time: a
 /// majority of the other group's servers would be that group.
 /// </summary>
-internal sealed record ForeignDisk(ServerId Server, bool IsIdentified, TimeSpan Down, TimeSpan For) : Fault
+internal sealed record ForeignDisk(ServerId Server, TimeSpan Down, TimeSpan For) : Fault
 {
     protected override string What =>
-        $"{Server} is started after {Text(Down)} with the data of another "
-            + $"group{(IsIdentified ? string.Empty : " without an identity")}, for {Text(For)}";
+        $"{Server} is started after {Text(Down)} with the data of another group, for {Text(For)}";
 
     public override void Strike(Nemesis nemesis)
     {
@@ -53,7 +52,7 @@ internal sealed record ForeignDisk(ServerId Server, bool IsIdentified, TimeSpan 
             return;
         }
 
-        nemesis.Cluster.MountForeignDisk(server, Down, IsIdentified);
+        nemesis.Cluster.MountForeignDisk(server, Down);
         nemesis.Later(Down + For, () => nemesis.Cluster.ReturnDisk(server, Down));
     }
 }

@@ -52,7 +52,7 @@ internal sealed partial record FaultKind
         new FaultKind("foreign disk", static (from, duration) => from.Swarm.Servers - from.Swarm.Nonvoters > 1
             ? NowAndThen(
                 "foreign disk",
-                static from => new ForeignDisk(from.Victim(), from.Random.Chance(0.5), from.Downtime(), from.Seconds(0.5, 8)))
+                static from => new ForeignDisk(from.Victim(), from.Downtime(), from.Seconds(0.5, 8)))
                 .Draw(from, duration)
             : []),
         // In few seeds: while a group is stopped not much else happens to it.

@@ -109,6 +109,8 @@ internal sealed class ScenarioWorld
     private IEnumerable<IJournalEvent> SeededEvents(int number, Configuration configuration)
     {
         var terms = _logs.GetValueOrDefault(number) ?? [1];
+        configuration = new Configuration(configuration.Servers, new GroupIdentity(1));
+        yield return new JournalIdentified(new JournalIdentity((ulong)number), configuration.Identity);
         yield return new HardStateChanged(Math.Max(terms[^1], _terms.GetValueOrDefault(number)), default);
         yield return new EntriesAppended(
             [.. terms.Select((term, place) => SeededEntry(place + 1, term, configuration)).ToImmutableArray()]);

@@ -58,11 +58,8 @@ internal static class ServerCommands
 
             world.Cluster.ReturnDisk(server, Forever);
         }),
-        new("foreign-disk SERVER [unidentified]", static (world, words) =>
-        {
-            var server = world.Server(words.TakeServer(), words.Line);
-            world.Cluster.MountForeignDisk(server, Forever, isIdentified: !words.TakeIf("unidentified"));
-        }),
+        new("foreign-disk SERVER", static (world, words) =>
+            world.Cluster.MountForeignDisk(world.Server(words.TakeServer(), words.Line), Forever)),
         new("unlink-snapshots SERVER", static (world, words) =>
             world.Server(words.TakeServer(), words.Line).Disk.Snapshots.Unlink()),
         new("mend-disk SERVER", static (world, words) => MendDisk(world.Server(words.TakeServer(), words.Line))),

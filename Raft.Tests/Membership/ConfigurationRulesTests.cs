@@ -175,18 +175,6 @@ public sealed class ConfigurationRulesTests
     }
 
     [Fact]
-    public void A_group_of_an_older_version_gets_its_identity_when_every_journal_is_known()
-    {
-        var older = new Configuration([Voter(1), Voter(2)]);
-        Assert.Null(ConfigurationRules.Identify(older, Group, static id => id == Id(1) ? JournalOf(1) : default));
-        var identified = ConfigurationRules.Identify(
-            older, Group, static id => JournalOf(int.Parse(id.Value[1..], System.Globalization.CultureInfo.InvariantCulture)))!;
-        Assert.Equal(Group, identified.Identity);
-        Assert.Equal([JournalOf(1), JournalOf(2)], identified.Servers.Select(static server => server.Journal));
-        Assert.Null(ConfigurationRules.Identify(identified, new GroupIdentity(8), static _ => JournalOf(1)));
-    }
-
-    [Fact]
     public void A_first_configuration_always_makes_the_same_identity_and_another_one_another()
     {
         var first = GroupIdentity.Of(Identified);

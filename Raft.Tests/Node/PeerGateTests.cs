@@ -13,7 +13,10 @@ public sealed class PeerGateTests
     private static readonly Configuration Members = new(
         [new Server(Server1, "akka.tcp://raft@n1:1"), new Server(Server2, "akka.tcp://raft@n2:1", Suffrage.Nonvoter)]);
 
-    private static readonly PeerHeader Proper = new(ProtocolVersion.Current, "test", Server2, Server1, 5);
+    private static readonly PeerHeader Proper = new(ProtocolVersion.Current, "test", Server2, Server1, 5)
+    {
+        Identity = new PeerIdentity(new GroupIdentity(1), new JournalIdentity(22), default),
+    };
 
     private readonly PeerGate _gate = new("test", Server1);
     private readonly RepeatedLines _lines = new();
@@ -61,7 +64,7 @@ public sealed class PeerGateTests
     [Fact]
     public void A_term_that_cannot_be_is_refused()
     {
-        var own = new LocalIdentity(default, default, HasEntries: true, Term: 7);
+        var own = new LocalIdentity(default, HasEntries: true, Term: 7);
         var step = Proper with { Term = 7 + TermLimits.LargestStep };
         Assert.Contains(
             "beyond what can be",
@@ -118,7 +121,7 @@ public sealed class PeerGateTests
     [Fact]
     public void Another_group_of_the_same_name_is_refused()
     {
-        var own = new LocalIdentity(new GroupIdentity(1), new JournalIdentity(11), HasEntries: true);
+        var own = new LocalIdentity(new GroupIdentity(1), HasEntries: true);
         var foreign = Proper with
         {
             Identity = new PeerIdentity(new GroupIdentity(2), new JournalIdentity(22), new JournalIdentity(11)),
@@ -141,10 +144,11 @@ public sealed class PeerGateTests
     [Fact]
     public void A_server_that_does_not_know_the_group_may_answer_and_not_ask()
     {
-        var own = new LocalIdentity(new GroupIdentity(1), new JournalIdentity(11), HasEntries: true);
+        var own = new LocalIdentity(new GroupIdentity(1), HasEntries: true);
         foreach (var header in new[]
         {
-            Proper, Proper with { Identity = new PeerIdentity(default, new JournalIdentity(22), default) },
+            Proper with { Identity = null },
+            Proper with { Identity = new PeerIdentity(default, new JournalIdentity(22), default) },
         })
         {
             Assert.Null(RefusalBy(own, new AppendEntriesResponse(header, 1, true, 1, 0, 0)));
@@ -163,50 +167,20 @@ public sealed class PeerGateTests
         }
     }
 
-    /// <summary>
-    /// Right after a group of an older version got its identity its followers do not know yet that it is committed.
-    /// </summary>
+    /// <summary>Entries of no group would leave a journal that the next start refuses.</summary>
     [Fact]
-    public void A_member_whose_journal_is_known_may_ask_before_it_knows_the_group()
+    public void An_empty_server_takes_entries_only_from_a_leader_that_names_its_group()
     {
-        var own = new LocalIdentity(new GroupIdentity(1), new JournalIdentity(11), HasEntries: true);
-        var members = new Configuration(
-            [
-                new Server(Server1, "akka.tcp://raft@n1:1"),
-                new Server(Server2, "akka.tcp://raft@n2:1") { Journal = new JournalIdentity(22) },
-            ],
-            own.Group);
-        var known = Proper with { Identity = new PeerIdentity(default, new JournalIdentity(22), default) };
-        var other = Proper with { Identity = new PeerIdentity(default, new JournalIdentity(23), default) };
-        Assert.Null(_gate.Refusal(new ForwardedRequest(known, new GetStatus()), members, default, hasLiveLeader: true, own));
-        Assert.Contains(
-            "does not know the identity",
-            _gate.Refusal(new RequestVote(other, 9, 9, false), members, default, hasLiveLeader: false, own)?.Reason,
-            StringComparison.Ordinal);
-    }
-
-    /// <summary>What a version without identities wrote belongs to a group that knows its journal, and to no other.</summary>
-    [Fact]
-    public void A_server_with_entries_of_no_known_group_follows_only_a_group_that_knows_its_journal()
-    {
-        var own = new LocalIdentity(default, new JournalIdentity(11), HasEntries: true);
-        var strange = Proper with { Identity = new PeerIdentity(new GroupIdentity(2), new JournalIdentity(22), default) };
-        var known = Proper with
-        {
-            Identity = new PeerIdentity(new GroupIdentity(2), new JournalIdentity(22), new JournalIdentity(11)),
-        };
-        Assert.Contains(
-            "does not know this server's journal",
-            RefusalBy(own, new AppendEntries(strange, 1, 0, 0, [], 0)),
-            StringComparison.Ordinal);
-        Assert.Null(RefusalBy(own, new AppendEntries(known, 1, 0, 0, [], 0)));
-        Assert.Null(RefusalBy(own with { HasEntries = false }, new AppendEntries(strange, 1, 0, 0, [], 0)));
+        var unnamed = Proper with { Identity = null };
+        Assert.NotNull(RefusalBy(default, new AppendEntries(unnamed, 1, 0, 0, [], 0)));
+        Assert.Null(RefusalBy(default, new AppendEntries(Proper, 1, 0, 0, [], 0)));
+        Assert.Null(RefusalBy(default, new RequestFounding(unnamed, Members)));
     }
 
     [Fact]
     public void A_request_for_a_pledge_is_always_heard()
     {
-        var own = new LocalIdentity(new GroupIdentity(1), new JournalIdentity(11), HasEntries: true);
+        var own = new LocalIdentity(new GroupIdentity(1), HasEntries: true);
         Assert.Null(RefusalBy(own, new RequestPledge(Stranger, Members)));
     }
 

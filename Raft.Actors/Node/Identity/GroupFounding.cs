@@ -18,6 +18,7 @@ namespace Raft.Actors.Node.Identity;
 internal sealed class GroupFounding(NodeState state, Outbox outbox, Action whenBegun)
 {
     private const long FoundingTerm = 1;
+    private const long FirstEntry = 1;
 
     private static readonly TimeSpan SayWhatIsAwaitedAfter = TimeSpan.FromSeconds(5);
 
@@ -227,7 +228,7 @@ internal sealed class GroupFounding(NodeState state, Outbox outbox, Action whenB
     private void OnPledgeResponse(PledgeResponse response)
     {
         var server = response.Header.From;
-        if (!IsEmpty || !_planned.IsVoter(server))
+        if (!IsEmpty || !_planned.IsVoter(server) || response.Header.Journal.IsNone)
         {
             return;
         }
@@ -264,14 +265,9 @@ internal sealed class GroupFounding(NodeState state, Outbox outbox, Action whenB
         }
     }
 
-    /// <summary>Where a server of an older version is among them, the group gets its identity later.</summary>
+    /// <summary>Each vote belongs to the journal that pledged. The group's identity follows from these.</summary>
     private Configuration WithIdentities(Configuration configuration)
     {
-        if (configuration.Voters.Any(voter => _pledges[voter].IsNone))
-        {
-            return configuration;
-        }
-
         var identified = configuration.Servers.Select(server => server with { Journal = _pledges.GetValueOrDefault(server.Id) });
         var first = new Configuration([.. identified]);
         return new Configuration(first.Servers, GroupIdentity.Of(first));
@@ -294,7 +290,8 @@ internal sealed class GroupFounding(NodeState state, Outbox outbox, Action whenB
     /// <summary>The founder has begun the group.</summary>
     private void OnBeginGroup(BeginGroup begin)
     {
-        if (IsEmpty && state.VotedFor == begin.Header.From && begin.Configuration.IsVoter(state.Self, state.Identity.Journal))
+        if (IsEmpty && state.VotedFor == begin.Header.From && !begin.Configuration.Identity.IsNone
+            && begin.Configuration.IsVoter(state.Self, state.Identity.Journal))
         {
             WriteFirstEntry(begin.Configuration);
         }
@@ -303,8 +300,9 @@ internal sealed class GroupFounding(NodeState state, Outbox outbox, Action whenB
     private void WriteFirstEntry(Configuration configuration)
     {
         outbox.Logger.Info("{0} begins group {1} with {2}", state.Name, configuration.Identity, configuration);
+        state.Identity.Join(configuration.Identity);
         var encoded = ConfigurationCodec.Encode(configuration);
-        state.Append(new LogEntry(NodeIdentity.FirstEntry, FoundingTerm, EntryKind.Configuration, encoded, default, 0));
+        state.Append(new LogEntry(FirstEntry, FoundingTerm, EntryKind.Configuration, encoded, default, 0));
         whenBegun();
     }
 
@@ -319,7 +317,7 @@ internal sealed class GroupFounding(NodeState state, Outbox outbox, Action whenB
         _pledges.Clear();
         _refusal = null;
         var configuration = state.Configuration;
-        state.Journal.WhenDurable(() => AnswerClient(new ConfigurationChanged(NodeIdentity.FirstEntry, configuration)));
+        state.Journal.WhenDurable(() => AnswerClient(new ConfigurationChanged(FirstEntry, configuration)));
     }
 
     /// <summary>A discovery asks, in a founder's place; see <see cref="OnRequestPledge"/>.</summary>

@@ -36,9 +36,8 @@ internal sealed class OwnMembership(NodeState state, Outbox outbox)
     }
 
     /// <summary>
-    /// Warns where this server would begin a group all alone if it lost its disk, though it has company: its group grew
-    /// under an older version, or its files were changed since. Only this server can tell, and only while it has its
-    /// journal.
+    /// Warns where this server would begin a group all alone if it lost its disk, though it has company: its settings
+    /// were changed since the group grew. Only this server can tell, and only while it has its journal.
     /// </summary>
     public void WarnOfBeginningAlone()
     {

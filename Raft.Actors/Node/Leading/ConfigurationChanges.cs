@@ -128,7 +128,7 @@ internal sealed class ConfigurationChanges(
 
         bool IsClose() =>
             catchUp.IsClose(progress?.MatchIndex ?? 0, state.Log.LastIndex, now)
-            && (state.Configuration.Identity.IsNone || progress is { Journal.IsNone: false })
+            && progress is { Journal.IsNone: false }
             && leadership.Lease.LastContact(server) is { } contact
             && now - contact <= state.Settings.LeaderLeaseTimeout;
     }

@@ -15,15 +15,14 @@ namespace Raft.Actors.Node.Leading;
 internal sealed class Followers(NodeState state, Outbox outbox, Leadership leadership)
 {
     private readonly List<FollowerActors> _present = [];
+
+    // The actors of servers that were removed and must still learn of it.
     private readonly List<FollowerActors> _leaving = [];
     private LogAdvanced? _published;
     private long _round;
 
     /// <summary>The members' actors.</summary>
     public IReadOnlyList<FollowerActors> Present => _present;
-
-    /// <summary>Those of servers that were removed and must still learn of it.</summary>
-    public IReadOnlyList<FollowerActors> Leaving => _leaving;
 
     /// <summary>The actors of a member; null where the server is no member, or is this one.</summary>
     public FollowerActors? Find(ServerId follower) => _present.Find(known => known.Server.Id == follower);
@@ -37,7 +36,7 @@ internal sealed class Followers(NodeState state, Outbox outbox, Leadership leade
     public FollowerLink LinkTo(Server server) =>
         new(state.Settings.Group, state.Self, server.Id, leadership.Term, outbox.Resolve(server))
         {
-            Identity = state.Identity.To(server.Id),
+            Identity = state.Identity.To(state.Configuration.Find(server.Id)),
         };
 
     /// <summary>
@@ -87,14 +86,6 @@ internal sealed class Followers(NodeState state, Outbox outbox, Leadership leade
         }
 
         return follower;
-    }
-
-    /// <summary>Starts all anew: what their actors say of this group has changed.</summary>
-    public void Restart()
-    {
-        _present.ForEach(Stop);
-        _present.Clear();
-        Start();
     }
 
     /// <summary>Stops all, at the end of the term.</summary>

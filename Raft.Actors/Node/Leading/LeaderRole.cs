@@ -77,9 +77,6 @@ internal sealed class LeaderRole : ILeading
     void ILeading.RenewTransfers() => Transfers.Renew();
 
     /// <inheritdoc />
-    void ILeading.RestartFollowers() => Followers.Restart();
-
-    /// <inheritdoc />
     void ILeading.AcceptWaiting() => Intake.AcceptWaiting();
 
     /// <summary>Begins to lead.</summary>
@@ -329,8 +326,7 @@ internal sealed class LeaderRole : ILeading
             _journals.OnTick();
         }
 
-        if (!_handOver.IsUnderWay && !_state.Configuration.Identity.IsNone
-            && _changes.WhyNotNow is null && _version.Next() is { } next)
+        if (!_handOver.IsUnderWay && _changes.WhyNotNow is null && _version.Next() is { } next)
         {
             _changes.Append(next);
         }
@@ -341,7 +337,7 @@ internal sealed class LeaderRole : ILeading
     /// <summary>A leader without a vote leads until that is committed, without counting itself, and no longer (4.2.2).</summary>
     private void StepDownWhenRemoved()
     {
-        if (_state.Configurations.IsLatestCommitted && !_state.Configuration.IsVoter(_state.Self, _state.Identity.Journal))
+        if (_state.Configurations.IsLatestCommitted && !_state.IsVoter)
         {
             _outbox.Logger.Info("{0} steps down: it has no vote any more ({1})", _state.Name, _state.Configuration);
             Succession.TellBest();

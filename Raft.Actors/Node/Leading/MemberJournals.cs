@@ -9,9 +9,8 @@ using Raft.Actors.Protocol;
 namespace Raft.Actors.Node.Leading;
 
 /// <summary>
-/// What a leader does by itself about the members' journals (docs/architecture.md, Identity), one change at a time:
-/// gives a group of an older version its identity, takes the vote of a server that has lost its journal, and gives it
-/// back when it has caught up.
+/// The leader's care for the members' journals (docs/architecture.md, Identity), one change at a time: it takes the vote of a
+/// server that has lost its journal, and gives it back when the server has caught up.
 /// </summary>
 internal sealed class MemberJournals(NodeState state, Outbox outbox, Followers followers, ConfigurationChanges changes)
 {
@@ -19,11 +18,7 @@ internal sealed class MemberJournals(NodeState state, Outbox outbox, Followers f
     public void OnTick()
     {
         var servers = state.Configuration.Servers;
-        if (state.Configuration.Identity.IsNone)
-        {
-            IdentifyGroup();
-        }
-        else if (servers.FirstOrDefault(HasLostJournal) is { } lost)
+        if (servers.FirstOrDefault(HasLostJournal) is { } lost)
         {
             TakeVote(lost);
         }
@@ -31,32 +26,6 @@ internal sealed class MemberJournals(NodeState state, Outbox outbox, Followers f
         {
             changes.BeginCatchUp(new AddVoter(regains.Id, regains.Address), ActorRefs.Nobody);
         }
-    }
-
-    /// <summary>
-    /// Only when every member has just confirmed all of the log in a version that knows identities: no member may be
-    /// left without it.
-    /// </summary>
-    private void IdentifyGroup()
-    {
-        if (state.Configuration.Servers.Any(server => server.Id != state.Self && !HasConfirmedAll(server.Id)))
-        {
-            return;
-        }
-
-        var identity = new GroupIdentity(state.Above.NewIdentity());
-        if (ConfigurationRules.Identify(state.Configuration, identity, JournalOf) is { } next)
-        {
-            outbox.Logger.Info(
-                "{0}: all servers run a version that knows identities, and the group gets its own, {1}", state.Name, identity);
-            changes.Append(next);
-        }
-
-        bool HasConfirmedAll(ServerId server) =>
-            followers.IsHeard(server) && followers.Find(server)?.Progress?.MatchIndex == state.Log.LastIndex;
-
-        JournalIdentity JournalOf(ServerId server) =>
-            server == state.Self ? state.Identity.Journal : followers.Find(server)?.Journal ?? default;
     }
 
     private bool HasLostJournal(Server server) =>

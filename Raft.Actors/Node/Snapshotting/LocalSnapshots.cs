@@ -223,7 +223,7 @@ internal sealed class LocalSnapshots
             [snapshot, .. discardsLog ? [] : Kept.All.Take(_state.Settings.Snapshots.Retain - 1)];
         var completed = new SnapshotCompleted(snapshots, discardsLog, _state.Term, _state.VotedFor)
         {
-            Journal = _state.Identity.WrittenJournal,
+            Journal = _state.Identity.Journal,
             Group = _state.Identity.Group,
         };
         if (discardsLog)

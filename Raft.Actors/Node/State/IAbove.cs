@@ -13,7 +13,6 @@ internal interface IAbove
     void OnConfigurationChanged();
     void OnCommitted(long before);
     void AdoptSnapshot(StoredSnapshot snapshot);
-    UInt128 NewIdentity();
     void StepDown();
     void StepDownTo(long term);
     void LeaveWhenRemoved();

@@ -12,9 +12,6 @@ internal interface ILeading
     /// <summary>A transfer of which the follower has nothing yet goes on with the newest snapshot.</summary>
     void RenewTransfers();
 
-    /// <summary>The group has got its identity: replicators and heartbeats begin anew, with messages that name it.</summary>
-    void RestartFollowers();
-
     /// <summary>Takes in commands that wait, as far as there is room for them now.</summary>
     void AcceptWaiting();
 }

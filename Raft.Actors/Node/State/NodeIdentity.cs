@@ -1,145 +1,65 @@
-using Akka.Event;
+using Raft.Actors.Log;
 using Raft.Actors.Model;
 using Raft.Actors.Protocol;
 
 namespace Raft.Actors.Node.State;
 
 /// <summary>
-/// Which group this server belongs to, and which journal it has (docs/architecture.md, Identity). A member of a group is a
-/// server with its journal: one that comes back with an empty disk is another member, which votes and counts for nothing
-/// until it is made a voter again.
+/// The identities of this server's group and of its journal (docs/architecture.md, Identity). A member of a group is a server
+/// with its journal. With an empty disk it is another member, which counts for nothing until it is made a voter again.
 /// </summary>
-internal sealed class NodeIdentity(NodeState state)
+internal sealed class NodeIdentity(JournalQueue queue)
 {
-    /// <summary>The index of the first entry that a group has. It belongs to one group only.</summary>
-    public const long FirstEntry = 1;
+    // Most messages in a row go to the same server.
+    private PeerIdentity? _latest;
 
-    private bool _isWritten;
-
-    // The identity that the last message was sent with, and to whom.
-    private (ServerId To, PeerIdentity Identity)? _latest;
-
-    /// <summary>The group; none while this server does not know it for certain.</summary>
+    /// <summary>The group; none while this server has no entries and has heard no leader.</summary>
     public GroupIdentity Group { get; private set; }
 
-    /// <summary>The journal. One of an older version may not have it written down yet.</summary>
+    /// <summary>The journal; none until it is read.</summary>
     public JournalIdentity Journal { get; private set; }
 
-    /// <summary>The journal; none while that is not written down.</summary>
-    public JournalIdentity WrittenJournal => _isWritten ? Journal : default;
-
-    /// <summary>Whether the journal is the one that the configuration in force knows as this server's.</summary>
-    public bool IsKnown => state.Configuration.Counts(state.Self, Journal);
-
-    /// <summary>The journal tells what it is.</summary>
-    /// <exception cref="InvalidOperationException">It has told otherwise before.</exception>
+    /// <summary>The journal tells both identities.</summary>
+    /// <exception cref="InvalidOperationException">It has told others before.</exception>
     public void Recover(JournalIdentity journal, GroupIdentity group)
     {
         if ((!Journal.IsNone && journal != Journal) || (!Group.IsNone && group != Group))
         {
             throw new InvalidOperationException(
-                $"the journal of {state.Name} is of two: journal {Journal} of group {Group}, "
+                $"the journal is of two: journal {Journal} of group {Group}, "
                 + $"and journal {journal} of group {group}; remove this server's data and let it join anew");
         }
 
-        (Journal, Group, _isWritten) = (journal, group, true);
+        (Journal, Group) = (journal, group);
     }
 
-    /// <summary>
-    /// The journal is read. A new one gets its identity as its first event. One of an older version gets it when its group
-    /// does, so that until then the older version can still read it.
-    /// </summary>
-    /// <param name="isNewJournal">Whether the journal has no events.</param>
-    public void Begin(bool isNewJournal)
+    /// <summary>A new journal gets its identity as its first event.</summary>
+    public void BeginJournal(Func<UInt128> draw)
     {
-        if (Journal.IsNone)
+        while (Journal.IsNone)
         {
-            Journal = DrawJournal();
-            if (isNewJournal)
-            {
-                Write();
-            }
+            Journal = new JournalIdentity((ulong)draw());
         }
 
-        var (index, configuration) = state.Configurations.At(FirstEntry);
-        if (index == FirstEntry)
-        {
-            Join(configuration.Identity);
-        }
+        queue.Add(new JournalIdentified(Journal, Group));
     }
 
-    private JournalIdentity DrawJournal()
+    /// <summary>Binds this server to a group for ever, unless it has one. This comes before the group's first entry.</summary>
+    public void Join(GroupIdentity group)
     {
-        JournalIdentity drawn;
-        do
+        if (Group.IsNone)
         {
-            drawn = new JournalIdentity((ulong)state.Above.NewIdentity());
-        }
-        while (drawn.IsNone);
-        return drawn;
-    }
-
-    private void Write()
-    {
-        _isWritten = true;
-        _latest = null;
-        state.Persist(new JournalIdentified(Journal, Group));
-    }
-
-    /// <summary>
-    /// From here on this server is of that group and of no other: its first entry says so, or a committed one, or a snapshot,
-    /// or the leader that begins to fill it up.
-    /// </summary>
-    public void Join(GroupIdentity identity)
-    {
-        if (identity.IsNone || !Group.IsNone)
-        {
-            return;
-        }
-
-        Group = identity;
-        Write();
-        state.Above.Leading?.RestartFollowers();
-    }
-
-    /// <summary>
-    /// A configuration is in the log. In the first entry it belongs to one group only, as everybody pledged himself to its
-    /// founder. A later one that brings the identity to a group of an older version may still be replaced: it binds when it
-    /// is committed.
-    /// </summary>
-    public void OnConfigurationAppended(long index, Configuration configuration)
-    {
-        if (configuration.Identity.IsNone)
-        {
-            return;
-        }
-
-        if (!_isWritten)
-        {
-            // The group has taken up this journal under the identity of an earlier life, which was not written down.
-            Journal = configuration.Find(state.Self) is { Journal: { IsNone: false } known } ? known : Journal;
-            Write();
-        }
-
-        if (index == FirstEntry)
-        {
-            Join(configuration.Identity);
+            Group = group;
+            queue.Add(new JournalIdentified(Journal, Group));
         }
     }
 
-    /// <summary>Another configuration is in force: it may know other journals.</summary>
-    public void OnConfigurationChanged() => _latest = null;
-
-    /// <summary>What a message to a server says of both.</summary>
-    public PeerIdentity To(ServerId server)
+    /// <summary>The identities in a message to a server; null stands for one that is no member.</summary>
+    public PeerIdentity To(Server? receiver)
     {
-        if (_latest is var (known, identity) && known == server)
-        {
-            return identity;
-        }
-
-        identity = new PeerIdentity(Group, Journal, state.Configuration.Find(server)?.Journal ?? default);
-        _latest = (server, identity);
-        return identity;
+        var theirs = receiver?.Journal ?? default;
+        return _latest is { } latest && latest.Group == Group && latest.Receiver == theirs
+            ? latest
+            : _latest = new PeerIdentity(Group, Journal, theirs);
     }
 }

@@ -20,7 +20,7 @@ internal sealed class NodeState
     {
         (Settings, Metrics, _clock, Random) = (settings, metrics, clock, random);
         Journal = new JournalQueue(settings.Journal.MaxEntriesPerEvent, settings.Journal.MaxBytesPerEvent, metrics);
-        Identity = new NodeIdentity(this);
+        Identity = new NodeIdentity(Journal);
         Leader = new LeaderSeen(startedAt: Now);
     }
 
@@ -62,6 +62,9 @@ internal sealed class NodeState
 
     /// <summary>The configuration in force: the latest in the log.</summary>
     public Configuration Configuration => Configurations.Latest;
+
+    /// <summary>Whether this server votes in the configuration in force, with the journal that it has.</summary>
+    public bool IsVoter => Configuration.IsVoter(Self, Identity.Journal);
 
     /// <summary>The identities of the group and of this server's journal.</summary>
     public NodeIdentity Identity { get; }
@@ -111,7 +114,7 @@ internal sealed class NodeState
 
     /// <summary>The header of a message to a server: of the current term, unless another is named.</summary>
     public PeerHeader HeaderTo(ServerId to, long? term = null) =>
-        new(ProtocolVersion.Current, Settings.Group, Self, to, term ?? Term) { Identity = Identity.To(to) };
+        new(ProtocolVersion.Current, Settings.Group, Self, to, term ?? Term) { Identity = Identity.To(Configuration.Find(to)) };
 
     /// <summary>Has an event written.</summary>
     public void Persist(IJournalEvent change)
@@ -137,7 +140,6 @@ internal sealed class NodeState
         if (Configurations.Append(entry))
         {
             Above.OnConfigurationAppended(entry.Index);
-            Identity.OnConfigurationAppended(entry.Index, Configuration);
             Above.OnConfigurationChanged();
         }
 
@@ -171,7 +173,6 @@ internal sealed class NodeState
         Log.Reset(content.Index, content.Term);
         Configurations.Install(content.Index, content.ConfigurationIndex, content.Configuration, discardsLog: true);
         Journal.AddReplacement(completed, content.Index, CommitIndex);
-        Identity.Join(content.Configuration.Identity);
         Above.OnConfigurationChanged();
     }
 
