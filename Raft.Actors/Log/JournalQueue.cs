@@ -43,6 +43,9 @@ internal sealed class JournalQueue(int maxEntriesPerEvent, long maxBytesPerEvent
     /// <summary>Whether something has gathered, and no write is in flight.</summary>
     public bool IsWriteDue => !IsWriting && HasGathered;
 
+    /// <summary>Whether any write has become durable.</summary>
+    public bool HasWritten => _begun > (IsWriting ? 1 : 0);
+
     /// <summary>Whether everything is durable.</summary>
     public bool IsEmpty => !IsWriting && !HasGathered;
 

@@ -12,8 +12,7 @@ namespace Raft.Actors.Node;
 /// What a node makes of its journal when it starts. The journal of a compacted log begins in the middle: what is missing
 /// before its first event must be in the newest snapshot, or the journal is refused.
 /// </summary>
-internal sealed class JournalRecovery(
-    NodeState state, Outbox outbox, LocalSnapshots snapshots)
+internal sealed class JournalRecovery(NodeState state, Outbox outbox, KeptSnapshots kept, Compaction compaction)
 {
     private const string WhatToDo = "restore the journal, or remove this server's data and let it join anew";
 
@@ -38,7 +37,7 @@ internal sealed class JournalRecovery(
                 ReadEntries(appended);
                 break;
             case SnapshotBegun begun:
-                snapshots.Kept.RecoverNumber(begun.Number);
+                kept.RecoverNumber(begun.Number);
                 break;
             case SnapshotCompleted completed:
                 ReadSnapshot(completed);
@@ -54,7 +53,7 @@ internal sealed class JournalRecovery(
                     $"the journal of {state.Name} holds a {read.GetType()}, which is none of this library's events");
         }
 
-        snapshots.Compaction.Add(sequenceNr, (IJournalEvent)read);
+        compaction.Add(sequenceNr, (IJournalEvent)read);
     }
 
     /// <summary>All of the journal is read.</summary>
@@ -147,7 +146,7 @@ internal sealed class JournalRecovery(
     {
         state.HardState.Recover(completed.Term, completed.VotedFor);
         state.Identity.Recover(completed.Journal, completed.Group);
-        snapshots.Kept.Recover(completed);
+        kept.Recover(completed);
         var content = completed.Newest.Content;
         if (completed.DiscardsLog || content.Index > state.Log.LastIndex)
         {
@@ -161,7 +160,7 @@ internal sealed class JournalRecovery(
     private void CheckSnapshotFits()
     {
         var log = state.Log;
-        if (snapshots.Kept.Newest is not { } newest)
+        if (kept.Newest is not { } newest)
         {
             if (_first > 1 || log.BaseIndex > 0)
             {

@@ -9,7 +9,7 @@ namespace Raft.Actors.Node;
 
 /// <summary>What a server says of itself and its group when it is asked. Nothing here decides anything.</summary>
 internal sealed class NodeReports(
-    NodeState state, MachineState machine, LocalSnapshots snapshots,
+    NodeState state, MachineState machine, KeptSnapshots kept,
     ProposalQueue proposals)
 {
     private Abilities Own => machine.Version.Abilities;
@@ -35,7 +35,7 @@ internal sealed class NodeReports(
         leader is null && state.Leader.HeardAt is { } contact ? state.Now - contact : null,
         leader is null ? [] : [.. leader.FollowerStatuses()])
     {
-        Snapshot = snapshots.Kept.Newest?.Content is { } snapshot
+        Snapshot = kept.Newest?.Content is { } snapshot
             ? new SnapshotStatus(snapshot.Index, snapshot.Term, snapshot.Bytes)
             : SnapshotStatus.None,
         Restore = machine.RestoreByHand,

@@ -12,7 +12,6 @@ internal sealed partial class RaftNode
     {
         _state.Leader.Change(default);
         _state.EnterTerm(_state.Term + 1, votedFor: _state.Self);
-        _snapshots.Installation.AbandonReceived();
         _campaign.Begin(_state.Configuration.Voters);
         _campaign.BeginTimer(_state.Settings.ElectionTimeout);
         BecomeRole(RaftRole.Candidate, Candidate);

@@ -1,4 +1,3 @@
-using Raft.Actors.Model;
 using Raft.Actors.Node.State;
 
 namespace Raft.Actors.Node;
@@ -7,11 +6,9 @@ namespace Raft.Actors.Node;
 internal sealed partial class RaftNode : IAbove
 {
     string? IAbove.NotServing => NotServing;
-    ILeading? IAbove.Leading => _leader;
     void IAbove.RequestFlush() => RequestFlush();
     void IAbove.OnConfigurationChanged() => OnConfigurationChanged();
     void IAbove.OnCommitted(long before) => OnCommitted(before);
-    void IAbove.AdoptSnapshot(StoredSnapshot snapshot) => AdoptCommitted(snapshot);
     void IAbove.StepDown() => BecomeFollower(default);
     void IAbove.StepDownTo(long term) => StepDownTo(term);
 

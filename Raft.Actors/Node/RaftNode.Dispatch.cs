@@ -1,8 +1,8 @@
 using Akka.Actor;
+using Akka.Persistence;
 using Raft.Actors.Applying;
 using Raft.Actors.Model;
 using Raft.Actors.Node.Effects;
-using Raft.Actors.Node.Snapshotting;
 using Raft.Actors.Node.State;
 using Raft.Actors.Protocol;
 using Raft.Actors.Replication;
@@ -82,10 +82,6 @@ internal sealed partial class RaftNode
             case NodeTick.Flush:
                 OnFlush();
                 return true;
-            case NodeTick.Snapshot:
-                _snapshots.TakeIfDue();
-                _leader?.Transfers.Renew();
-                return true;
             case RequestPreVote request:
                 OnRequestPreVote(request);
                 return true;
@@ -138,6 +134,21 @@ internal sealed partial class RaftNode
                 return true;
             case ReplacementChecked result:
                 _restores.OnReplacementChecked(result, _leader?.Intake);
+                return true;
+            case SnapshotStored stored when _installation.Awaits(stored.Snapshot):
+                _installation.OnStored(stored.Snapshot);
+                return true;
+            case ReadingEnded ended:
+                _exports.End(ended);
+                return true;
+            case DeleteMessagesSuccess deleted:
+                _compaction.Deleted(deleted);
+                return true;
+            case DeleteMessagesFailure failed:
+                _compaction.NotDeleted(failed);
+                return true;
+            case RestoreFailed failed:
+                _loading.OnLoadFailed(failed);
                 return true;
             case StateRestored restored:
                 OnStateRestored(restored.Snapshot);

@@ -131,12 +131,11 @@ internal sealed partial class RaftNode
     {
         if (!TryFollow(install.Header))
         {
-            _snapshots.Installation.Refuse(install, Sender);
+            _installation.Refuse(install, Sender);
             return;
         }
 
-        _state.CheckAgainstCommitted(install.Content.Index, install.Content.Term, install.Header.From);
-        _snapshots.Installation.OnInstallSnapshot(install);
+        _installation.OnInstallSnapshot(install);
     }
 
     private void OnHeartbeat(Heartbeat heartbeat)
@@ -163,7 +162,7 @@ internal sealed partial class RaftNode
         var isLaterTerm = leader.Term > _state.Term;
         if (isLaterTerm)
         {
-            AdoptTerm(leader.Term);
+            _state.EnterTerm(leader.Term, votedFor: default);
         }
 
         _state.Leader.CheckSole(leader.Term, leader.From);

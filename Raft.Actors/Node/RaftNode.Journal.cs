@@ -50,14 +50,13 @@ internal sealed partial class RaftNode
 
     private void OnPersisted(IJournalEvent persisted)
     {
-        _snapshots.Compaction.Add(LastSequenceNr, persisted);
+        _compaction.Add(LastSequenceNr, persisted);
         if (!_state.Journal.OnPersisted())
         {
             return;
         }
 
         _state.Journal.Complete();
-        _snapshots.OnJournalWritten();
         _leader?.OnLogDurable(_state.Journal.DurableIndex);
         BeginWrite();
         StopWhenQuiet();

@@ -14,7 +14,8 @@ internal sealed partial class RaftNode
         _state.Leader.Lead(_state.Term, _state.Self);
         _state.Safety.Trust();
         _leader = new LeaderRole(
-            _state, _outbox, _proposals, _handOver, _restores, _machine, _snapshots, _observing, Context.System.Scheduler.Now);
+            _state, _outbox, _proposals, _handOver, _restores, _machine, _kept, _snapshots, _compaction, _observing,
+            Context.System.Scheduler.Now);
         BecomeRole(RaftRole.Leader, _leader.Handle);
         _leader.Begin(_reading.TakeAll());
     }

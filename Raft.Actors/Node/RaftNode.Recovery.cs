@@ -24,7 +24,7 @@ internal sealed partial class RaftNode
     {
         _recovery.Check();
         _state.Journal.Recovered(_state.Log.LastIndex);
-        _snapshots.Begin();
+        _snapshots.Start();
         if (_state.Identity.Journal.IsNone)
         {
             _state.Identity.BeginJournal(_environment.NewIdentity);
@@ -36,13 +36,13 @@ internal sealed partial class RaftNode
         }
 
         _recovery.LogResult(_founding.IsEmpty);
-        if (NewestSnapshot is { } newest)
+        if (_kept.Newest is { } newest)
         {
-            AdoptCommitted(newest);
-            _snapshots.StateLoading.LoadTrusted(newest);
+            _state.CommitSnapshot(newest);
+            _membership.Learn(newest.Content.Configuration);
+            _loading.LoadTrusted(newest);
         }
 
-        _snapshots.Sweep();
         Context.Parent.Tell(NodeRecovered.Instance, Self);
         BecomeFollower(default);
         _machine.CheckVersion();

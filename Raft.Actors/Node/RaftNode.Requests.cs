@@ -26,7 +26,7 @@ internal sealed partial class RaftNode
                 _snapshots.OnTakeSnapshot();
                 break;
             case ReadSnapshot read:
-                _snapshots.Exports.Read(read);
+                _exports.Read(read);
                 break;
             case GetLeader:
                 _outbox.Reply(new LeaderInfo(_state.Term, _state.Leader.Id, _state.LeaderAddress));

@@ -17,7 +17,6 @@ internal sealed partial class RaftNode
         _state.Configurations.Forget(applied.Index);
         _proposals.Applied(applied.Index, _state.Now);
         _leader?.Intake.AcceptWaiting();
-        _snapshots.TakeIfDue();
     }
 
     /// <summary>The state machine has the state of a snapshot: this server can serve again.</summary>
@@ -38,7 +37,6 @@ internal sealed partial class RaftNode
         }
 
         _reading.AnswerCommitted();
-        _snapshots.Compaction.Compact();
         CampaignWhenAlone();
     }
 

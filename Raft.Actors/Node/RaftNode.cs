@@ -40,7 +40,13 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
     private readonly Observing _observing;
     private readonly MachineState _machine;
     private readonly MachineFaults _faults;
+    private readonly KeptSnapshots _kept;
     private readonly LocalSnapshots _snapshots;
+    private readonly Installation _installation;
+    private readonly StateLoading _loading;
+    private readonly Compaction _compaction;
+    private readonly Exports _exports;
+    private readonly Sweeping _sweeping;
     private readonly HandOver _handOver;
     private readonly RestoreRequests _restores;
     private readonly FollowerReading _reading;
@@ -75,17 +81,23 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
         _faults = new MachineFaults(state, outbox, _machine, _lastWords, environment.FailedBefore, RefuseWaiting);
         _handOver = new HandOver(state, outbox);
         _restores = new RestoreRequests(state, outbox, _machine, _handOver);
-        _snapshots = new LocalSnapshots(state, outbox, _machine, _faults, _observing);
+        _membership = new OwnMembership(state, outbox);
+        _kept = new KeptSnapshots(state, outbox);
+        _snapshots = new LocalSnapshots(state, outbox, _machine, _kept, _observing);
+        _installation = new Installation(state, outbox, _machine, _faults, _kept, _snapshots, _membership, _observing);
+        _loading = new StateLoading(state, outbox, _kept, _machine);
+        _compaction = new Compaction(state, outbox, _kept, _machine);
+        _exports = new Exports(state, outbox, _kept);
+        _sweeping = new Sweeping(state, outbox, _kept, _snapshots, _exports);
 
         var firstSequence = (long)((ulong)environment.NewIdentity() >> 2);
         _reading = new FollowerReading(state, outbox, _machine, firstSequence);
-        _confirmations = new FollowerConfirmations(state, outbox, _machine, _snapshots);
+        _confirmations = new FollowerConfirmations(state, outbox, _machine, _kept, _snapshots);
         _founding = new GroupFounding(state, outbox, CampaignWhenAlone);
         _campaign = new Campaign(state, outbox);
-        _recovery = new JournalRecovery(state, outbox, _snapshots);
-        _membership = new OwnMembership(state, outbox);
+        _recovery = new JournalRecovery(state, outbox, _kept, _compaction);
         _door = new PeerDoor(state, outbox);
-        _reports = new NodeReports(state, _machine, _snapshots, _proposals);
+        _reports = new NodeReports(state, _machine, _kept, _proposals);
         JournalPluginId = _state.Settings.Journal.Plugin;
 
         // The node's snapshots are none of Akka's (see Snapshots/), and Akka's default store would make a directory of files
@@ -103,8 +115,6 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
     /// <inheritdoc />
     public ITimerScheduler Timers { get; set; } = null!;
 
-    private StoredSnapshot? NewestSnapshot => _snapshots.Kept.Newest;
-
     /// <summary>The props of a node.</summary>
     public static Props Props(RaftEnvironment environment) =>
         Akka.Actor.Props.Create(() => new RaftNode(environment))
@@ -116,12 +126,12 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
     {
         if (_state.Settings.Snapshots.AreOn)
         {
-            _snapshots.Start(Persistence.Instance.Apply(Context.System).SnapshotStoreFor(_state.Settings.Snapshots.Plugin));
+            _kept.Start(Persistence.Instance.Apply(Context.System).SnapshotStoreFor(_state.Settings.Snapshots.Plugin));
         }
 
         IntakeQueue.Measure(Context, _environment.Metrics, isNode: true);
         var (shortest, longest) = (_state.Settings.RestartMinBackoff, _state.Settings.RestartMaxBackoff);
-        var source = new SnapshotSource(_snapshots.Kept.Store, _snapshots.Kept.Keys, shortest, longest, _state.Random.Next());
+        var source = new SnapshotSource(_kept.Store, _kept.Keys, shortest, longest, _state.Random.Next());
         var props = Akka.Actor.Props.Create(() =>
             new StateMachineActor(
                 _environment.StateMachine,
@@ -149,6 +159,17 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
     protected override bool AroundReceive(Receive receive, object message)
     {
         var handled = base.AroundReceive(receive, message);
+        if (_state.Role != RaftRole.Recovering && !_lastWords.HasFailed && !_lastWords.IsStopping && _state.Safety.Broken is null)
+        {
+            var followers = _leader?.Followers.Present ?? [];
+            _installation.AbandonIfLeft();
+            _leader?.Transfers.RenewIfOutdated();
+            _compaction.CompactIfDue(followers);
+            _sweeping.SweepIfDue(followers);
+            _snapshots.TakeIfDue();
+            _leader?.Intake.AcceptWaiting();
+        }
+
         if (_state.Journal.IsWriteDue)
         {
             RequestFlush();
@@ -169,20 +190,10 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
         BrokenSafety = _state.Safety.Broken ?? _state.Safety.Contradiction,
     };
 
-    /// <summary>
-    /// Takes up a later term, of which it has not voted yet (figure 3.1, all servers, second rule). The new term is on
-    /// its way to the journal before anything is said in it.
-    /// </summary>
-    private void AdoptTerm(long term)
-    {
-        _state.EnterTerm(term, votedFor: default);
-        _snapshots.Installation.AbandonReceived();
-    }
-
     /// <summary>Steps down into a later term that a message carries; its leader is not known yet.</summary>
     private void StepDownTo(long term)
     {
-        AdoptTerm(term);
+        _state.EnterTerm(term, votedFor: default);
         BecomeFollower(default);
     }
 
@@ -190,7 +201,7 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
     private void OnCommitted(long before)
     {
         var index = _state.CommitIndex;
-        _snapshots.Committed(_state.Log.SizeOf(Math.Max(before, _state.Log.BaseIndex) + 1, index));
+        _snapshots.OnCommitted(before);
         var replies = _proposals.Commit(index);
         if (!_faults.OnSkipsCommitted(before, ref replies))
         {
@@ -228,13 +239,6 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
         {
             _campaign.BeginTimer(_state.Role == RaftRole.Follower ? settings.HeartbeatTimeout : settings.ElectionTimeout);
         }
-    }
-
-    /// <summary>What a snapshot stands for is committed.</summary>
-    private void AdoptCommitted(StoredSnapshot snapshot)
-    {
-        _state.CommitSnapshot(snapshot);
-        _membership.Learn(snapshot.Content.Configuration);
     }
 
     private sealed class ActorOutbox(RaftNode node, IActorContext context) : Outbox(node._state)

@@ -14,13 +14,13 @@ namespace Raft.Actors.Node.Following;
 /// once, by the latest: a disk that hangs would otherwise pile answers up.
 /// </summary>
 internal sealed class FollowerConfirmations(
-    NodeState state, Outbox outbox, MachineState machine, LocalSnapshots snapshots)
+    NodeState state, Outbox outbox, MachineState machine, KeptSnapshots kept, LocalSnapshots snapshots)
 {
     private HeldConfirmation? _latest;
     private (IActorRef Leader, Heartbeat Heartbeat)? _heldHeartbeat;
 
     /// <summary>Whether there is room for what the leader sends.</summary>
-    public LogRoom Room { get; } = new(state, machine, snapshots);
+    public LogRoom Room { get; } = new(state, machine, kept, snapshots);
 
     /// <summary>
     /// There is no room for new entries. The leader takes them as lost and tries again at growing intervals; meanwhile

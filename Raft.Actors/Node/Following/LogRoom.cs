@@ -6,7 +6,7 @@ using Raft.Actors.Node.State;
 namespace Raft.Actors.Node.Following;
 
 /// <summary>Whether a follower has room for more entries in its log.</summary>
-internal sealed class LogRoom(NodeState state, MachineState machine, LocalSnapshots snapshots)
+internal sealed class LogRoom(NodeState state, MachineState machine, KeptSnapshots kept, LocalSnapshots snapshots)
 {
     /// <summary>
     /// Whether the log is full of what a snapshot will let go of. Where nothing in it is known to be committed, as
@@ -19,7 +19,7 @@ internal sealed class LogRoom(NodeState state, MachineState machine, LocalSnapsh
     /// before the skip (seed 760004540).
     /// </remarks>
     public bool MustRefuse(ReadOnlySpan<LogEntry> entries) => machine.StoppedAt is null
-        ? state.IsLogFull && (snapshots.NeedsLeaders || state.CommitIndex > snapshots.Kept.NewestIndex)
+        ? state.IsLogFull && (snapshots.NeedsLeaders || state.CommitIndex > kept.NewestIndex)
         : state.IsLogFullBy(2) && HasEntryOfClient(entries);
 
     private static bool HasEntryOfClient(ReadOnlySpan<LogEntry> entries)

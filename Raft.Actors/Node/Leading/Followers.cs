@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Akka.Actor;
 using Akka.Event;
 using Raft.Actors.Dispatch;
@@ -14,18 +15,16 @@ namespace Raft.Actors.Node.Leading;
 /// </summary>
 internal sealed class Followers(NodeState state, Outbox outbox, Leadership leadership)
 {
-    private readonly List<FollowerActors> _present = [];
-
     // The actors of servers that were removed and must still learn of it.
     private readonly List<FollowerActors> _leaving = [];
     private LogAdvanced? _published;
     private long _round;
 
     /// <summary>The members' actors.</summary>
-    public IReadOnlyList<FollowerActors> Present => _present;
+    public ImmutableArray<FollowerActors> Present { get; private set; } = [];
 
     /// <summary>The actors of a member; null where the server is no member, or is this one.</summary>
-    public FollowerActors? Find(ServerId follower) => _present.Find(known => known.Server.Id == follower);
+    public FollowerActors? Find(ServerId follower) => Present.FirstOrDefault(known => known.Server.Id == follower);
 
     /// <summary>
     /// A name for a follower's actor that no other has had and nobody can guess (<see cref="AnswerBox"/>).
@@ -59,7 +58,7 @@ internal sealed class Followers(NodeState state, Outbox outbox, Leadership leade
         {
             if (server.Id != state.Self && Find(server.Id) is null)
             {
-                _present.Add(Start(server));
+                Present = Present.Add(Start(server));
             }
         }
     }
@@ -91,8 +90,10 @@ internal sealed class Followers(NodeState state, Outbox outbox, Leadership leade
     /// <summary>Stops all, at the end of the term.</summary>
     public void StopAll()
     {
-        _present.ForEach(Stop);
-        _leaving.ForEach(Stop);
+        foreach (var follower in Present.Concat(_leaving))
+        {
+            Stop(follower);
+        }
     }
 
     /// <summary>
@@ -101,18 +102,18 @@ internal sealed class Followers(NodeState state, Outbox outbox, Leadership leade
     /// </summary>
     public void OnConfigurationChanged()
     {
-        foreach (var follower in _present.ToArray())
+        foreach (var follower in Present)
         {
             if (state.Configuration.Find(follower.Server.Id) is not { } server)
             {
-                _present.Remove(follower);
+                Present = Present.Remove(follower);
                 _leaving.Add(follower);
                 follower.RemovedAt = state.Configurations.LatestIndex;
                 outbox.Tell(follower.Replicator, new FinishAt(follower.RemovedAt));
             }
             else if (server.Address != follower.Server.Address)
             {
-                _present.Remove(follower);
+                Present = Present.Remove(follower);
                 Stop(follower);
             }
             else
@@ -168,7 +169,7 @@ internal sealed class Followers(NodeState state, Outbox outbox, Leadership leade
         }
 
         _published = new LogAdvanced(log, state.CommitIndex, state.Log.Skips.All);
-        foreach (var follower in _present)
+        foreach (var follower in Present)
         {
             outbox.Tell(follower.Replicator, _published);
         }
@@ -184,7 +185,7 @@ internal sealed class Followers(NodeState state, Outbox outbox, Leadership leade
     {
         _round = round;
         var begin = new BeginRound(round);
-        foreach (var follower in _present)
+        foreach (var follower in Present)
         {
             outbox.Tell(follower.Heartbeat, begin);
         }
@@ -208,7 +209,7 @@ internal sealed class Followers(NodeState state, Outbox outbox, Leadership leade
     public void SetPace()
     {
         var pace = new HeartbeatPace(state.Settings.HeartbeatInterval, state.Settings.HeartbeatTimeout);
-        foreach (var follower in _present.Concat(_leaving))
+        foreach (var follower in Present.Concat(_leaving))
         {
             outbox.Tell(follower.Heartbeat, pace);
         }

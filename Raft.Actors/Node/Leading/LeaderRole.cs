@@ -16,7 +16,7 @@ namespace Raft.Actors.Node.Leading;
 /// Leader: appends what clients ask for, has a replicator and a heartbeat for each follower, commits what a majority holds
 /// (figure 3.1, leaders), and steps down when a quorum or its own disk no longer follows. It lives for one term.
 /// </summary>
-internal sealed class LeaderRole : ILeading
+internal sealed class LeaderRole
 {
     private readonly NodeState _state;
     private readonly Outbox _outbox;
@@ -34,7 +34,8 @@ internal sealed class LeaderRole : ILeading
     /// <summary>A server was elected: its next entry is the first of its term.</summary>
     public LeaderRole(
         NodeState state, Outbox outbox, ProposalQueue proposals, HandOver handOver, RestoreRequests restores,
-        MachineState machine, LocalSnapshots snapshots, Observing observing, DateTimeOffset wallClock)
+        MachineState machine, KeptSnapshots kept, LocalSnapshots snapshots, Compaction compaction, Observing observing,
+        DateTimeOffset wallClock)
     {
         (_state, _outbox, _proposals, _handOver) = (state, outbox, proposals, handOver);
         _leadership = new Leadership(state, wallClock);
@@ -48,7 +49,7 @@ internal sealed class LeaderRole : ILeading
         _changes = new ConfigurationChanges(state, outbox, _leadership, Followers, handOver, Intake, types);
         _journals = new MemberJournals(state, outbox, Followers, _changes);
         Succession = new Succession(state, outbox, machine, _leadership, Followers, handOver, proposals);
-        Transfers = new SnapshotTransfers(state, outbox, _leadership, Followers, snapshots, observing);
+        Transfers = new SnapshotTransfers(state, outbox, _leadership, Followers, kept, snapshots, compaction, observing);
         _reports = new FollowerReports(state, machine, _leadership, Followers, observing);
     }
 
@@ -66,18 +67,6 @@ internal sealed class LeaderRole : ILeading
 
     /// <summary>The reads that wait for it to be confirmed.</summary>
     public LeaderReads Reads { get; }
-
-    /// <inheritdoc />
-    IEnumerable<long> ILeading.SnapshotsOnTheirWay => Transfers.Numbers;
-
-    /// <inheritdoc />
-    IEnumerable<long> ILeading.NeededFrom => Followers.Present.Select(static follower => follower.NeedsFrom).OfType<long>();
-
-    /// <inheritdoc />
-    void ILeading.RenewTransfers() => Transfers.Renew();
-
-    /// <inheritdoc />
-    void ILeading.AcceptWaiting() => Intake.AcceptWaiting();
 
     /// <summary>Begins to lead.</summary>
     /// <param name="readsTakenBefore">Reads that this server took in as a follower.</param>

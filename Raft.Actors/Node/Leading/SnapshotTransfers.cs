@@ -16,13 +16,9 @@ namespace Raft.Actors.Node.Leading;
 /// a snapshot.
 /// </summary>
 internal sealed class SnapshotTransfers(
-    NodeState state, Outbox outbox, Leadership leadership, Followers followers, LocalSnapshots snapshots, Observing observing)
+    NodeState state, Outbox outbox, Leadership leadership, Followers followers, KeptSnapshots kept, LocalSnapshots snapshots,
+    Compaction compaction, Observing observing)
 {
-    /// <summary>The numbers of the snapshots that are on their way.</summary>
-    public IEnumerable<long> Numbers => followers.Present
-        .Where(static follower => follower.Transfer is not null)
-        .Select(static follower => follower.Transfer!.Snapshot.Number);
-
     /// <summary>A follower wants a snapshot.</summary>
     public void OnNeeded(SnapshotNeeded needed)
     {
@@ -31,9 +27,9 @@ internal sealed class SnapshotTransfers(
             return;
         }
 
-        if (snapshots.Kept.Newest is not { } snapshot || state.Now < follower.NoTransferBefore)
+        if (kept.Newest is not { } snapshot || state.Now < follower.NoTransferBefore)
         {
-            if (snapshots.Kept.Newest is null)
+            if (kept.Newest is null)
             {
                 snapshots.TakeIfPossible();
             }
@@ -49,31 +45,19 @@ internal sealed class SnapshotTransfers(
     /// A transfer of which the follower has nothing goes on with the newest snapshot. The older one would only delay
     /// it, and would be kept on disk for as long as the follower is away.
     /// </summary>
-    public void Renew()
+    public void RenewIfOutdated()
     {
-        if (snapshots.Kept.Newest is not { } newest)
+        foreach (var follower in followers.Present)
         {
-            return;
-        }
-
-        var outdated = followers.Present
-            .Where(follower => follower.Transfer is { } transfer
-                && transfer.Snapshot.Index < newest.Index
+            if (follower.Transfer is { } transfer && kept.Newest is { } newest && transfer.Snapshot.Index < newest.Index
                 && HasNothingOf(transfer, follower))
-            .ToArray();
-        foreach (var follower in outdated)
-        {
-            outbox.Logger.Info(
-                "{0}: {1} has received nothing yet of the snapshot of entry {2}, and gets that of entry {3} instead",
-                state.Name, follower.Server.Id, follower.Transfer!.Snapshot.Index, newest.Index);
-            outbox.Stop(follower.Transfer.Sender);
-            Begin(follower, newest);
-        }
-
-        if (outdated.Length > 0)
-        {
-            snapshots.Sweep();
-            snapshots.Compaction.Compact();
+            {
+                outbox.Logger.Info(
+                    "{0}: {1} has received nothing yet of the snapshot of entry {2}, and gets that of entry {3} instead",
+                    state.Name, follower.Server.Id, transfer.Snapshot.Index, newest.Index);
+                outbox.Stop(transfer.Sender);
+                Begin(follower, newest);
+            }
         }
     }
 
@@ -84,11 +68,6 @@ internal sealed class SnapshotTransfers(
             && transfer.Snapshot.Index == progress.Transfer.Index)
         {
             follower.Transfer = transfer with { Progress = progress.Transfer };
-            if (progress.Transfer.BytesSent == 0)
-            {
-                // The follower began anew, and has lost what it had.
-                Renew();
-            }
         }
     }
 
@@ -109,8 +88,6 @@ internal sealed class SnapshotTransfers(
         {
             OnFailed(follower, transfer, ended);
         }
-
-        snapshots.Sweep();
     }
 
     /// <summary>
@@ -121,17 +98,13 @@ internal sealed class SnapshotTransfers(
     {
         if (follower.GoesOnFrom is { } installed && Math.Max(installed, follower.Progress?.MatchIndex ?? 0) is var has)
         {
-            follower.GoesOnFrom = has >= snapshots.Compaction.Superfluous ? null : has;
-            if (follower.GoesOnFrom is null)
-            {
-                snapshots.Compaction.Compact();
-            }
+            follower.GoesOnFrom = has >= compaction.Superfluous ? null : has;
         }
     }
 
     private void Begin(FollowerActors follower, StoredSnapshot snapshot)
     {
-        var (store, settings) = (snapshots.Kept.Store, state.Settings);
+        var (store, settings) = (kept.Store, state.Settings);
         var (link, random) = (followers.LinkTo(follower.Server), new Random(state.Random.Next()));
         var props = Props.Create(() => new SnapshotSender(link, snapshot, store, settings, random));
         follower.Transfer = new Transfer(
@@ -166,7 +139,7 @@ internal sealed class SnapshotTransfers(
         {
             outbox.Logger.Error(
                 "{0}: its snapshot of entry {1} cannot be read any more; it takes another one", state.Name, snapshot.Index);
-            snapshots.Kept.Remove(snapshot);
+            kept.Remove(snapshot);
         }
 
         observing.TellSnapshot(

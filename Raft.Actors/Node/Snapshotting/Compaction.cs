@@ -1,9 +1,11 @@
+using System.Collections.Immutable;
 using Akka.Event;
 using Akka.Persistence;
 using Raft.Actors.Model;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Machine;
 using Raft.Actors.Node.State;
+using Raft.Actors.Replication;
 using Raft.Actors.Snapshots;
 
 namespace Raft.Actors.Node.Snapshotting;
@@ -16,6 +18,7 @@ internal sealed class Compaction(NodeState state, Outbox outbox, KeptSnapshots k
 {
     private readonly CompactionPlanner _planner = new(state.Settings.Snapshots.MaxEventsPerDelete);
     private bool _isDeleting;
+    private long _snapshotNumber;
 
     // Entries up to here may go from memory and journal: what is in the newest snapshot, less what trails it.
     private long _compacted;
@@ -38,19 +41,32 @@ internal sealed class Compaction(NodeState state, Outbox outbox, KeptSnapshots k
         }
     }
 
-    /// <summary>Lets go of what the newest snapshot makes superfluous.</summary>
-    public void Compact()
+    /// <summary>Lets go of entries where there is a new snapshot, or where followers no longer need them.</summary>
+    /// <param name="followers">This server's followers; none where it does not lead.</param>
+    public void CompactIfDue(ImmutableArray<FollowerActors> followers)
     {
         // While there is no state, it may have to come from an older snapshot and from all of the log.
-        if (machine.HasState && kept.Newest is { } newest)
+        if (!machine.HasState || kept.Newest is not { } newest)
         {
-            Superfluous = TrailFrom(newest.Index);
-            _compacted = Math.Max(_compacted, LessHeld(Superfluous));
-            state.Log.CompactTo(Math.Max(state.Log.BaseIndex, Math.Min(_compacted, machine.LastApplied)));
-            CompactJournal();
-            state.Above.Leading?.AcceptWaiting();
+            return;
         }
+
+        if (newest.Number != _snapshotNumber)
+        {
+            (_snapshotNumber, Superfluous) = (newest.Number, TrailFrom(newest.Index));
+        }
+        else if (_compacted >= Superfluous || IsHeldFor(followers))
+        {
+            return;
+        }
+
+        _compacted = Math.Max(_compacted, LessHeld(Superfluous, followers));
+        state.Log.CompactTo(Math.Max(state.Log.BaseIndex, Math.Min(_compacted, machine.LastApplied)));
+        CompactJournal();
     }
+
+    private bool IsHeldFor(ImmutableArray<FollowerActors> followers) =>
+        followers.Any(follower => follower.NeedsFrom >= state.Log.BaseIndex && follower.NeedsFrom < Superfluous);
 
     /// <summary>The journal has deleted what it was told to.</summary>
     public void Deleted(DeleteMessagesSuccess deleted)
@@ -84,10 +100,10 @@ internal sealed class Compaction(NodeState state, Outbox outbox, KeptSnapshots k
     }
 
     /// <summary>Less what followers need: see <see cref="HeldEntries"/>.</summary>
-    private long LessHeld(long index) => HeldEntries.Boundary(
+    private long LessHeld(long index, ImmutableArray<FollowerActors> followers) => HeldEntries.Boundary(
         index,
         state.Log.BaseIndex,
-        state.Above.Leading?.NeededFrom ?? [],
+        followers.Select(static follower => follower.NeedsFrom).OfType<long>(),
         state.Settings.Snapshots.ThresholdBytes + state.Settings.Snapshots.TrailingBytes,
         at => state.Log[at].Size);
 

@@ -2,6 +2,7 @@ using Akka.Actor;
 using Akka.Event;
 using Raft.Actors.Model;
 using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.Identity;
 using Raft.Actors.Node.Machine;
 using Raft.Actors.Node.State;
 using Raft.Actors.Protocol;
@@ -17,11 +18,16 @@ namespace Raft.Actors.Node.Snapshotting;
 /// cref="OnInstalled"/>). Before that event everything is as it was.
 /// </summary>
 internal sealed class Installation(
-    NodeState state, Outbox outbox, LocalSnapshots snapshots, MachineState machine, MachineFaults faults, Observing observing)
+    NodeState state, Outbox outbox, MachineState machine, MachineFaults faults, KeptSnapshots kept, LocalSnapshots snapshots,
+    OwnMembership membership, Observing observing)
 {
+    // The latest piece of the snapshot that is being received. The last answer goes to its sender.
+    private (InstallSnapshot Piece, IActorRef Sender, TimeSpan At) _latest;
+
     /// <summary>A piece of a snapshot, of the leader that this server follows.</summary>
     public void OnInstallSnapshot(InstallSnapshot install)
     {
+        state.CheckAgainstCommitted(install.Content.Index, install.Content.Term, install.Header.From);
         if (Holds(install.Content))
         {
             ConfirmInstalled(install, outbox.Sender);
@@ -36,7 +42,7 @@ internal sealed class Installation(
         {
             Receive(receiving, install);
         }
-        else if (snapshots.UnderWay is { Stored: not null } || snapshots.IsPausing)
+        else if (snapshots.UnderWay is { IsStored: true } || snapshots.IsPausing)
         {
             // The one that has just been stored is on its way to the journal, or the store has failed: it is sent again.
             return;
@@ -100,6 +106,7 @@ internal sealed class Installation(
         outbox.Logger.Info(
             "{0} receives a snapshot of entry {1} ({2} bytes) from {3}",
             state.Name, install.Content.Index, install.Content.Bytes, install.Header.From);
+        _latest = (install, outbox.Sender, state.Now);
         var number = snapshots.Begin(install);
         observing.TellSnapshot(SnapshotActivity.Receiving, install.Header.From, install.Content.Index, 0, install.Content.Bytes);
         var sender = outbox.Sender;
@@ -107,43 +114,55 @@ internal sealed class Installation(
         {
             if (snapshots.UnderWay?.Number == number)
             {
-                outbox.Tell(snapshots.Kept.Keeper, new BeginReceive(number, install, sender));
+                outbox.Tell(kept.Keeper, new BeginReceive(number, install, sender));
             }
         });
     }
 
     private void Receive(SnapshotUnderWay receiving, InstallSnapshot install)
     {
-        snapshots.Receive(install);
-        if (receiving.Stored is null)
+        _latest = (install, outbox.Sender, state.Now);
+        if (!receiving.IsStored)
         {
-            outbox.Tell(snapshots.Kept.Keeper, new ReceivePiece(receiving.Number, install, outbox.Sender));
+            outbox.Tell(kept.Keeper, new ReceivePiece(receiving.Number, install, outbox.Sender));
         }
     }
 
-    /// <summary>A new term has begun, whoever began it. The leader that was sending a snapshot sends no more of it.</summary>
-    public void AbandonReceived()
+    /// <summary>Gives a snapshot up of which its leader sends no more.</summary>
+    public void AbandonIfLeft()
     {
-        if (snapshots.UnderWay is { IsReceived: true })
+        if (snapshots.UnderWay is not { First: { } first })
+        {
+            return;
+        }
+
+        if (first.Header.Term != state.Term)
         {
             snapshots.Abandon("a new term has begun");
         }
+        else if (state.Now - _latest.At > state.Settings.Replication.TransferSilence)
+        {
+            snapshots.Abandon("its leader has fallen silent");
+        }
     }
+
+    /// <summary>Whether a snapshot is the one that is being received.</summary>
+    public bool Awaits(StoredSnapshot snapshot) =>
+        snapshots.UnderWay is { IsReceived: true, IsStored: false } underWay && underWay.Number == snapshot.Number;
 
     /// <summary>
     /// All of the snapshot is in the store. Where the log has its last entry, the log goes on as it is; otherwise all of the log
     /// goes (rules 6 to 8).
     /// </summary>
-    public void OnStored(SnapshotUnderWay underWay, StoredSnapshot snapshot)
+    public void OnStored(StoredSnapshot snapshot)
     {
         var content = snapshot.Content;
-        var (message, leader) = underWay.Latest!.Value;
+        var (message, leader, _) = _latest;
         var isSuperfluous = Holds(content);
         if (isSuperfluous || WhyNot(content) is not null)
         {
             // It came too late to be of use. The leader is told so at once, and need not ask.
             snapshots.Discard();
-            snapshots.Sweep();
             if (isSuperfluous)
             {
                 ConfirmInstalled(message, leader);
@@ -156,22 +175,23 @@ internal sealed class Installation(
             return;
         }
 
-        snapshots.Complete(snapshot, discardsLog: state.Log.TermAt(content.Index) != content.Term);
+        snapshots.Complete(snapshot, discardsLog: state.Log.TermAt(content.Index) != content.Term, whenDurable: OnInstalled);
     }
 
     /// <summary>It is this server's snapshot from now on. The leader is told; the state machine is to have its state.</summary>
-    public void OnInstalled(StoredSnapshot snapshot, SnapshotUnderWay underWay)
+    private void OnInstalled(StoredSnapshot snapshot)
     {
         var (index, bytes) = (snapshot.Index, snapshot.Content.Bytes);
         outbox.Logger.Info("{0} has installed a snapshot of entry {1} ({2} bytes)", state.Name, index, bytes);
-        var (message, leader) = underWay.Latest!.Value;
+        var (message, leader, _) = _latest;
         if (state.Term == message.Header.Term)
         {
             Answer(leader, message, InstallStatus.Installed, bytes);
         }
 
         observing.TellSnapshot(SnapshotActivity.Installed, message.Header.From, index, bytes, bytes);
-        state.Above.AdoptSnapshot(snapshot);
+        state.CommitSnapshot(snapshot);
+        membership.Learn(snapshot.Content.Configuration);
         if (machine.StoppedAt is { } fault)
         {
             faults.RestartAtOnce($"the leader's snapshot of entry {index} goes beyond {fault.Place}");

@@ -1,5 +1,3 @@
-using Raft.Actors.Model;
-
 namespace Raft.Actors.Node.State;
 
 #pragma warning disable CS1591
@@ -7,12 +5,10 @@ namespace Raft.Actors.Node.State;
 internal interface IAbove
 {
     string? NotServing { get; }
-    ILeading? Leading { get; }
     void RequestFlush();
     void OnConfigurationAppended(long index);
     void OnConfigurationChanged();
     void OnCommitted(long before);
-    void AdoptSnapshot(StoredSnapshot snapshot);
     void StepDown();
     void StepDownTo(long term);
     void LeaveWhenRemoved();
