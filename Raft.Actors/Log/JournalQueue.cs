@@ -29,7 +29,6 @@ internal sealed class JournalQueue(int maxEntriesPerEvent, long maxBytesPerEvent
     private int _entriesInFlight;
     private int _othersInFlight;
     private int _eventsInFlight;
-    private bool _isFlushRequested;
 
     // The last entry gathered and the last in flight. A write that was gathered before a truncation says nothing about
     // the entries that replaced its own, so each end remembers how many truncations came before it.
@@ -135,13 +134,6 @@ internal sealed class JournalQueue(int maxEntriesPerEvent, long maxBytesPerEvent
             waiting[place] = new Waiting(action, key);
         }
     }
-
-    /// <summary>Somebody asks for a flush.</summary>
-    /// <returns>Whether it is the first since the last flush, so that one has to be brought about.</returns>
-    public bool RequestFlush() => !_isFlushRequested && (_isFlushRequested = true);
-
-    /// <summary>The flush that was asked for has come.</summary>
-    public void OnFlush() => _isFlushRequested = false;
 
     /// <summary>Begins the next write, if none is in flight and something has gathered.</summary>
     /// <param name="now">The clock, for <see cref="WriteAge"/>.</param>

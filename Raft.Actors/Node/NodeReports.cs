@@ -33,7 +33,7 @@ internal sealed class NodeReports(
         state.Configuration,
         proposals.InFlight,
         leader is null && state.Leader.HeardAt is { } contact ? state.Now - contact : null,
-        leader is null ? [] : [.. leader.FollowerStatuses()])
+        leader is null ? [] : [.. leader.Reports.Statuses()])
     {
         Snapshot = kept.Newest?.Content is { } snapshot
             ? new SnapshotStatus(snapshot.Index, snapshot.Term, snapshot.Bytes)
@@ -68,7 +68,7 @@ internal sealed class NodeReports(
                 yield return StatusOf(server.Id, follower.Abilities) with
                 {
                     NotServing = follower.NotServing,
-                    WaitsToVote = leader.WhyWaits(server.Id),
+                    WaitsToVote = leader.Changes.WhyWaits(server.Id),
                 };
             }
         }

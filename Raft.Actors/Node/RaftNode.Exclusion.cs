@@ -27,7 +27,6 @@ internal sealed partial class RaftNode
         LeaveLeadership();
 
         _state.Journal.Add(new SafetyBroken(_state.CommitIndex, reason));
-        RequestFlush();
         BecomeExcluded();
     }
 

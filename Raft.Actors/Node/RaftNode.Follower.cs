@@ -25,6 +25,17 @@ internal sealed partial class RaftNode
         _faults.RebuildIfFree();
     }
 
+    /// <summary>Becomes a follower that knows no leader, in this term or a later one (figure 3.1, all servers).</summary>
+    private void StepDownTo(long term)
+    {
+        if (term > _state.Term)
+        {
+            _state.EnterTerm(term, votedFor: default);
+        }
+
+        BecomeFollower(default);
+    }
+
     private bool Follower(object message)
     {
         switch (message)

@@ -11,25 +11,6 @@ namespace Raft.Actors.Node;
 /// </summary>
 internal sealed partial class RaftNode
 {
-    /// <summary>
-    /// Asks for a flush behind the messages that are in the mailbox already, so that what they bring goes into the same
-    /// write and the same AppendEntries. With an idle mailbox that is at once.
-    /// </summary>
-    private void RequestFlush()
-    {
-        if (_state.Journal.RequestFlush())
-        {
-            Self.Tell(NodeTick.Flush);
-        }
-    }
-
-    private void OnFlush()
-    {
-        _state.Journal.OnFlush();
-        BeginWrite();
-        _leader?.OnFlush();
-    }
-
     /// <summary>Begins the next write unless one is in flight: what gathers meanwhile is the write after it.</summary>
     private void BeginWrite()
     {
@@ -116,7 +97,7 @@ internal sealed partial class RaftNode
 
         _founding.AnswerClient(_lastWords.OpenOutcome(1));
         _handOver.End(new LeadershipTransferFailed("the node stops", Outcome.Unknown));
-        _leader?.FailChange(_lastWords.OpenOutcome);
+        _leader?.Changes.Fail(_lastWords.OpenOutcome);
         foreach (var client in _proposals.TakeWaiting())
         {
             client.Tell(_lastWords.NotDone, Self);

@@ -20,6 +20,20 @@ internal sealed partial class RaftNode
         _leader.Begin(_reading.TakeAll());
     }
 
+    private void StepDownIfResigned()
+    {
+        if (_leader?.ResignsInto is not { } term)
+        {
+            return;
+        }
+
+        StepDownTo(term);
+        if (_membership.MustLeave)
+        {
+            ShutDownRemoved();
+        }
+    }
+
     private void LeaveLeadership()
     {
         _leader?.End();

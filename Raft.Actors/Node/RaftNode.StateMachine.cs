@@ -16,7 +16,6 @@ internal sealed partial class RaftNode
         _machine.Advance(applied);
         _state.Configurations.Forget(applied.Index);
         _proposals.Applied(applied.Index, _state.Now);
-        _leader?.Intake.AcceptWaiting();
     }
 
     /// <summary>The state machine has the state of a snapshot: this server can serve again.</summary>
@@ -36,7 +35,6 @@ internal sealed partial class RaftNode
             _machine.HandOut([]);
         }
 
-        _reading.AnswerCommitted();
         CampaignWhenAlone();
     }
 

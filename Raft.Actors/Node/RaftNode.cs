@@ -58,8 +58,9 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
     private readonly PeerDoor _door;
     private readonly NodeReports _reports;
 
-    // What it is beside that while it leads.
+    // The parts of a leader; null in every other role.
     private LeaderRole? _leader;
+    private bool _isFlushRequested;
 
     /// <summary>Makes a node; a <see cref="RaftSupervisor"/> does.</summary>
     public RaftNode(RaftEnvironment environment)
@@ -153,33 +154,6 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
     /// <inheritdoc />
     protected override void OnCommand(object message) => Unhandled(message);
 
-    /// <summary>
-    /// What changed by a message is told after it, so that no place that changes a role or a term has to think of it.
-    /// </summary>
-    protected override bool AroundReceive(Receive receive, object message)
-    {
-        var handled = base.AroundReceive(receive, message);
-        if (_state.Role != RaftRole.Recovering && !_lastWords.HasFailed && !_lastWords.IsStopping && _state.Safety.Broken is null)
-        {
-            var followers = _leader?.Followers.Present ?? [];
-            _installation.AbandonIfLeft();
-            _leader?.Transfers.RenewIfOutdated();
-            _compaction.CompactIfDue(followers);
-            _sweeping.SweepIfDue(followers);
-            _snapshots.TakeIfDue();
-            _leader?.Intake.AcceptWaiting();
-        }
-
-        if (_state.Journal.IsWriteDue)
-        {
-            RequestFlush();
-        }
-
-        _reading.PassedOn.FollowLeader();
-        _observing.TellWhatChanged();
-        return handled;
-    }
-
     /// <summary>What the simulation looks at after every step, to hold it against the rules of Raft.</summary>
     internal NodeObservation Observe() => new(
         _state.Role, _state.Term, _state.HardState.DurableTerm, _state.VotedFor, _state.Leader.Id,
@@ -190,39 +164,9 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
         BrokenSafety = _state.Safety.Broken ?? _state.Safety.Contradiction,
     };
 
-    /// <summary>Steps down into a later term that a message carries; its leader is not known yet.</summary>
-    private void StepDownTo(long term)
-    {
-        _state.EnterTerm(term, votedFor: default);
-        BecomeFollower(default);
-    }
-
-    /// <summary>Raises the commit index and hands what is committed to the state machine.</summary>
-    private void OnCommitted(long before)
-    {
-        var index = _state.CommitIndex;
-        _snapshots.OnCommitted(before);
-        var replies = _proposals.Commit(index);
-        if (!_faults.OnSkipsCommitted(before, ref replies))
-        {
-            return;
-        }
-
-        _machine.HandOut(replies);
-        FreeIntake();
-        foreach (var (configurationIndex, configuration) in _state.Configurations.Commit(index))
-        {
-            _membership.OnCommitted(configurationIndex, configuration);
-            _leader?.OnConfigurationCommitted(configurationIndex, configuration);
-        }
-
-        _reading.AnswerCommitted();
-    }
-
     private void OnConfigurationChanged()
     {
         _machine.CheckVersion();
-        _leader?.OnConfigurationChanged();
     }
 
     /// <summary>Other settings, which the supervisor has checked and gives to the node's next lives too.</summary>

@@ -15,6 +15,9 @@ internal sealed class ReadIndexQueue<T>(ServerId self)
     private readonly Dictionary<ServerId, long> _answered = [];
     private long _requested;
 
+    // The last count, until an answer, a round or other voters change it. A leader asks after each message.
+    private (ImmutableArray<ServerId> Voters, long Round, long Confirmed)? _counted;
+
     /// <summary>How many requests wait.</summary>
     public int Count => _waiting.Count;
 
@@ -39,7 +42,7 @@ internal sealed class ReadIndexQueue<T>(ServerId self)
     {
         if (round > _answered.GetValueOrDefault(server))
         {
-            _answered[server] = round;
+            (_answered[server], _counted) = (round, null);
         }
     }
 
@@ -49,7 +52,7 @@ internal sealed class ReadIndexQueue<T>(ServerId self)
     /// <summary>Takes the requests that a majority of the voters has confirmed, in the order in which they came.</summary>
     public IReadOnlyList<T> TakeConfirmed(ImmutableArray<ServerId> voters)
     {
-        if (_waiting.Count == 0)
+        if (!_waiting.TryPeek(out var oldest) || oldest.Round > ConfirmedRound(voters))
         {
             return [];
         }
@@ -93,6 +96,16 @@ internal sealed class ReadIndexQueue<T>(ServerId self)
     }
 
     private long ConfirmedRound(ImmutableArray<ServerId> voters)
+    {
+        if (_counted is not { } counted || counted.Voters != voters || counted.Round != Round)
+        {
+            _counted = counted = (voters, Round, CountRounds(voters));
+        }
+
+        return counted.Confirmed;
+    }
+
+    private long CountRounds(ImmutableArray<ServerId> voters)
     {
         if (voters.IsEmpty)
         {

@@ -17,6 +17,9 @@ internal sealed class CommandTypes(NodeState state, MachineState machine, Follow
     // A log may have a gigabyte. Comparing this much of it keeps the leader for some hundredths of a second.
     private const long ComparedAtOnce = 16 * 1024 * 1024;
 
+    // After so much the leader turns to its mailbox for a while.
+    private TimeSpan _pausesUntil;
+
     /// <summary>
     /// Which voter is known not to read a command, with all the objects in it; null where no voter is. One that has not
     /// answered in this term has announced nothing: it holds nobody up.
@@ -58,11 +61,17 @@ internal sealed class CommandTypes(NodeState state, MachineState machine, Follow
             ? known
             : new CheckedTypes(abilities.Digest, 0, null);
         var (lacked, index, compared) = (types.Lacked, Math.Max(types.UpTo, log.BaseIndex), 0L);
-        while (lacked is null && index < log.LastIndex && compared < ComparedAtOnce)
+        var most = state.Now < _pausesUntil ? 0 : ComparedAtOnce;
+        while (lacked is null && index < log.LastIndex && compared < most)
         {
             var entry = log[++index];
             compared += entry.Size;
             lacked = LackedIn(entry, abilities);
+        }
+
+        if (compared >= ComparedAtOnce)
+        {
+            _pausesUntil = state.Now + (state.Settings.HeartbeatInterval / 2);
         }
 
         change.Types = new CheckedTypes(abilities.Digest, index, lacked);

@@ -72,6 +72,7 @@ internal sealed class ConfigurationChanges(
         }
 
         state.Append(intake.NewEntry(EntryKind.Configuration, ConfigurationCodec.Encode(next)));
+        followers.OnConfigurationChanged();
     }
 
     /// <summary>
@@ -95,7 +96,7 @@ internal sealed class ConfigurationChanges(
     /// <summary>
     /// A new voter votes once it is close to the log and answers heartbeats; one that takes too long stays a nonvoter.
     /// </summary>
-    public void PromoteWhenClose()
+    public void PromoteIfClose()
     {
         if (_change is not { CatchUp: { } catchUp } change || !state.Configurations.IsLatestCommitted)
         {
@@ -105,7 +106,7 @@ internal sealed class ConfigurationChanges(
         var now = state.Now;
         var server = change.Request.Server;
         var progress = followers.Find(server)?.Progress;
-        if (ConfigurationRules.Promote(state.Configuration, server, progress?.Journal ?? default) is not { } next)
+        if (state.Configuration.Find(server) is not { Suffrage: Suffrage.Nonvoter })
         {
             End(new ConfigurationRefused($"server {server} is not a nonvoter any more"));
         }
@@ -113,7 +114,7 @@ internal sealed class ConfigurationChanges(
         {
             outbox.Logger.Info("{0} promotes {1}, which has caught up in {2} rounds", state.Name, server, catchUp.Rounds);
             change.CatchUp = null;
-            Append(next);
+            Append(ConfigurationRules.Promote(state.Configuration, server, progress!.Journal)!);
         }
         else if (catchUp.IsOver(now))
         {
@@ -257,7 +258,6 @@ internal sealed class ConfigurationChanges(
         var timeout = (change.Request as AddVoter)?.CatchUpTimeout ?? state.Settings.Membership.CatchUpTimeout;
         change.CatchUp = new CatchUp(state.Log.LastIndex, state.Now, state.Settings.ElectionTimeout, timeout);
         _change = change;
-        PromoteWhenClose();
     }
 
     /// <summary>Why this server must not get company yet (<see cref="LoneBeginning"/>); null where it may.</summary>

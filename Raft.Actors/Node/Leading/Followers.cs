@@ -23,6 +23,9 @@ internal sealed class Followers(NodeState state, Outbox outbox, Leadership leade
     /// <summary>The members' actors.</summary>
     public ImmutableArray<FollowerActors> Present { get; private set; } = [];
 
+    /// <summary>Whether the log or the commit index has changed since the replicators were shown them.</summary>
+    public bool HasNews => _published?.CommitIndex != state.CommitIndex || !ReferenceEquals(_published.Log, state.Log.View);
+
     /// <summary>The actors of a member; null where the server is no member, or is this one.</summary>
     public FollowerActors? Find(ServerId follower) => Present.FirstOrDefault(known => known.Server.Id == follower);
 
@@ -98,7 +101,7 @@ internal sealed class Followers(NodeState state, Outbox outbox, Leadership leade
 
     /// <summary>
     /// Takes up another configuration: new members get their actors, those that moved get new ones, and those that were removed
-    /// keep theirs until they know it.
+    /// keep theirs until they know it. Its voters count from here on.
     /// </summary>
     public void OnConfigurationChanged()
     {
@@ -128,6 +131,12 @@ internal sealed class Followers(NodeState state, Outbox outbox, Leadership leade
         }
 
         Start();
+        leadership.Commitment.SetVoters(state.Configuration.Voters);
+        foreach (var follower in Present)
+        {
+            // A new voter has confirmed entries before it counted.
+            leadership.Commitment.Match(follower.Server.Id, MatchOf(follower));
+        }
     }
 
     /// <summary>Lets go of servers whose removal is committed and that had their time to learn of it.</summary>
@@ -162,13 +171,12 @@ internal sealed class Followers(NodeState state, Outbox outbox, Leadership leade
     /// </summary>
     public void Publish()
     {
-        var log = state.Log.View;
-        if (_published is { } published && ReferenceEquals(published.Log, log) && published.CommitIndex == state.CommitIndex)
+        if (!HasNews)
         {
             return;
         }
 
-        _published = new LogAdvanced(log, state.CommitIndex, state.Log.Skips.All);
+        _published = new LogAdvanced(state.Log.View, state.CommitIndex, state.Log.Skips.All);
         foreach (var follower in Present)
         {
             outbox.Tell(follower.Replicator, _published);

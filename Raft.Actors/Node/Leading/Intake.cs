@@ -140,10 +140,10 @@ internal sealed class Intake(
         EntryKind kind, EncodedPayload data, ReadOnlyMemory<byte> extensions = default, CommandSession? session = null) =>
         new(state.Log.LastIndex + 1, state.Term, kind, data, extensions, leadership.Stamp) { Session = session };
 
-    /// <summary>Room was made: proposals that wait come in, in their order.</summary>
+    /// <summary>Proposals that wait come in, in their order, as far as there is room.</summary>
     public void AcceptWaiting()
     {
-        while (state.Role == RaftRole.Leader && !state.IsLogFull && (!_waitsForReaders || leadership.HasHeardQuorum)
+        while (proposals.MayHaveTurn && !state.IsLogFull && (!_waitsForReaders || leadership.HasHeardQuorum)
             && proposals.TryTakeWaiting(out var proposal))
         {
             Accept(proposal);
@@ -158,8 +158,6 @@ internal sealed class Intake(
             Refuse(client, new EnqueueTimedOut(waited));
         }
 
-        // One that had no room may have stood before others that have.
-        AcceptWaiting();
         if (proposals.NextDeadline is { } next)
         {
             WatchDeadline(next);

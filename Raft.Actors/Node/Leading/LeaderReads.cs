@@ -44,7 +44,7 @@ internal sealed class LeaderReads(
     /// meanwhile share the next. Before its term's first commit a leader does not know what is committed, and no round
     /// would tell.
     /// </summary>
-    private bool IsRoundDue =>
+    public bool IsRoundDue =>
         leadership.Commitment.HasCommittedInTerm && _waiting.NeedsRound && _waiting.IsConfirmed(state.Configuration.Voters);
 
     /// <summary>A client reads.</summary>
@@ -82,7 +82,6 @@ internal sealed class LeaderReads(
         }
 
         _waiting.Add(read);
-        RequestRoundIfDue();
     }
 
     /// <summary>Reads that this server took in before it led.</summary>
@@ -95,11 +94,7 @@ internal sealed class LeaderReads(
     }
 
     /// <summary>A server has answered a round.</summary>
-    public void OnRoundAnswered(ServerId server, long round)
-    {
-        _waiting.Answer(server, round);
-        AnswerConfirmed();
-    }
+    public void OnRoundAnswered(ServerId server, long round) => _waiting.Answer(server, round);
 
     /// <summary>Begins a round where one is due.</summary>
     public void BeginRoundIfDue()
@@ -107,9 +102,6 @@ internal sealed class LeaderReads(
         if (IsRoundDue)
         {
             followers.BeginRound(_waiting.Begin());
-
-            // At once where this server is a majority by itself.
-            AnswerConfirmed();
         }
     }
 
@@ -121,8 +113,6 @@ internal sealed class LeaderReads(
         {
             machine.Answer(confirmed, Staleness);
         }
-
-        RequestRoundIfDue();
     }
 
     /// <summary>Gives up the reads that have waited too long.</summary>
@@ -150,18 +140,6 @@ internal sealed class LeaderReads(
         if (read.Asked is null)
         {
             outbox.Tell(read.Client, reason);
-        }
-    }
-
-    /// <summary>
-    /// A round begins after the messages that are in the mailbox already, as a write does, so that the reads among them
-    /// share it.
-    /// </summary>
-    private void RequestRoundIfDue()
-    {
-        if (IsRoundDue)
-        {
-            state.Above.RequestFlush();
         }
     }
 }

@@ -23,11 +23,9 @@ internal sealed class LeaderRole
     private readonly ProposalQueue _proposals;
     private readonly HandOver _handOver;
     private readonly Leadership _leadership;
-    private readonly ConfigurationChanges _changes;
     private readonly MemberJournals _journals;
     private readonly CommandVersion _version;
     private readonly LeaderRequests _requests;
-    private readonly FollowerReports _reports;
     private TimeSpan _lastTick;
     private bool _hasExcusedTick;
 
@@ -46,20 +44,20 @@ internal sealed class LeaderRole
         var types = new CommandTypes(state, machine, Followers);
         Intake = new Intake(state, outbox, machine, _leadership, proposals, types, _version);
         _requests = new LeaderRequests(state, outbox, _leadership, Followers, handOver, Intake, Reads, restores, machine);
-        _changes = new ConfigurationChanges(state, outbox, _leadership, Followers, handOver, Intake, types);
-        _journals = new MemberJournals(state, outbox, Followers, _changes);
+        Changes = new ConfigurationChanges(state, outbox, _leadership, Followers, handOver, Intake, types);
+        _journals = new MemberJournals(state, outbox, Followers, Changes);
         Succession = new Succession(state, outbox, machine, _leadership, Followers, handOver, proposals);
         Transfers = new SnapshotTransfers(state, outbox, _leadership, Followers, kept, snapshots, compaction, observing);
-        _reports = new FollowerReports(state, machine, _leadership, Followers, observing);
+        Reports = new FollowerReports(state, machine, _leadership, Followers, observing);
     }
 
     /// <summary>Its followers.</summary>
     public Followers Followers { get; }
 
-    /// <summary>What it takes in.</summary>
+    /// <summary>Its intake.</summary>
     public Intake Intake { get; }
 
-    /// <summary>Who leads next.</summary>
+    /// <summary>Its choice of the next leader.</summary>
     public Succession Succession { get; }
 
     /// <summary>The snapshots that it sends.</summary>
@@ -67,6 +65,18 @@ internal sealed class LeaderRole
 
     /// <summary>The reads that wait for it to be confirmed.</summary>
     public LeaderReads Reads { get; }
+
+    /// <summary>Its changes of the configuration.</summary>
+    public ConfigurationChanges Changes { get; }
+
+    /// <summary>Its reports on the followers.</summary>
+    public FollowerReports Reports { get; }
+
+    /// <summary>The term in which this server is to be a follower after this message; null while it goes on leading.</summary>
+    public long? ResignsInto { get; private set; }
+
+    /// <summary>Whether the followers are to get entries, a commit index or a round of heartbeats.</summary>
+    public bool HasNews => Followers.HasNews || Reads.IsRoundDue;
 
     /// <summary>Begins to lead.</summary>
     /// <param name="readsTakenBefore">Reads that this server took in as a follower.</param>
@@ -115,42 +125,36 @@ internal sealed class LeaderRole
                 Succession.OnTransferRequest(transfer);
                 return true;
             case MembershipRequest change:
-                _changes.OnRequest(change);
+                Changes.OnRequest(change);
                 return true;
             default:
                 return false;
         }
     }
 
-    /// <summary>What gathered while the mailbox was emptied is on its way to the disk, and goes to the followers too.</summary>
-    public void OnFlush()
+    /// <summary>Sends the followers all that has gathered while the mailbox was emptied.</summary>
+    public void SendNews()
     {
         Followers.Publish();
         Reads.BeginRoundIfDue();
     }
 
-    /// <summary>The leader counts its own log only as far as it is durable.</summary>
-    public void OnLogDurable(long durableIndex) => OnMatch(_state.Self, durableIndex);
+    /// <summary>Commits the entries that a majority holds (figure 3.1, leaders, last rule).</summary>
+    public void CommitIfDue() => _state.CommitUpTo(_leadership.Commitment.CommitIndex);
 
-    /// <summary>Another configuration is in force. Its voters count from here on.</summary>
-    public void OnConfigurationChanged()
+    /// <summary>A leader without a vote leads until that is committed, without counting itself, and no longer (4.2.2).</summary>
+    public void ResignIfRemoved()
     {
-        Followers.OnConfigurationChanged();
-        var commits = _leadership.Commitment.SetVoters(_state.Configuration.Voters);
-        foreach (var follower in Followers.Present)
+        if (_state.Configurations.IsLatestCommitted && !_state.IsVoter)
         {
-            // One that was a nonvoter and is a voter now was heard before it counted.
-            commits |= _leadership.Commitment.Match(follower.Server.Id, Followers.MatchOf(follower));
-        }
-
-        if (commits)
-        {
-            _state.CommitUpTo(_leadership.Commitment.CommitIndex);
+            _outbox.Logger.Info("{0} steps down: it has no vote any more ({1})", _state.Name, _state.Configuration);
+            Succession.TellBest();
+            ResignsInto ??= _state.Term;
         }
     }
 
-    /// <summary>A configuration is committed.</summary>
-    public void OnConfigurationCommitted(long index, Configuration configuration) => _changes.OnCommitted(index, configuration);
+    /// <summary>The leader counts its own log only as far as it is durable.</summary>
+    public void OnLogDurable(long durableIndex) => _leadership.Commitment.Match(_state.Self, durableIndex);
 
     /// <summary>The pace of heartbeats has changed.</summary>
     public void OnSettingsChanged()
@@ -158,15 +162,6 @@ internal sealed class LeaderRole
         StartTimer();
         Followers.SetPace();
     }
-
-    /// <summary>How far each follower is.</summary>
-    public IEnumerable<FollowerStatus> FollowerStatuses() => _reports.Statuses();
-
-    /// <summary>What keeps a server from becoming a voter though it has caught up; null where nothing does.</summary>
-    public string? WhyWaits(ServerId server) => _changes.WhyWaits(server);
-
-    /// <summary>The node ends: what a change of the configuration waits for has an open outcome.</summary>
-    public void FailChange(Func<long, RaftFailure> openOutcome) => _changes.Fail(openOutcome);
 
     /// <summary>
     /// The end of leadership. What is not committed has an open outcome; what waits to be accepted, and every read, was
@@ -183,7 +178,7 @@ internal sealed class LeaderRole
             _outbox.Tell(pending.Client, new LeadershipLost(pending.Index, term));
         }
 
-        _changes.LoseLeadership();
+        Changes.LoseLeadership();
         foreach (var client in _proposals.TakeWaiting())
         {
             _outbox.Tell(client, new NotLeader(default, null));
@@ -222,7 +217,7 @@ internal sealed class LeaderRole
                 Transfers.OnEnded(ended);
                 break;
             case ServerProbed probed:
-                _changes.OnServerProbed(probed);
+                Changes.OnServerProbed(probed);
                 break;
         }
     }
@@ -234,9 +229,7 @@ internal sealed class LeaderRole
             follower.Progress = progress;
             follower.HasLostEntries |= progress.HasLostEntries;
             Transfers.LetGoOfWhatWasHeldFor(follower);
-            OnMatch(progress.Follower, Followers.MatchOf(follower));
-            _changes.PromoteWhenClose();
-            Succession.TellSuccessor();
+            _leadership.Commitment.Match(progress.Follower, Followers.MatchOf(follower));
         }
     }
 
@@ -249,7 +242,6 @@ internal sealed class LeaderRole
         {
             _leadership.Lease.Contact(header.From, acknowledged.SentAt);
             Reads.OnRoundAnswered(header.From, acknowledged.Round);
-            Intake.AcceptWaiting();
         }
     }
 
@@ -259,19 +251,7 @@ internal sealed class LeaderRole
         if (seen.Term > _state.Term && Followers.Find(seen.Follower) is not null)
         {
             _outbox.Logger.Info("{0} steps down: {1} is in term {2}", _state.Name, seen.Follower, seen.Term);
-            _state.Above.StepDownTo(seen.Term);
-        }
-    }
-
-    private void OnMatch(ServerId server, long matchIndex)
-    {
-        if (_leadership.Commitment.Match(server, matchIndex))
-        {
-            _state.CommitUpTo(_leadership.Commitment.CommitIndex);
-            Reads.AnswerConfirmed();
-            _state.Above.RequestFlush();
-            StepDownWhenRemoved();
-            Succession.TellSuccessor();
+            ResignsInto = seen.Term;
         }
     }
 
@@ -288,50 +268,36 @@ internal sealed class LeaderRole
             _outbox.Logger.Error(
                 "{0} steps down: its journal has not answered for more than {1}; look at the disk or the database",
                 _state.Name, _state.Settings.Journal.StallTimeout);
-            _state.Above.StepDown();
+            ResignsInto = _state.Term;
         }
         else if (!_hasExcusedTick && _leadership.QuorumSilence > _state.Settings.LeaderLeaseTimeout)
         {
             _outbox.Logger.Warning(
                 "{0} steps down from term {1}: no quorum has answered for {2}",
                 _state.Name, _state.Term, _state.Settings.LeaderLeaseTimeout);
-            _state.Above.StepDown();
+            ResignsInto = _state.Term;
         }
         else
         {
             Reads.GiveUpLate();
             LookAfterMembers();
-            Succession.MakeWayWithoutState();
-            Succession.TellSuccessor();
-            _reports.OnTick();
+            Succession.OnTick();
+            Reports.OnTick();
         }
     }
 
     private void LookAfterMembers()
     {
-        _changes.PromoteWhenClose();
-        if (!_handOver.IsUnderWay && _changes.WhyNotNow is null)
+        if (!_handOver.IsUnderWay && Changes.WhyNotNow is null)
         {
             _journals.OnTick();
         }
 
-        if (!_handOver.IsUnderWay && _changes.WhyNotNow is null && _version.Next() is { } next)
+        if (!_handOver.IsUnderWay && Changes.WhyNotNow is null && _version.Next() is { } next)
         {
-            _changes.Append(next);
+            Changes.Append(next);
         }
 
         Followers.LetGoOfRemoved();
-    }
-
-    /// <summary>A leader without a vote leads until that is committed, without counting itself, and no longer (4.2.2).</summary>
-    private void StepDownWhenRemoved()
-    {
-        if (_state.Configurations.IsLatestCommitted && !_state.IsVoter)
-        {
-            _outbox.Logger.Info("{0} steps down: it has no vote any more ({1})", _state.Name, _state.Configuration);
-            Succession.TellBest();
-            _state.Above.StepDown();
-            _state.Above.LeaveWhenRemoved();
-        }
     }
 }

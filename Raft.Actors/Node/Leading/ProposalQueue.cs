@@ -66,6 +66,12 @@ internal sealed class ProposalQueue(IntakeSettings settings, ServerMetrics? metr
     /// <summary>Commands that wait to be accepted.</summary>
     public int WaitingCount => _inWaiting.Count;
 
+    /// <summary>
+    /// Whether anything has changed for those who wait since <see cref="TryTakeWaiting"/> found nobody. That search may walk
+    /// through thousands of senders.
+    /// </summary>
+    public bool MayHaveTurn { get; private set; }
+
     /// <summary>The earliest time at which a waiting command gives up; null while none waits.</summary>
     public TimeSpan? NextDeadline => _turns.Count == 0
         ? null
@@ -111,6 +117,7 @@ internal sealed class ProposalQueue(IntakeSettings settings, ServerMetrics? metr
         sender.InWaiting.Add(proposal.Size);
         _inWaiting.Add(proposal.Size);
         _isReserved |= IsWithinShare(sender.InFlight);
+        MayHaveTurn |= IsWithinShare(sender.InFlight);
         return true;
     }
 
@@ -148,7 +155,7 @@ internal sealed class ProposalQueue(IntakeSettings settings, ServerMetrics? metr
             }
         }
 
-        proposal = null!;
+        (proposal, MayHaveTurn) = (null!, false);
         return false;
     }
 
@@ -276,6 +283,7 @@ internal sealed class ProposalQueue(IntakeSettings settings, ServerMetrics? metr
     private void Leave(ProposalSender sender, LinkedListNode<WaitingProposal> waiting)
     {
         var size = waiting.Value.Proposal.Size;
+        MayHaveTurn = true;
         sender.Waiting.Remove(waiting);
         sender.InWaiting.Remove(size);
         _inWaiting.Remove(size);
@@ -288,6 +296,7 @@ internal sealed class ProposalQueue(IntakeSettings settings, ServerMetrics? metr
 
     private void Release(Accepted accepted)
     {
+        MayHaveTurn = true;
         accepted.Sender.InFlight.Remove(accepted.Size);
         _inFlight.Remove(accepted.Size);
         Forget(accepted.Sender);

@@ -17,6 +17,8 @@ namespace Raft.Actors.Node.Leading;
 internal sealed class Succession(
     NodeState state, Outbox outbox, MachineState machine, Leadership leadership, Followers followers, HandOver handOver, ProposalQueue proposals)
 {
+    private bool _hasToldSinceTick;
+
     /// <summary>An operator asks for another leader.</summary>
     public void OnTransferRequest(TransferLeadership request)
     {
@@ -67,19 +69,20 @@ internal sealed class Succession(
             outbox.Tell(waiting, handOver.RefusalOfNewWork());
         }
 
-        TellSuccessor();
+        _hasToldSinceTick = false;
     }
 
     /// <summary>
     /// Tells the successor once it has all of the log; again at each tick, because the message may be lost, and a second one does
     /// nothing. Not before all is committed, so that every client whose command was taken gets its answer.
     /// </summary>
-    public void TellSuccessor()
+    public void TellSuccessorIfReady()
     {
         var last = state.Log.LastIndex;
-        if (handOver.IsUnderWay && state.CommitIndex == last
+        if (handOver.IsUnderWay && !_hasToldSinceTick && state.CommitIndex == last
             && followers.Find(handOver.Successor) is { Progress: { } progress } follower && progress.MatchIndex == last)
         {
+            _hasToldSinceTick = true;
             handOver.OnSuccessorTold();
             Tell(follower.Server);
         }
@@ -94,9 +97,10 @@ internal sealed class Succession(
         }
     }
 
-    /// <summary>A leader without a state makes way for a voter that has come further.</summary>
-    public void MakeWayWithoutState()
+    /// <summary>A successor may be told again. A leader without a state makes way for a voter that has come further.</summary>
+    public void OnTick()
     {
+        _hasToldSinceTick = false;
         if (machine.StoppedAt is not { } fault || handOver.IsUnderWay)
         {
             return;

@@ -59,7 +59,7 @@ internal sealed class KeptSnapshots(NodeState state, Outbox outbox)
     /// <summary>A number for a new snapshot. It was never used, and is in the journal before it is.</summary>
     public long DrawNumber()
     {
-        state.Persist(new SnapshotBegun(++HighestNumber));
+        state.Journal.Add(new SnapshotBegun(++HighestNumber));
         return HighestNumber;
     }
 

@@ -188,7 +188,7 @@ internal sealed class LocalSnapshots(
         }
         else
         {
-            state.Persist(completed);
+            state.Journal.Add(completed);
         }
 
         state.Journal.WhenDurable(OnCompleted);

@@ -5,11 +5,6 @@ namespace Raft.Actors.Node.State;
 internal interface IAbove
 {
     string? NotServing { get; }
-    void RequestFlush();
     void OnConfigurationAppended(long index);
     void OnConfigurationChanged();
-    void OnCommitted(long before);
-    void StepDown();
-    void StepDownTo(long term);
-    void LeaveWhenRemoved();
 }

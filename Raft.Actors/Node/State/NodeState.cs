@@ -14,6 +14,7 @@ namespace Raft.Actors.Node.State;
 internal sealed class NodeState
 {
     private readonly Func<TimeSpan> _clock;
+    private long? _committedBefore;
 
     /// <summary>The state of a server that has not read its journal yet.</summary>
     public NodeState(RaftSettings settings, ServerMetrics metrics, Func<TimeSpan> clock, Random random)
@@ -116,20 +117,12 @@ internal sealed class NodeState
     public PeerHeader HeaderTo(ServerId to, long? term = null) =>
         new(ProtocolVersion.Current, Settings.Group, Self, to, term ?? Term) { Identity = Identity.To(Configuration.Find(to)) };
 
-    /// <summary>Has an event written.</summary>
-    public void Persist(IJournalEvent change)
-    {
-        Journal.Add(change);
-        Above.RequestFlush();
-    }
-
     /// <summary>Sets term and vote. Both are on their way to the journal before anything is said in the term.</summary>
     public void EnterTerm(long term, ServerId votedFor)
     {
         HardState.Enter(term, votedFor);
         Journal.Add(new HardStateChanged(term, votedFor));
         Journal.WhenDurable(() => HardState.BeDurable(term));
-        Above.RequestFlush();
     }
 
     /// <summary>Appends an entry. A configuration is in force at once (dissertation 4.1).</summary>
@@ -142,8 +135,6 @@ internal sealed class NodeState
             Above.OnConfigurationAppended(entry.Index);
             Above.OnConfigurationChanged();
         }
-
-        Above.RequestFlush();
     }
 
     /// <summary>Removes a suffix that conflicts with the leader's log. The entries that replace it must follow at once.</summary>
@@ -182,10 +173,17 @@ internal sealed class NodeState
         // An installed snapshot's entries are committed once the event that put it in the log's place is durable.
         if (index > CommitIndex && index > Log.BaseIndex)
         {
-            var before = CommitIndex;
+            _committedBefore ??= CommitIndex;
             CommitIndex = index;
-            Above.OnCommitted(before);
         }
+    }
+
+    /// <summary>Whether <see cref="CommitUpTo"/> has raised the commit index since the last call, and from where.</summary>
+    public bool TryTakeCommitted(out long before)
+    {
+        (var taken, _committedBefore) = (_committedBefore, null);
+        before = taken ?? CommitIndex;
+        return taken is not null;
     }
 
     /// <summary>The entries of a durable snapshot are committed.</summary>
