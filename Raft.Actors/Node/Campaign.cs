@@ -14,8 +14,11 @@ internal sealed class Campaign(NodeState state, Outbox outbox)
     private readonly ElectionTimer _timer = new(state.Random);
     private Ballot _ballot = new([]);
 
+    /// <summary>Whether this life of the node has ever stood for election.</summary>
+    public bool HasBegun { get; private set; }
+
     /// <summary>Begins to count votes.</summary>
-    public void Begin(ImmutableArray<ServerId> voters) => _ballot = new Ballot(voters);
+    public void Begin(ImmutableArray<ServerId> voters) => (_ballot, HasBegun) = (new Ballot(voters), true);
 
     /// <summary>Asks every other voter, or every one but this leader.</summary>
     public void Ask(string question, Func<ServerId, IPeerMessage> message, ServerId? leader = null)

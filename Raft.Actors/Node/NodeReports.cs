@@ -9,7 +9,7 @@ namespace Raft.Actors.Node;
 
 /// <summary>What a server says of itself and its group when it is asked. Nothing here decides anything.</summary>
 internal sealed class NodeReports(
-    NodeState state, MachineState machine, KeptSnapshots kept,
+    NodeState state, MachineState machine, Serving serving, KeptSnapshots kept,
     ProposalQueue proposals)
 {
     private Abilities Own => machine.Version.Abilities;
@@ -41,7 +41,7 @@ internal sealed class NodeReports(
         Restore = machine.RestoreByHand,
         Identity = state.Identity.Group,
         Journal = state.Identity.Journal,
-        NotServing = state.Above.NotServing,
+        NotServing = serving.WhyNot,
         Software = Own.Software,
         Failure = machine.StoppedAt?.AsFailure,
         CommandTimes = leader is null ? null : proposals.Passages.Times,
@@ -61,7 +61,7 @@ internal sealed class NodeReports(
         {
             if (server.Id == state.Self)
             {
-                yield return StatusOf(server.Id, Own) with { NotServing = state.Above.NotServing };
+                yield return StatusOf(server.Id, Own) with { NotServing = serving.WhyNot };
             }
             else if (leader?.Followers.Find(server.Id) is { } follower)
             {

@@ -74,8 +74,7 @@ internal sealed partial class RaftNode
     private void OnTimeoutNow(TimeoutNow message)
     {
         if (message.Header.Term == _state.Term && message.Header.From == _state.Leader.Id && _state.Role == RaftRole.Follower
-            && _state.IsVoter && _machine.HasState && !_machine.Version.IsExceeded
-            && !_state.IsJournalStalled)
+            && _state.IsVoter && IsFitToLead)
         {
             _logger.Info("{0} calls for an election: {1} hands over", PersistenceId, message.Header.From);
             BecomeCandidate(leadershipTransfer: true);

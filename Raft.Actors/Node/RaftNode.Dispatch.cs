@@ -72,7 +72,7 @@ internal sealed partial class RaftNode
 
     /// <summary>What is a part's own in every role.</summary>
     private bool OnPart(object message) =>
-        _snapshots.Handle(message) || _founding.Handle(message) || _reading.Handle(message) || _faults.Handle(message);
+        _snapshots.Handle(message) || _founding.Handle(message) || _reading.Handle(message) || _passedOn.Handle(message);
 
     /// <summary>What every role answers alike.</summary>
     private bool OnCommon(object message)
@@ -98,26 +98,22 @@ internal sealed partial class RaftNode
                 OnTimeoutNow(timeout);
                 return true;
             case NodeTick.Transfer:
-                OnTransferTimeout();
+                _handOver.OnTimeout();
                 return true;
-            case NodeTick.ShutDown:
-                BecomeStopping();
+            case NodeTick.Retry:
+                _faults.OnRetry();
                 return true;
             case InstallSnapshot install:
                 OnInstallSnapshot(install);
                 return true;
             case AppliedUpTo applied:
-                OnApplied(applied);
+                _machine.Advance(applied);
                 return true;
             case StateMachineFault fault:
-                _faults.OnFault(fault);
+                OnFault(fault);
                 return true;
             case VersionSupported supported:
-                if (_machine.LearnVersion(supported.Version))
-                {
-                    CampaignWhenAlone();
-                }
-
+                _machine.LearnVersion(supported.Version);
                 return true;
             case Terminated terminated when _machine.Is(terminated.ActorRef):
                 _faults.RestartAtOnce("its state machine's actor was stopped");
@@ -151,7 +147,7 @@ internal sealed partial class RaftNode
                 _loading.OnLoadFailed(failed);
                 return true;
             case StateRestored restored:
-                OnStateRestored(restored.Snapshot);
+                _machine.OnLoaded(restored.Snapshot);
                 return true;
             default:
                 return false;

@@ -23,7 +23,7 @@ internal sealed partial class RaftNode
             PersistenceId, reason);
         _snapshots.Abandon("the server takes no part any more");
         AnswerAllPending();
-        _reading.PassedOn.EndAll();
+        _passedOn.EndAll();
         LeaveLeadership();
 
         _state.Journal.Add(new SafetyBroken(_state.CommitIndex, reason));
@@ -66,7 +66,7 @@ internal sealed partial class RaftNode
                 _outbox.Reply(Status());
                 break;
             case ForwardedRequest or IRaftRequest:
-                _outbox.Reply(new Unavailable(NotServing!));
+                _outbox.Reply(new Unavailable(_state.Safety.NotServing!));
                 break;
         }
     }

@@ -21,8 +21,6 @@ internal sealed partial class RaftNode
         _campaign.BeginTimer(_state.Settings.HeartbeatTimeout);
         BecomeRole(RaftRole.Follower, Follower);
         _reading.OnLeaderChanged();
-        _handOver.OnLeadershipMoved();
-        _faults.RebuildIfFree();
     }
 
     /// <summary>Becomes a follower that knows no leader, in this term or a later one (figure 3.1, all servers).</summary>
@@ -48,10 +46,20 @@ internal sealed partial class RaftNode
         }
     }
 
-    /// <summary>
-    /// No leader is heard. Only a voter with a working disk and a state calls for an election: another server could not
-    /// win, or could not serve.
-    /// </summary>
+    /// <summary>Only a server with a working disk and a state stands for election: another could not win, or not serve.</summary>
+    private bool IsFitToLead => _machine.HasState && !_machine.Version.IsExceeded && !_state.IsJournalStalled;
+
+    /// <summary>The only voter has nobody to wait for when it starts.</summary>
+    private void CampaignIfAlone()
+    {
+        if (!_campaign.HasBegun && _state.Leader.HeardAt is null && _state.Configuration.Voters.Length == 1
+            && TakesPart && _state.IsVoter && IsFitToLead && !MayHaveForgottenLeader)
+        {
+            OnLeaderSilent();
+        }
+    }
+
+    /// <summary>No leader is heard: a voter calls for an election.</summary>
     private void OnLeaderSilent()
     {
         if (!_state.Leader.Id.IsNone)
@@ -65,9 +73,7 @@ internal sealed partial class RaftNode
             ShutDownRemoved();
         }
         else if (!_state.Configurations.MayCampaign(_state.Self, _state.Identity.Journal)
-            || _state.IsJournalStalled
-            || !_machine.HasState
-            || _machine.Version.IsExceeded
+            || !IsFitToLead
             || _faults.LeavesElectionToOthers())
         {
             // A campaign that was begun before is over too, whoever still answers it.

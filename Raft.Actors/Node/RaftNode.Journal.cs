@@ -40,7 +40,6 @@ internal sealed partial class RaftNode
         _state.Journal.Complete();
         _leader?.OnLogDurable(_state.Journal.DurableIndex);
         BeginWrite();
-        StopWhenQuiet();
     }
 
     /// <inheritdoc />
@@ -77,7 +76,7 @@ internal sealed partial class RaftNode
     protected override void PostStop()
     {
         AnswerAllPending();
-        _reading.PassedOn.EndAll();
+        _passedOn.EndAll();
         base.PostStop();
     }
 
@@ -89,7 +88,6 @@ internal sealed partial class RaftNode
     private void AnswerAllPending()
     {
         _snapshots.AnswerAwaiting(_lastWords.NotDone);
-        _restores.RefuseAll(_lastWords.NotDone);
         foreach (var pending in _proposals.TakeUncommitted())
         {
             pending.Client.Tell(_lastWords.OpenOutcome(pending.Index), Self);
@@ -98,12 +96,6 @@ internal sealed partial class RaftNode
         _founding.AnswerClient(_lastWords.OpenOutcome(1));
         _handOver.End(new LeadershipTransferFailed("the node stops", Outcome.Unknown));
         _leader?.Changes.Fail(_lastWords.OpenOutcome);
-        foreach (var client in _proposals.TakeWaiting())
-        {
-            client.Tell(_lastWords.NotDone, Self);
-        }
-
-        _leader?.Reads.RefuseAll(_lastWords.NotDone);
-        _reading.Refuse(_lastWords.NotDone);
+        RefuseWaiting(_lastWords.NotDone);
     }
 }

@@ -1,6 +1,5 @@
 using Akka.Event;
 using Akka.Persistence;
-using Raft.Actors.Protocol;
 
 namespace Raft.Actors.Node;
 
@@ -45,14 +44,12 @@ internal sealed partial class RaftNode
 
         Context.Parent.Tell(NodeRecovered.Instance, Self);
         BecomeFollower(default);
-        _machine.CheckVersion();
         if (_founding.IsEmpty && _state.Settings.InitialConfiguration.IsVoter(_state.Self))
         {
             _founding.Begin(_state.Settings.InitialConfiguration);
         }
 
         _membership.WarnOfBeginningAlone();
-        CampaignWhenAlone();
     }
 
     /// <summary>Whether an earlier life found the group's safety broken, and nobody has decided yet.</summary>
@@ -76,15 +73,5 @@ internal sealed partial class RaftNode
         }
 
         return true;
-    }
-
-    private void CampaignWhenAlone()
-    {
-        if (_state.Role == RaftRole.Follower && _state.Configuration.Voters is [var onlyVoter] && onlyVoter == _state.Self
-            && _state.IsVoter && !MayHaveForgottenLeader)
-        {
-            // There is nobody to wait for.
-            OnLeaderSilent();
-        }
     }
 }

@@ -1,3 +1,4 @@
+using Raft.Actors.Applying;
 using Raft.Actors.Node.Following;
 using Raft.Actors.Node.Machine;
 using Raft.Actors.Protocol;
@@ -58,7 +59,7 @@ internal sealed partial class RaftNode
             case Shutdown:
                 OnShutdown();
                 break;
-            case var _ when !_reading.PassedOn.TryPassOn(request):
+            case var _ when !_passedOn.TryPassOn(request):
                 Refuse(request);
                 break;
         }
@@ -91,7 +92,7 @@ internal sealed partial class RaftNode
         _outbox.Reply(refusal);
     }
 
-    /// <summary>Refuses all that waits here to be taken in, or to be read: the node stays up without a state.</summary>
+    /// <summary>Refuses every request that waits here and is in no log.</summary>
     private void RefuseWaiting(RaftFailure reason)
     {
         _leader?.Reads.RefuseAll(reason);
@@ -99,10 +100,18 @@ internal sealed partial class RaftNode
         _restores.RefuseAll(reason);
         foreach (var client in _proposals.TakeWaiting())
         {
-            client.Tell(reason, Self);
+            _outbox.Tell(client, reason);
         }
+    }
 
-        FreeIntake();
+    /// <summary>A node that stays up without a state lets nobody wait: nobody knows how long this takes.</summary>
+    private void OnFault(StateMachineFault fault)
+    {
+        _faults.OnFault(fault);
+        if (_machine.StoppedInWords is { } stopped)
+        {
+            RefuseWaiting(new Unavailable(stopped));
+        }
     }
 
     private RaftStatus Status() => _reports.Status(_leader);

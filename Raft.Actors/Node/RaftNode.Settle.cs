@@ -34,8 +34,17 @@ internal sealed partial class RaftNode
             return;
         }
 
+        if (_proposals.HoldsUpTo(_machine.Answered))
+        {
+            _proposals.Applied(_machine.Answered, _state.Now);
+        }
+
         // 2. Roles. No later step sees a leader that has ended.
         StepDownIfResigned();
+        _handOver.EndIfSucceeded();
+        StopIfHandedOver();
+        _founding.EndIfBegun();
+        CampaignIfAlone();
         if (TakesPart)
         {
             // 3. Snapshots. They come before the intake, for which a shorter log makes room.
@@ -53,12 +62,17 @@ internal sealed partial class RaftNode
 
             // 5. Reads.
             _leader?.Reads.AnswerConfirmed();
-            _reading.AnswerCommitted();
+            _reading.AnswerOrAsk();
+
+            // 6. The state machine. To build its state anew may end this life.
+            _machine.AskVersionIfExceeded();
+            _faults.RebuildIfSkipped();
         }
 
-        // 6. Write and send.
-        _reading.PassedOn.FollowLeader();
+        // 7. Write, send, or stop.
+        _passedOn.FollowLeader();
         RequestFlushIfDue();
+        StopIfQuiet();
     }
 
     private bool TakesPart => !_lastWords.IsStopping && _state.Safety.Broken is null;
@@ -75,7 +89,6 @@ internal sealed partial class RaftNode
 
         _machine.HandOut(replies);
         _snapshots.OnCommitted(before);
-        FreeIntake();
         foreach (var (index, configuration) in _state.Configurations.Commit(_state.CommitIndex))
         {
             _membership.OnCommitted(index, configuration);

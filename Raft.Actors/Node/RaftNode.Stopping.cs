@@ -30,10 +30,9 @@ internal sealed partial class RaftNode
         }
     }
 
-    private void OnTransferTimeout()
+    private void StopIfHandedOver()
     {
-        _handOver.OnTimeout();
-        if (_handOver.ShutsDownNext)
+        if (_handOver.ShutsDownNext && TakesPart && (_leader is null || !_handOver.IsOpen))
         {
             BecomeStopping();
         }
@@ -51,43 +50,40 @@ internal sealed partial class RaftNode
 
         Timers.StartSingleTimer(NodeTick.StopDeadline, NodeTick.StopDeadline, _state.Settings.Journal.StallTimeout);
         _lastWords.IsStopping = true;
-        _reading.PassedOn.Stop();
+        _passedOn.Stop();
         BecomeOutsider(Stopping);
-        StopWhenQuiet();
     }
 
     private void Stopping(object message)
     {
-        _reading.PassedOn.Handle(message);
+        _passedOn.Handle(message);
         switch (message)
         {
             case NodeTick.Flush:
                 OnFlush();
                 break;
             case AppliedUpTo applied:
-                OnApplied(applied);
+                _machine.Advance(applied);
                 break;
             case StateMachineFault fault:
                 _faults.OnFault(fault);
-                return;
+                break;
             case Snapshots.ViewTaken view:
                 view.View.Dispose();
                 break;
             case NodeTick.StopDeadline:
                 _logger.Warning("{0} stops without waiting for its journal any longer", PersistenceId);
                 Context.Stop(Self);
-                return;
+                break;
             case ForwardedRequest or (IRaftRequest and not Shutdown):
                 _outbox.Reply(new ShuttingDown(Outcome.NotDone));
                 break;
         }
-
-        StopWhenQuiet();
     }
 
-    private void StopWhenQuiet()
+    private void StopIfQuiet()
     {
-        if (_lastWords.IsStopping && _proposals.InFlight == 0 && _reading.PassedOn.Count == 0 && _state.Journal.IsEmpty)
+        if (_lastWords.IsStopping && _proposals.InFlight == 0 && _passedOn.Count == 0 && _state.Journal.IsEmpty)
         {
             Context.Stop(Self);
         }

@@ -19,8 +19,8 @@ using Raft.Actors.Settings;
 namespace Raft.Actors.Node;
 
 /// <summary>
-/// One server of a Raft group: the state of figure 3.1 and what all roles share. Each role is a behaviour in a
-/// file of its own (Follower, PreCandidate, Candidate, Leader); the arithmetic sits in plain classes beside it.
+/// One server of a Raft group: the actor that owns the roles. It gives each message to its role or to a part, and then does
+/// what is due (RaftNode.Settle.cs). The state of figure 3.1 is <see cref="NodeState"/>.
 /// </summary>
 /// <remarks>
 /// The node decides and delegates. Its path has no async, no locks, no clock but the scheduler's and no randomness but
@@ -36,7 +36,7 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
     private readonly ProposalQueue _proposals;
     private readonly LastWords _lastWords;
 
-    // The parts that every node has. Each owns its state.
+    // The parts that every node has. Each owns its state, and knows only parts that the constructor makes before it.
     private readonly Observing _observing;
     private readonly MachineState _machine;
     private readonly MachineFaults _faults;
@@ -50,6 +50,7 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
     private readonly HandOver _handOver;
     private readonly RestoreRequests _restores;
     private readonly FollowerReading _reading;
+    private readonly PassedOnRequests _passedOn;
     private readonly FollowerConfirmations _confirmations;
     private readonly GroupFounding _founding;
     private readonly Campaign _campaign;
@@ -69,17 +70,14 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
         _logger = Context.GetLogger();
         var clock = Context.System.Scheduler;
         var state = _state = new NodeState(
-            environment.Settings, environment.Metrics, () => clock.HighResMonotonicClock, new Random(environment.Seed))
-        {
-            Above = this,
-        };
+            environment.Settings, environment.Metrics, () => clock.HighResMonotonicClock, new Random(environment.Seed));
         var outbox = _outbox = new ActorOutbox(this, Context);
         _lastWords = new LastWords(outbox);
         _proposals = new ProposalQueue(state.Settings.Intake, state.Metrics);
         _observing = new Observing(state, outbox);
         var version = new VersionSupport(state, environment.Codec.AbilitiesOf(environment.Software));
-        _machine = new MachineState(state, outbox, version, environment.Codec, reason => _reading!.Refuse(reason));
-        _faults = new MachineFaults(state, outbox, _machine, _lastWords, environment.FailedBefore, RefuseWaiting);
+        _machine = new MachineState(state, outbox, version, environment.Codec);
+        _faults = new MachineFaults(state, outbox, _machine, _lastWords, environment.FailedBefore);
         _handOver = new HandOver(state, outbox);
         _restores = new RestoreRequests(state, outbox, _machine, _handOver);
         _membership = new OwnMembership(state, outbox);
@@ -90,15 +88,16 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
         _compaction = new Compaction(state, outbox, _kept, _machine);
         _exports = new Exports(state, outbox, _kept);
         _sweeping = new Sweeping(state, outbox, _kept, _snapshots, _exports);
-
+        _founding = new GroupFounding(state, outbox);
+        _passedOn = new PassedOnRequests(state, outbox);
+        var serving = new Serving(state, _founding, _machine);
         var firstSequence = (long)((ulong)environment.NewIdentity() >> 2);
-        _reading = new FollowerReading(state, outbox, _machine, firstSequence);
-        _confirmations = new FollowerConfirmations(state, outbox, _machine, _kept, _snapshots);
-        _founding = new GroupFounding(state, outbox, CampaignWhenAlone);
+        _reading = new FollowerReading(state, outbox, _machine, serving, firstSequence);
+        _confirmations = new FollowerConfirmations(state, outbox, _machine, serving, _kept, _snapshots);
         _campaign = new Campaign(state, outbox);
         _recovery = new JournalRecovery(state, outbox, _kept, _compaction);
         _door = new PeerDoor(state, outbox);
-        _reports = new NodeReports(state, _machine, _kept, _proposals);
+        _reports = new NodeReports(state, _machine, serving, _kept, _proposals);
         JournalPluginId = _state.Settings.Journal.Plugin;
 
         // The node's snapshots are none of Akka's (see Snapshots/), and Akka's default store would make a directory of files
@@ -163,11 +162,6 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
     {
         BrokenSafety = _state.Safety.Broken ?? _state.Safety.Contradiction,
     };
-
-    private void OnConfigurationChanged()
-    {
-        _machine.CheckVersion();
-    }
 
     /// <summary>Other settings, which the supervisor has checked and gives to the node's next lives too.</summary>
     private void OnSettingsChanged(RaftSettings settings)

@@ -30,6 +30,9 @@ internal sealed class FollowerReads<T>(long firstSequence)
     /// <summary>How many reads wait.</summary>
     public int Count => _asking.Count + _committing.Count;
 
+    /// <summary>Whether no question is wanted, and no answer waits for its index.</summary>
+    public bool IsIdle => _wanted <= _answered && _confirmed.Count == 0;
+
     /// <summary>This server has all that was committed before this time; null if it does not know of any.</summary>
     public TimeSpan? FreshAsOf { get; private set; }
 
@@ -98,7 +101,7 @@ internal sealed class FollowerReads<T>(long firstSequence)
             _confirmed.RemoveRange(0, reached + 1);
         }
 
-        if (_committing.Count == 0)
+        if (!_committing.TryPeek(out var oldest) || oldest.Index > commitIndex)
         {
             return [];
         }

@@ -18,9 +18,6 @@ internal enum NodeTick
     /// <summary>A transfer of leadership takes too long.</summary>
     Transfer,
 
-    /// <summary>Leadership has ended, and the node may stop.</summary>
-    ShutDown,
-
     /// <summary>A node that stops has waited for its journal for too long.</summary>
     StopDeadline,
 
@@ -41,7 +38,4 @@ internal enum NodeTick
 
     /// <summary>Time to try again to apply the entry at which the state machine threw.</summary>
     Retry,
-
-    /// <summary>Time to build the state anew, without an entry that is skipped.</summary>
-    Rebuild,
 }

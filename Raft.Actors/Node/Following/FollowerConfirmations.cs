@@ -14,7 +14,7 @@ namespace Raft.Actors.Node.Following;
 /// once, by the latest: a disk that hangs would otherwise pile answers up.
 /// </summary>
 internal sealed class FollowerConfirmations(
-    NodeState state, Outbox outbox, MachineState machine, KeptSnapshots kept, LocalSnapshots snapshots)
+    NodeState state, Outbox outbox, MachineState machine, Serving serving, KeptSnapshots kept, LocalSnapshots snapshots)
 {
     private HeldConfirmation? _latest;
     private (IActorRef Leader, Heartbeat Heartbeat)? _heldHeartbeat;
@@ -131,7 +131,7 @@ internal sealed class FollowerConfirmations(
             {
                 AbilitiesDigest = abilities.Digest,
                 Abilities = known == abilities.Digest ? null : abilities,
-                NotServing = state.Above.NotServing,
+                NotServing = serving.WhyNot,
                 State = new StateReport(machine.LastApplied, machine.StoppedAt?.Index ?? 0),
             });
     }

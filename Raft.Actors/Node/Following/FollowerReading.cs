@@ -11,13 +11,10 @@ namespace Raft.Actors.Node.Following;
 /// server has committed that much. A read of bounded staleness is answered at once where this server knows that it is fresh
 /// enough.
 /// </summary>
-internal sealed class FollowerReading(
-    NodeState state, Outbox outbox, MachineState machine, long firstSequence)
+internal sealed class FollowerReading(NodeState state, Outbox outbox, MachineState machine, Serving serving, long firstSequence)
 {
+    // The numbers begin at random: a sender that does not know a question's number cannot answer it.
     private readonly FollowerReads<PendingRead> _reads = new(firstSequence);
-
-    /// <summary>What only the leader can answer.</summary>
-    public PassedOnRequests PassedOn { get; } = new(state, outbox);
 
     /// <summary>How many reads wait.</summary>
     public int Count => _reads.Count;
@@ -37,20 +34,20 @@ internal sealed class FollowerReading(
         switch (message)
         {
             case ReadIndexResponse answer:
-                OnReadIndexResponse(answer);
+                _reads.Answer(answer.Sequence, answer.Index);
                 return true;
             case NodeTick.Reads:
                 OnTick();
                 return true;
             default:
-                return PassedOn.Handle(message);
+                return false;
         }
     }
 
     /// <summary>A read that this server answers though it may not lead.</summary>
     public void OnRead(Read read)
     {
-        if (state.Above.NotServing is { } reason)
+        if (serving.WhyNot is { } reason)
         {
             // At once: how long it takes to get the state nobody knows, and another server can answer.
             outbox.Reply(new Unavailable(reason));
@@ -78,7 +75,7 @@ internal sealed class FollowerReading(
     /// </summary>
     public void OnWatchFromNow(PendingRead read)
     {
-        if (state.Above.NotServing is { } reason)
+        if (serving.WhyNot is { } reason)
         {
             outbox.Tell(read.Client, new Unavailable(reason));
         }
@@ -99,7 +96,6 @@ internal sealed class FollowerReading(
             {
                 // The next ones need not wait then.
                 _reads.Want();
-                Ask();
             }
         }
         else if (HasLeader)
@@ -133,7 +129,6 @@ internal sealed class FollowerReading(
         }
 
         _reads.Add(read);
-        Ask();
         if (!outbox.Timers.IsTimerActive(NodeTick.Reads))
         {
             outbox.Timers.StartPeriodicTimer(NodeTick.Reads, NodeTick.Reads, state.Settings.HeartbeatInterval);
@@ -154,32 +149,26 @@ internal sealed class FollowerReading(
     }
 
     /// <summary>Another server leads, or none: what was asked will not be answered.</summary>
-    public void OnLeaderChanged()
-    {
-        _reads.Lose();
-        Ask();
-    }
-
-    /// <summary>The leader has answered.</summary>
-    private void OnReadIndexResponse(ReadIndexResponse answer)
-    {
-        _reads.Answer(answer.Sequence, answer.Index);
-        AnswerCommitted();
-    }
+    public void OnLeaderChanged() => _reads.Lose();
 
     /// <summary>
-    /// Answers the reads whose index is committed here. Without its state, or with an entry missing that is committed, a server
-    /// answers nothing.
+    /// Answers the reads whose index is committed here and handed out, and asks the leader for the others. Without its state a
+    /// server lets no read wait.
     /// </summary>
-    public void AnswerCommitted()
+    public void AnswerOrAsk()
     {
-        if (!machine.HasState || machine.Version.IsExceeded || machine.IsHeldBack || machine.StoppedAt is not null)
+        if (_reads.IsIdle)
         {
             return;
         }
 
-        var committed = _reads.Committed(state.CommitIndex);
-        if (committed.Count > 0)
+        if (machine.WhyNoState is { } reason)
+        {
+            Refuse(new Unavailable(reason));
+            return;
+        }
+
+        if (!machine.IsHeldBack && _reads.Committed(state.CommitIndex) is { Count: > 0 } committed)
         {
             machine.Answer(committed, Staleness);
         }
@@ -199,10 +188,6 @@ internal sealed class FollowerReading(
         if (_reads.Count == 0)
         {
             outbox.Timers.Cancel(NodeTick.Reads);
-        }
-        else
-        {
-            Ask();
         }
     }
 

@@ -15,7 +15,7 @@ namespace Raft.Actors.Node.Identity;
 /// too. Each pledges itself to this founder, durably, by its vote in term 1: nobody leads term 1, so that the vote is free
 /// for this. With all pledges the founder makes the group's identity and writes the first entry.
 /// </summary>
-internal sealed class GroupFounding(NodeState state, Outbox outbox, Action whenBegun)
+internal sealed class GroupFounding(NodeState state, Outbox outbox)
 {
     private const long FoundingTerm = 1;
     private const long FirstEntry = 1;
@@ -28,6 +28,7 @@ internal sealed class GroupFounding(NodeState state, Outbox outbox, Action whenB
     private IActorRef? _client;
     private TimeSpan _since;
     private string? _refusal;
+    private bool _hasEnded;
 
     /// <summary>Whether this server has never had a part in a group, but for a pledge to let one begin.</summary>
     public bool IsEmpty => state.Log.LastIndex == 0 && state.Term <= FoundingTerm;
@@ -303,21 +304,27 @@ internal sealed class GroupFounding(NodeState state, Outbox outbox, Action whenB
         state.Identity.Join(configuration.Identity);
         var encoded = ConfigurationCodec.Encode(configuration);
         state.Append(new LogEntry(FirstEntry, FoundingTerm, EntryKind.Configuration, encoded, default, 0));
-        whenBegun();
     }
 
     /// <summary>The node takes no part any more.</summary>
     public void Stop() => _box.Close();
 
-    /// <summary>The first entry came, from the founder or from a leader.</summary>
-    public void OnGroupBegun()
+    /// <summary>Ends once the log has begun: by the founder's entry, or by a leader's entries or snapshot.</summary>
+    public void EndIfBegun()
     {
+        if (!_hasEnded && state.Log.LastIndex > 0)
+        {
+            End();
+        }
+    }
+
+    private void End()
+    {
+        _hasEnded = true;
         outbox.Timers.Cancel(NodeTick.Founding);
         _box.Close();
-        _pledges.Clear();
-        _refusal = null;
-        var configuration = state.Configuration;
-        state.Journal.WhenDurable(() => AnswerClient(new ConfigurationChanged(FirstEntry, configuration)));
+        var (index, configuration) = state.Configurations.At(Math.Max(FirstEntry, state.Log.BaseIndex));
+        state.Journal.WhenDurable(() => AnswerClient(new ConfigurationChanged(index, configuration)));
     }
 
     /// <summary>A discovery asks, in a founder's place; see <see cref="OnRequestPledge"/>.</summary>

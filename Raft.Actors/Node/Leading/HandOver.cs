@@ -44,20 +44,12 @@ internal sealed class HandOver(NodeState state, Outbox outbox)
     /// <summary>The successor is told to call for an election: it may come to lead at any time from now on.</summary>
     public void OnSuccessorTold() => _current!.IsTold = true;
 
-    /// <summary>
-    /// Another leader is known, or the leadership has ended. A node that was told to stop goes on stopping now.
-    /// </summary>
-    public void OnLeadershipMoved()
+    /// <summary>Tells the client as soon as another leader is known.</summary>
+    public void EndIfSucceeded()
     {
         if (_current is { } current && state.Role != RaftRole.Leader && !state.Leader.Id.IsNone && state.Term > current.Term)
         {
             End(new LeadershipTransferred(state.Leader.Id, state.Term));
-        }
-
-        if (ShutsDownNext && state.Role != RaftRole.Leader)
-        {
-            // After what is being handled: the vote that ended the leadership is still to be given.
-            outbox.Tell(outbox.Self, NodeTick.ShutDown);
         }
     }
 

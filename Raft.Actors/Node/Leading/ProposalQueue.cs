@@ -216,6 +216,9 @@ internal sealed class ProposalQueue(IntakeSettings settings, ServerMetrics? metr
         return replies.DrainToImmutable();
     }
 
+    /// <summary>Whether a committed command up to an index still takes room.</summary>
+    public bool HoldsUpTo(long index) => _applying.TryPeek(out var first) && first.Index <= index;
+
     /// <summary>The state machine has applied (and answered) everything up to an index: makes room.</summary>
     public void Applied(long index, TimeSpan now = default)
     {

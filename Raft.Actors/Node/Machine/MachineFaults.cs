@@ -15,12 +15,10 @@ namespace Raft.Actors.Node.Machine;
 /// made with the entry, or stopped at it, builds its state anew without it (<see cref="Log.SkippedEntries"/>).
 /// </summary>
 internal sealed class MachineFaults(
-    NodeState state, Outbox outbox, MachineState machine, LastWords lastWords, FailedEntries? failedBefore, Action<RaftFailure> refuseWaiting)
+    NodeState state, Outbox outbox, MachineState machine, LastWords lastWords, FailedEntries? failedBefore)
 {
     // Whether an election was left to servers that have a state since a leader was heard last.
     private bool _hasWaitedLonger;
-
-    // Whether the state is to be built anew as soon as this server does not lead.
     private bool _rebuilds;
 
     private bool IsAlone => state.Configuration.Voters is [_];
@@ -44,43 +42,22 @@ internal sealed class MachineFaults(
             new Unavailable(fault.InWords));
     }
 
-    /// <summary>
-    /// Another life would end in the same way. What waits here is refused at once: nobody knows how long this takes.
-    /// </summary>
+    /// <summary>Another life would end in the same way.</summary>
     private void StayWithoutState(StateMachineFault fault, int times)
     {
         machine.StopAt(fault);
         outbox.Logger.Error(fault.Cause, "{0} stays up without a state: {1}", state.Name, machine.StoppedInWords);
-        refuseWaiting(new Unavailable(machine.StoppedInWords!));
         var shortest = 6 * state.Settings.RestartMaxBackoff;
         StartRetryTimer(Backoff.Exponential(shortest, 60 * shortest, times - 1, state.Random));
-        RebuildIfSkipped(fault);
     }
 
     private void StartRetryTimer(TimeSpan pause) => outbox.Timers.StartSingleTimer(NodeTick.Retry, NodeTick.Retry, pause);
-
-    /// <summary>Handles the time to try again, and the time to build the state anew.</summary>
-    /// <returns>False where the message is about something else.</returns>
-    public bool Handle(object message)
-    {
-        switch (message)
-        {
-            case NodeTick.Retry:
-                OnRetry();
-                return true;
-            case NodeTick.Rebuild:
-                state.Journal.WhenDurable(() => RestartAtOnce("it builds its state anew, without a skipped entry"));
-                return true;
-            default:
-                return false;
-        }
-    }
 
     /// <summary>
     /// The cause may be gone, as a full disk may. It is tried again at growing pauses, of a minute and more. A leader leaves that
     /// to its followers, and makes way when one of them has come further.
     /// </summary>
-    private void OnRetry()
+    public void OnRetry()
     {
         if (machine.StoppedAt is not { } fault)
         {
@@ -141,11 +118,7 @@ internal sealed class MachineFaults(
             }
 
             replies = replies.RemoveAll(pending => pending.Index == skip.At);
-            if (machine.StoppedAt is { } fault)
-            {
-                RebuildIfSkipped(fault);
-            }
-            else if (machine.HandedOut >= skip.Index)
+            if (machine.StoppedAt is null && machine.HandedOut >= skip.Index)
             {
                 outbox.Logger.Error(
                     "{0} has applied entry {1}, which the group skips: it gives up its state and builds it anew",
@@ -168,22 +141,19 @@ internal sealed class MachineFaults(
         return !isWrong;
     }
 
-    private void RebuildIfSkipped(StateMachineFault fault)
-    {
-        var skips = state.Log.Skips.Committed(state.CommitIndex);
-        _rebuilds |= skips.Any(skip => skip.Index >= fault.Index && skip.Index <= fault.LastIndex);
-        RebuildIfFree();
-    }
-
     /// <summary>
-    /// A leader goes on until another server has a state, so that the others learn from it that the skip is committed.
+    /// Builds the state anew where the entry that stopped it is skipped. A leader goes on until another server has a state, so
+    /// that the others learn from it that the skip is committed.
     /// </summary>
-    public void RebuildIfFree()
+    public void RebuildIfSkipped()
     {
-        if (_rebuilds && (state.Role != RaftRole.Leader || IsAlone))
+        if (machine.StoppedAt is { } fault && !_rebuilds && (state.Role != RaftRole.Leader || IsAlone) && IsSkipped(fault))
         {
-            _rebuilds = false;
-            outbox.Tell(outbox.Self, NodeTick.Rebuild);
+            _rebuilds = true;
+            state.Journal.WhenDurable(() => RestartAtOnce("it builds its state anew, without a skipped entry"));
         }
     }
+
+    private bool IsSkipped(StateMachineFault fault) =>
+        state.Log.Skips.Committed(state.CommitIndex).Any(skip => skip.Index >= fault.Index && skip.Index <= fault.LastIndex);
 }

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Akka.Actor;
 using Akka.Event;
 using Raft.Actors.Applying;
+using Raft.Actors.Dispatch;
 using Raft.Actors.Model;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.State;
@@ -16,7 +17,7 @@ namespace Raft.Actors.Node.Machine;
 /// The state that this server's state machine has: up to where it was given the log, how far it has come, and the snapshot that
 /// it reads a state from. A server without a state has its log and its votes, but can serve nobody.
 /// </summary>
-internal sealed class MachineState(NodeState state, Outbox outbox, VersionSupport version, PayloadCodec codec, Action<RaftFailure> refuseReads)
+internal sealed class MachineState(NodeState state, Outbox outbox, VersionSupport version, PayloadCodec codec)
 {
     private IActorRef _actor = ActorRefs.Nobody;
     private bool _hasAskedVersion;
@@ -56,15 +57,19 @@ internal sealed class MachineState(NodeState state, Outbox outbox, VersionSuppor
                 + "(docs/operations.md, A command that no state machine can apply)")
         : null;
 
+    /// <summary>Up to where clients are answered. A state machine that has stopped tells them so, and applies nothing.</summary>
+    public long Answered => StoppedAt is null ? LastApplied : state.CommitIndex;
+
     /// <summary>Whether committed entries are not applied, because it is not known yet whether one of them is skipped.</summary>
     public bool IsHeldBack => state.Log.Skips.Limit(state.CommitIndex) < state.CommitIndex;
 
     /// <summary>Whether the state will be as far as the log without a snapshot of the leader.</summary>
     public bool IsOnItsWay => HasState || Loading is not null || version.IsExceeded;
 
-    /// <summary>Why nobody is served from this state; null where somebody may be.</summary>
-    public string? NotServing =>
-        HasState && IsHeldBack ? "it waits to learn whether an entry that it has not applied is skipped"
+    /// <summary>Why the state is missing or stands still, for nobody knows how long; null where it follows the log.</summary>
+    public string? WhyNoState =>
+        version.IsExceeded ? version.ExceededInWords
+        : StoppedInWords is { } stopped ? stopped
         : HasState ? null
         : Loading is { } snapshot ? $"it still reads its state from the snapshot of entry {snapshot.Index}"
         : "it has no state, for its snapshot cannot be read or holds what the group skips; it waits for a snapshot of the leader";
@@ -143,6 +148,7 @@ internal sealed class MachineState(NodeState state, Outbox outbox, VersionSuppor
     {
         (LastApplied, RestoreByHand) = (applied.Index, applied.Restore);
         state.Metrics.LastApplied = applied.Index;
+        state.Configurations.Forget(applied.Index);
     }
 
     /// <summary>
@@ -160,9 +166,7 @@ internal sealed class MachineState(NodeState state, Outbox outbox, VersionSuppor
         }
     }
 
-    /// <summary>
-    /// The state machine gets the state of a snapshot. Reads that wait here are refused: nobody knows how long it takes.
-    /// </summary>
+    /// <summary>The state machine gets the state of a snapshot.</summary>
     /// <param name="snapshot">The snapshot.</param>
     /// <param name="libraryOnly">
     /// Whether only the library's own part of it is read, as the state machine keeps its state itself.
@@ -171,7 +175,6 @@ internal sealed class MachineState(NodeState state, Outbox outbox, VersionSuppor
     {
         HasState = false;
         Loading = snapshot;
-        refuseReads(new Unavailable(state.Above.NotServing!));
         if (version.Supports(snapshot))
         {
             Tell(new RestoreState(snapshot, libraryOnly));
@@ -182,21 +185,23 @@ internal sealed class MachineState(NodeState state, Outbox outbox, VersionSuppor
         }
     }
 
-    /// <summary>
-    /// The state machine has the state of a snapshot. False where that is not the one that it was told to read last.
-    /// </summary>
-    public bool TryCompleteLoad(StoredSnapshot snapshot)
+    /// <summary>The state machine has the state of a snapshot. Only the one that it was told to read last counts.</summary>
+    public void OnLoaded(StoredSnapshot snapshot)
     {
         if (Loading != snapshot)
         {
-            return false;
+            return;
         }
 
         outbox.Logger.Info("{0} has the state of the snapshot of entry {1}", state.Name, snapshot.Index);
-        Loading = null;
-        HasState = true;
-        HandedOut = Math.Max(HandedOut, snapshot.Index);
-        return true;
+        (Loading, HasState, HandedOut) = (null, true, Math.Max(HandedOut, snapshot.Index));
+        Advance(new AppliedUpTo(Math.Max(LastApplied, snapshot.Index), RestoreByHand));
+
+        // Entries were committed meanwhile. Where the leader's snapshot is taking the log's place, they come with that.
+        if (snapshot.Index >= state.Log.BaseIndex)
+        {
+            HandOut([]);
+        }
     }
 
     /// <summary>
@@ -219,15 +224,11 @@ internal sealed class MachineState(NodeState state, Outbox outbox, VersionSuppor
     /// <summary>There is nothing to make a state from.</summary>
     public void Lack() => HasState = false;
 
-    /// <summary>
-    /// Another configuration is in force. Where the state machine is not known to support its version, it is asked.
-    /// </summary>
-    public void CheckVersion()
+    /// <summary>Asks the state machine once, where it is not known to support the version in force.</summary>
+    public void AskVersionIfExceeded()
     {
         if (version.IsExceeded && !_hasAskedVersion)
         {
-            // What waits here would be answered from a state that stands still.
-            refuseReads(new Unavailable(version.ExceededInWords));
             Tell(TellVersion.Instance);
         }
 
@@ -235,20 +236,19 @@ internal sealed class MachineState(NodeState state, Outbox outbox, VersionSuppor
     }
 
     /// <summary>The state machine says which version it supports. It was made later than the journal was read.</summary>
-    /// <returns>Whether the state goes on from here, after it had stood still.</returns>
-    public bool LearnVersion(int supported)
+    public void LearnVersion(int supported)
     {
         var wasExceeded = version.IsExceeded;
         version.Learn(supported);
         if (version.IsExceeded)
         {
             outbox.Logger.Error("{0} applies nothing and serves nobody: {1}", state.Name, version.ExceededInWords);
-            return false;
+            return;
         }
 
         if (!wasExceeded)
         {
-            return false;
+            return;
         }
 
         _hasAskedVersion = false;
@@ -261,7 +261,5 @@ internal sealed class MachineState(NodeState state, Outbox outbox, VersionSuppor
         {
             HandOut([]);
         }
-
-        return true;
     }
 }

@@ -25,9 +25,6 @@ internal sealed class NodeState
         Leader = new LeaderSeen(startedAt: Now);
     }
 
-    /// <summary>The calls that still point up.</summary>
-    public IAbove Above { get; init; } = null!;
-
     /// <summary>The settings in force. They may change while the node runs.</summary>
     public RaftSettings Settings { get; set; }
 
@@ -130,11 +127,7 @@ internal sealed class NodeState
     {
         Log.Append(entry);
         Journal.Add(entry);
-        if (Configurations.Append(entry))
-        {
-            Above.OnConfigurationAppended(entry.Index);
-            Above.OnConfigurationChanged();
-        }
+        Configurations.Append(entry);
     }
 
     /// <summary>Removes a suffix that conflicts with the leader's log. The entries that replace it must follow at once.</summary>
@@ -151,10 +144,7 @@ internal sealed class NodeState
 
         Log.TruncateFrom(fromIndex);
         Journal.Truncated(fromIndex);
-        if (Configurations.TruncateFrom(fromIndex))
-        {
-            Above.OnConfigurationChanged();
-        }
+        Configurations.TruncateFrom(fromIndex);
     }
 
     /// <summary>Puts an installed snapshot in the place of the log. It counts once its event is durable.</summary>
@@ -164,7 +154,6 @@ internal sealed class NodeState
         Log.Reset(content.Index, content.Term);
         Configurations.Install(content.Index, content.ConfigurationIndex, content.Configuration, discardsLog: true);
         Journal.AddReplacement(completed, content.Index, CommitIndex);
-        Above.OnConfigurationChanged();
     }
 
     /// <summary>Raises the commit index, unless it is as high already.</summary>
