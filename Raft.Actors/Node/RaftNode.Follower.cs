@@ -89,57 +89,16 @@ internal sealed partial class RaftNode
         }
     }
 
-    /// <summary>AppendEntries of figure 3.1, the receiver's side.</summary>
     private void OnAppendEntries(AppendEntries append)
     {
-        if (!TryFollow(append.Header))
+        if (TryFollow(append.Header))
         {
-            _confirmations.Deny(append, LogMatch.Mismatch(0, 0));
-            return;
+            _receiver.OnAppendEntries(append);
         }
-
-        _state.CheckAgainstCommitted(append.PrevLogIndex, append.PrevLogTerm, append.Header.From);
-        var match = LogMatching.Check(_state.Log.View, append.PrevLogIndex, append.PrevLogTerm, append.Entries);
-        if (!match.IsMatch)
+        else
         {
-            _confirmations.Deny(append, match);
-            return;
-        }
-
-        if (match.KnownEntries < append.Entries.Length && append.Entries[match.KnownEntries].Index == _state.Log.LastIndex + 1
-            && _confirmations.Room.MustRefuse(append.Entries.AsSpan()[match.KnownEntries..]))
-        {
-            _confirmations.RefuseEntries(append, match.KnownEntries, _state.Journal.DurableIndex);
-            return;
-        }
-
-        AppendFromLeader(append, match.KnownEntries);
-        if (match.MatchIndex >= _state.CommitIndex)
-        {
-            _state.Safety.Trust();
-        }
-
-        _confirmations.Confirm(append, match);
-    }
-
-    private void AppendFromLeader(AppendEntries append, int known)
-    {
-        if (known == append.Entries.Length)
-        {
-            return;
-        }
-
-        var first = append.Entries[known].Index;
-        if (first <= _state.Log.LastIndex)
-        {
-            var last = _state.Log.LastIndex;
-            _state.Truncate(first);
-            _logger.Info("{0} replaces uncommitted entries {1} to {2} with the leader's", PersistenceId, first, last);
-        }
-
-        for (var i = known; i < append.Entries.Length; i++)
-        {
-            _state.Append(append.Entries[i]);
+            // Rule 1 of figure 3.1: the answer's term tells the sender that its own is over.
+            _receiver.Deny(append, LogMatch.Mismatch(0, 0));
         }
     }
 
@@ -163,7 +122,7 @@ internal sealed partial class RaftNode
             return;
         }
 
-        _confirmations.Confirm(heartbeat);
+        _receiver.OnHeartbeat(heartbeat);
     }
 
     /// <summary>

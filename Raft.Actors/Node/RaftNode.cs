@@ -51,7 +51,7 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
     private readonly RestoreRequests _restores;
     private readonly FollowerReading _reading;
     private readonly PassedOnRequests _passedOn;
-    private readonly FollowerConfirmations _confirmations;
+    private readonly LogReceiver _receiver;
     private readonly GroupFounding _founding;
     private readonly Campaign _campaign;
     private readonly JournalRecovery _recovery;
@@ -93,7 +93,7 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
         var serving = new Serving(state, _founding, _machine);
         var firstSequence = (long)((ulong)environment.NewIdentity() >> 2);
         _reading = new FollowerReading(state, outbox, _machine, serving, firstSequence);
-        _confirmations = new FollowerConfirmations(state, outbox, _machine, serving, _kept, _snapshots);
+        _receiver = new LogReceiver(state, outbox, _machine, serving, _kept, _snapshots);
         _campaign = new Campaign(state, outbox);
         _recovery = new JournalRecovery(state, outbox, _kept, _compaction);
         _door = new PeerDoor(state, outbox);
@@ -132,14 +132,11 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
         IntakeQueue.Measure(Context, _environment.Metrics, isNode: true);
         var (shortest, longest) = (_state.Settings.RestartMinBackoff, _state.Settings.RestartMaxBackoff);
         var source = new SnapshotSource(_kept.Store, _kept.Keys, shortest, longest, _state.Random.Next());
-        var props = Akka.Actor.Props.Create(() =>
-            new StateMachineActor(
-                _environment.StateMachine,
-                _environment.Codec,
-                _state.Settings.StateMachineMaxBatchSize,
-                source,
-                _environment.FailedBefore,
-                _environment.Metrics));
+
+        // Akka.NET compiles whatever is computed inside of the expression, each time.
+        var (make, codec, batch) = (_environment.StateMachine, _environment.Codec, _state.Settings.StateMachineMaxBatchSize);
+        var (failedBefore, metrics) = (_environment.FailedBefore, _environment.Metrics);
+        var props = Akka.Actor.Props.Create(() => new StateMachineActor(make, codec, batch, source, failedBefore, metrics));
         _machine.Start(Context.Watch(Context.ActorOf(props.On(_state.Settings.StateMachineDispatcher), "state-machine")));
         base.PreStart();
     }

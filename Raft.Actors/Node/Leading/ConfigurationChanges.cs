@@ -293,7 +293,8 @@ internal sealed class ConfigurationChanges(
     private void Probe(MembershipRequest request, IActorRef client, Server server)
     {
         var (link, settings) = (followers.LinkTo(server), state.Settings);
-        var probe = Props.Create(() => new ProbeActor(link, settings.HeartbeatInterval, settings.Membership.AnswerTimeout));
+        var (interval, timeout) = (settings.HeartbeatInterval, settings.Membership.AnswerTimeout);
+        var probe = Props.Create(() => new ProbeActor(link, interval, timeout));
         _change = new PendingChange(request, client)
         {
             Probe = outbox.Spawn(probe.On(settings.Dispatcher), $"probe-{followers.NewName(server.Id)}"),

@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Akka.Event;
 using Raft.Actors.Log;
+using Raft.Actors.Model;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Machine;
 using Raft.Actors.Node.Snapshotting;
@@ -10,23 +11,99 @@ using Raft.Actors.Protocol;
 namespace Raft.Actors.Node.Following;
 
 /// <summary>
-/// What a follower answers its leader, once what the answer asserts is durable. What waits for the same write is answered
-/// once, by the latest: a disk that hangs would otherwise pile answers up.
+/// The receiver of AppendEntries (figure 3.1) and of heartbeats. An answer leaves once all that it asserts is durable. Messages
+/// that wait for the same write share one answer: a disk that hangs would otherwise pile answers up.
 /// </summary>
-internal sealed class FollowerConfirmations(
+internal sealed class LogReceiver(
     NodeState state, Outbox outbox, MachineState machine, Serving serving, KeptSnapshots kept, LocalSnapshots snapshots)
 {
     private HeldConfirmation? _latest;
     private (IActorRef Leader, Heartbeat Heartbeat)? _heldHeartbeat;
 
-    /// <summary>Whether there is room for what the leader sends.</summary>
-    public LogRoom Room { get; } = new(state, machine, kept, snapshots);
+    /// <summary>Entries of the leader that this server follows.</summary>
+    /// <exception cref="SafetyBrokenException">They contradict a committed entry. Nothing has changed.</exception>
+    public void OnAppendEntries(AppendEntries append)
+    {
+        // Rule 2: the log must have the entry before them.
+        state.CheckAgainstCommitted(append.PrevLogIndex, append.PrevLogTerm, append.Header.From);
+        var match = LogMatching.Check(state.Log.View, append.PrevLogIndex, append.PrevLogTerm, append.Entries);
+        if (!match.IsMatch)
+        {
+            Deny(append, match);
+            return;
+        }
+
+        if (match.KnownEntries < append.Entries.Length && append.Entries[match.KnownEntries].Index == state.Log.LastIndex + 1
+            && MustRefuse(append.Entries.AsSpan()[match.KnownEntries..]))
+        {
+            RefuseEntries(append, match.KnownEntries);
+            return;
+        }
+
+        // Rules 3 and 4: conflicting entries go, new ones come.
+        Append(append, match.KnownEntries);
+        if (match.MatchIndex >= state.CommitIndex)
+        {
+            state.Safety.Trust();
+        }
+
+        // Rule 5: the commit index follows the leader's.
+        Confirm(append, match);
+    }
+
+    private void Append(AppendEntries append, int known)
+    {
+        if (known == append.Entries.Length)
+        {
+            return;
+        }
+
+        var first = append.Entries[known].Index;
+        if (first <= state.Log.LastIndex)
+        {
+            var last = state.Log.LastIndex;
+            state.Truncate(first);
+            outbox.Logger.Info("{0} replaces uncommitted entries {1} to {2} with the leader's", state.Name, first, last);
+        }
+
+        for (var i = known; i < append.Entries.Length; i++)
+        {
+            state.Append(append.Entries[i]);
+        }
+    }
+
+    /// <summary>
+    /// Whether the log is full of what a snapshot will let go of. Where nothing in it is known to be committed, as
+    /// after a restart of the whole group, no snapshot can, and only the entries to come tell what is: they are taken,
+    /// no more than the leader has, which is bounded itself.
+    /// </summary>
+    /// <remarks>
+    /// A server whose state machine has stopped takes twice as much: the skip that helps it comes after what a leader
+    /// took in before it stopped too. Entries that no client made it takes in any case: elections may have brought many
+    /// before the skip (seed 760004540).
+    /// </remarks>
+    private bool MustRefuse(ReadOnlySpan<LogEntry> entries) => machine.StoppedAt is null
+        ? state.IsLogFull && (snapshots.NeedsLeaders || state.CommitIndex > kept.NewestIndex)
+        : state.IsLogFullBy(2) && HasEntryOfClient(entries);
+
+    private static bool HasEntryOfClient(ReadOnlySpan<LogEntry> entries)
+    {
+        foreach (var entry in entries)
+        {
+            if (!entry.IsOfGroup)
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
 
     /// <summary>
     /// There is no room for new entries. The leader takes them as lost and tries again at growing intervals; meanwhile
     /// this server commits what it has. A server that only a snapshot of the leader can help says so.
     /// </summary>
-    public void RefuseEntries(AppendEntries append, int known, long durableIndex)
+    private void RefuseEntries(AppendEntries append, int known)
     {
         if (outbox.ShouldLog(append.Header.From, "full"))
         {
@@ -42,14 +119,14 @@ internal sealed class FollowerConfirmations(
         }
         else
         {
-            state.CommitUpTo(Math.Min(Math.Min(append.LeaderCommit, last), durableIndex));
+            state.CommitUpTo(Math.Min(Math.Min(append.LeaderCommit, last), state.Journal.DurableIndex));
         }
     }
 
     /// <summary>
     /// The log matches the leader's. It is confirmed, and what is committed of it counts, once all of it is durable.
     /// </summary>
-    public void Confirm(AppendEntries append, LogMatch match)
+    private void Confirm(AppendEntries append, LogMatch match)
     {
         if (append.TraceParent is { } cause)
         {
@@ -90,7 +167,7 @@ internal sealed class FollowerConfirmations(
     /// The leader is heard. A heartbeat waits for no entries; only for its term, once, where that is new and not yet durable. The
     /// latest stands for those before it.
     /// </summary>
-    public void Confirm(Heartbeat heartbeat)
+    public void OnHeartbeat(Heartbeat heartbeat)
     {
         if (state.HardState.DurableTerm == state.Term)
         {
