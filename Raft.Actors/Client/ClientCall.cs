@@ -16,6 +16,8 @@ namespace Raft.Actors.Client;
 /// <param name="deadline">When its time is over.</param>
 internal sealed class ClientCall(long number, IRaftRequest request, CallWay way, IActorRef? user, TimeSpan deadline)
 {
+    private readonly IRaftRequest _request = request;
+    private readonly RequestRules _rules = RequestRules.Of(request);
     private RaftFailure? _lastFailure;
     private int _unanswered;
     private int _failures;
@@ -30,13 +32,13 @@ internal sealed class ClientCall(long number, IRaftRequest request, CallWay way,
     public TimeSpan Deadline => deadline;
 
     /// <summary>Whether a second copy does no harm.</summary>
-    public bool IsRepeatable { get; } = way == CallWay.AtOnce || RetryRule.IsRepeatable(request, way == CallWay.InSession);
+    public bool IsRepeatable => way != CallWay.Plain || _rules.IsRepeatable;
 
     /// <summary>Whether the leader is asked first.</summary>
-    public bool IsForLeader { get; } = !RetryRule.IsForAnyServer(request);
+    public bool IsForLeader => _rules.Answerer != Answerer.AnyServer;
 
     /// <summary>Whether nobody but a leader does what it asks for.</summary>
-    public bool ProvesLeader { get; } = request is IEntryRequest;
+    public bool ProvesLeader => _rules.Answerer == Answerer.Log;
 
     /// <summary>Where its answers come in; null once it has its answer.</summary>
     public AnswerRef? Answers { get; set; }
@@ -60,9 +62,9 @@ internal sealed class ClientCall(long number, IRaftRequest request, CallWay way,
     public bool IsPausing { get; private set; }
 
     /// <summary>The request as it is sent now.</summary>
-    public IRaftRequest Request => Session is null ? request : (Apply)request with { Session = Session };
+    public IRaftRequest Request => Session is null ? _request : (Apply)_request with { Session = Session };
 
-    private bool MayBeDone => (_isOpen || _unanswered > 0) && !RetryRule.ChangesNothing(request);
+    private bool MayBeDone => (_isOpen || _unanswered > 0) && _rules.Effect != Effect.None;
 
     /// <summary>A copy was sent.</summary>
     public void OnSent(string address)

@@ -164,7 +164,7 @@ public sealed partial class RaftClient
         catch (OperationCanceledException) when (stopped.IsCancellationRequested && !cancellation.IsCancellationRequested)
         {
             throw new RaftRequestException(
-                new ClientStopped(RetryRule.ChangesNothing(request.Request) ? Outcome.NotDone : Outcome.Unknown));
+                new ClientStopped(RequestRules.Of(request.Request).Effect == Effect.None ? Outcome.NotDone : Outcome.Unknown));
         }
         catch (TimeoutException gone)
         {

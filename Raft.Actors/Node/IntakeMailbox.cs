@@ -144,7 +144,7 @@ internal sealed class IntakeQueue : IMessageQueue, IUnboundedDequeBasedMessageQu
         {
             Interlocked.Add(ref _use, -cost);
             var refusal = new Overloaded((int)count, RetryAfter);
-            _metrics?.Refused(refusal, request is IEntryRequest ? 1 : 0);
+            _metrics?.Refused(refusal, RequestRules.Of((IRaftRequest)request).Answerer == Answerer.Log ? 1 : 0);
             envelope.Sender.Tell(refusal, _owner);
             return;
         }
@@ -219,7 +219,7 @@ internal sealed class IntakeQueue : IMessageQueue, IUnboundedDequeBasedMessageQu
     {
         Shutdown => null,
         ForwardedRequest forwarded => SizeOf(forwarded.Request),
-        IRaftRequest request => RequestSize.Of(request),
+        IRaftRequest request => RequestRules.Of(request).Size,
         _ => null,
     };
 

@@ -1,5 +1,4 @@
 using Raft.Actors.Applying;
-using Raft.Actors.Node.Following;
 using Raft.Actors.Node.Machine;
 using Raft.Actors.Protocol;
 using Raft.Actors.Replication;
@@ -44,7 +43,7 @@ internal sealed partial class RaftNode
             case GetConfiguration:
                 _outbox.Reply(_reports.ConfigurationInfo(_leader));
                 break;
-            case Read read when FollowerReading.Answers(read.Consistency):
+            case Read read when RequestRules.Of(read).Answerer == Answerer.AnyServer:
                 _reading.OnRead(read);
                 break;
             case ReadChanges { From: 0 }:

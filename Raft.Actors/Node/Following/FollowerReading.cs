@@ -23,10 +23,6 @@ internal sealed class FollowerReading(NodeState state, Outbox outbox, MachineSta
 
     private bool HasLeader => state.Configuration.Contains(state.Leader.Id);
 
-    /// <summary>Whether a server that does not lead answers reads of a kind itself.</summary>
-    public static bool Answers(ReadConsistency consistency) =>
-        consistency is ReadConsistency.Stale or ReadConsistency.Follower or ReadConsistency.Bounded;
-
     /// <summary>Handles the leader's answer, and the time to ask again.</summary>
     /// <returns>False where the message is about something else.</returns>
     public bool Handle(object message)

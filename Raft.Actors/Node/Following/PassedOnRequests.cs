@@ -56,16 +56,12 @@ internal sealed class PassedOnRequests(NodeState state, Outbox outbox)
             return false;
         }
 
-        switch (request)
+        switch (RequestRules.Of(request).Passing)
         {
-            case RestoreRequest:
-                // A client brings it to the leader: it learns who that is, and no snapshot travels twice.
-                return false;
-            case Read or IEntryRequest or MembershipRequest:
+            case Passing.Watched:
                 PassOn(request, leader);
                 return true;
-            case TransferLeadership:
-                // Who is asked to go answers when it is gone.
+            case Passing.Unwatched:
                 outbox.Resolve(leader).Tell(new ForwardedRequest(state.HeaderTo(leader.Id), request), outbox.Sender);
                 return true;
             default:
@@ -75,7 +71,7 @@ internal sealed class PassedOnRequests(NodeState state, Outbox outbox)
 
     private void PassOn(IRaftRequest request, Server leader)
     {
-        var size = RequestSize.Of(request);
+        var size = RequestRules.Of(request).Size;
         var limits = state.Settings.Intake;
         if (_open.Count >= limits.MaxCommandsInFlight || (_open.Count > 0 && _bytes + size > limits.MaxBytesInFlight))
         {
@@ -90,7 +86,7 @@ internal sealed class PassedOnRequests(NodeState state, Outbox outbox)
             outbox.Timers.StartSingleTimer(NodeTick.PassedOn, NodeTick.PassedOn, LookEvery);
         }
 
-        var passed = new PassedOn(++_lastNumber, request, size, outbox.Sender, state.Now);
+        var passed = new PassedOn(++_lastNumber, request, outbox.Sender, state.Now);
         _open.Add(passed.Number, passed);
         _bytes += size;
         Send(passed, leader);
@@ -100,7 +96,7 @@ internal sealed class PassedOnRequests(NodeState state, Outbox outbox)
     {
         // An earlier copy may be in the log all the same. A client that sent one copy takes SessionExpired for "not done".
         var isOpen = answer is RaftFailure { Outcome: Outcome.NotDone } or SessionExpired && passed.Copies > 1
-            && !RetryRule.ChangesNothing(passed.Request);
+            && passed.Rules.Effect != Effect.None;
         if (isOpen)
         {
             End(passed, new LeaderGone(passed.Leader, passed.Term));
@@ -125,7 +121,7 @@ internal sealed class PassedOnRequests(NodeState state, Outbox outbox)
         {
             foreach (var passed in _open.Values)
             {
-                if (passed.Term != state.Term && RetryRule.IsRepeatable(passed.Request, inSession: false))
+                if (passed.Term != state.Term && passed.Rules.IsRepeatable)
                 {
                     Send(passed, leader);
                 }
@@ -164,8 +160,7 @@ internal sealed class PassedOnRequests(NodeState state, Outbox outbox)
         foreach (var passed in _open.Values.ToArray())
         {
             var isLeaderGone = state.Leader.Id.IsNone || state.Term != passed.Term;
-            if (state.Now - passed.Since > Longest
-                || (isLeaderGone && !RetryRule.IsRepeatable(passed.Request, inSession: false)))
+            if (state.Now - passed.Since > Longest || (isLeaderGone && !passed.Rules.IsRepeatable))
             {
                 End(passed, new LeaderGone(passed.Leader, passed.Term));
             }
@@ -218,20 +213,20 @@ internal sealed class PassedOnRequests(NodeState state, Outbox outbox)
             return false;
         }
 
-        _bytes -= passed.Size;
+        _bytes -= passed.Rules.Size;
         passed.Answers!.Close();
         return true;
     }
 }
 
 /// <summary>A request that was passed on.</summary>
-internal sealed class PassedOn(long number, IRaftRequest request, int size, IActorRef client, TimeSpan since)
+internal sealed class PassedOn(long number, IRaftRequest request, IActorRef client, TimeSpan since)
 {
     public long Number => number;
 
     public IRaftRequest Request => request;
 
-    public int Size => size;
+    public RequestRules Rules => RequestRules.Of(request);
 
     public IActorRef Client => client;
 

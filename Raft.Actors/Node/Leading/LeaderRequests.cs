@@ -6,28 +6,40 @@ using Raft.Actors.Replication;
 
 namespace Raft.Actors.Node.Leading;
 
-/// <summary>What clients ask of a leader: what each request becomes, and when it is refused at once.</summary>
+/// <summary>The requests that a leader answers otherwise than a follower: each goes to its part, or is refused at once.</summary>
 internal sealed class LeaderRequests(
-    NodeState state, Outbox outbox, Leadership leadership, Followers followers, HandOver handOver, Intake intake, LeaderReads reads,
-    RestoreRequests restores, MachineState machine)
+    NodeState state, Outbox outbox, MachineState machine, Leadership leadership, HandOver handOver, Intake intake,
+    LeaderReads reads, RestoreRequests restores, SkipRequests skips, ConfigurationChanges changes, Succession succession)
 {
-    private readonly SkipRequests _skips = new(state, outbox, leadership, followers, intake, machine);
-
-    /// <summary>A request that only a leader answers.</summary>
-    public void On(IRaftRequest request)
+    /// <summary>Handles a request.</summary>
+    /// <returns>False where every role answers it alike.</returns>
+    public bool Handle(IRaftRequest request)
     {
-        if (handOver.IsUnderWay && request is IEntryRequest)
+        var answerer = RequestRules.Of(request).Answerer;
+        var (isEntry, isRead) = (answerer == Answerer.Log, request is Read { Consistency: not ReadConsistency.Stale });
+        if (!isEntry && !isRead && answerer != Answerer.Leader)
+        {
+            return false;
+        }
+
+        if (isEntry && handOver.IsUnderWay)
         {
             intake.Refuse(outbox.Sender, handOver.RefusalOfNewWork());
-            return;
         }
-
-        if (machine.StoppedInWords is { } stopped && request is not (SkipEntry or VerifyLeader))
+        else if ((isEntry || isRead) && machine.StoppedInWords is { } stopped && request is not SkipEntry)
         {
             outbox.Reply(new Unavailable(stopped));
-            return;
+        }
+        else
+        {
+            On(request);
         }
 
+        return true;
+    }
+
+    private void On(IRaftRequest request)
+    {
         switch (request)
         {
             case Apply apply:
@@ -43,13 +55,19 @@ internal sealed class LeaderRequests(
                 restores.Propose(restore, intake, leadership.Commitment.HasCommittedInTerm);
                 break;
             case SkipEntry skip:
-                _skips.On(skip);
+                skips.On(skip);
                 break;
             case VerifyLeader:
                 reads.Confirm(new PendingRead(null, outbox.Sender, state.Now, state.Now + state.Settings.Reads.Timeout));
                 break;
             case Read read:
                 On(read);
+                break;
+            case MembershipRequest change:
+                changes.OnRequest(change);
+                break;
+            case TransferLeadership transfer:
+                succession.OnTransferRequest(transfer);
                 break;
             default:
                 outbox.Reply(new InvalidRequest($"a leader does nothing with {request.GetType().Name}"));

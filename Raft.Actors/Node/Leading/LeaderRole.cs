@@ -43,10 +43,12 @@ internal sealed class LeaderRole
         _version = new CommandVersion(state, outbox, machine, Followers);
         var types = new CommandTypes(state, machine, Followers);
         Intake = new Intake(state, outbox, machine, _leadership, proposals, types, _version);
-        _requests = new LeaderRequests(state, outbox, _leadership, Followers, handOver, Intake, Reads, restores, machine);
         Changes = new ConfigurationChanges(state, outbox, _leadership, Followers, handOver, Intake, types);
         _journals = new MemberJournals(state, outbox, Followers, Changes);
         Succession = new Succession(state, outbox, machine, _leadership, Followers, handOver, proposals);
+        var skips = new SkipRequests(state, outbox, machine, _leadership, Followers, Intake);
+        _requests = new LeaderRequests(
+            state, outbox, machine, _leadership, handOver, Intake, Reads, restores, skips, Changes, Succession);
         Transfers = new SnapshotTransfers(state, outbox, _leadership, Followers, kept, snapshots, compaction, observing);
         Reports = new FollowerReports(state, machine, _leadership, Followers, observing);
     }
@@ -115,17 +117,10 @@ internal sealed class LeaderRole
                 return true;
             case ForwardedRequest forwarded:
                 return Handle(forwarded.Request);
-            case IEntryRequest or VerifyLeader or Read { Consistency: not ReadConsistency.Stale }:
-                _requests.On((IRaftRequest)message);
-                return true;
+            case IRaftRequest request:
+                return _requests.Handle(request);
             case RequestReadIndex asked:
                 Reads.OnRequestReadIndex(asked);
-                return true;
-            case TransferLeadership transfer:
-                Succession.OnTransferRequest(transfer);
-                return true;
-            case MembershipRequest change:
-                Changes.OnRequest(change);
                 return true;
             default:
                 return false;

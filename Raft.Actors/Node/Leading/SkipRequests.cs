@@ -12,7 +12,8 @@ namespace Raft.Actors.Node.Leading;
 /// An operator has the group skip a command at which every state machine throws, by an entry that says so. The leader takes that
 /// only where no answer that a client got can become untrue.
 /// </summary>
-internal sealed class SkipRequests(NodeState state, Outbox outbox, Leadership leadership, Followers followers, Intake intake, MachineState machine)
+internal sealed class SkipRequests(
+    NodeState state, Outbox outbox, MachineState machine, Leadership leadership, Followers followers, Intake intake)
 {
     /// <summary>The request to skip an entry.</summary>
     public void On(SkipEntry request)
