@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Raft.Actors.Elections;
 using Raft.Actors.Model;
 using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.Identity;
 using Raft.Actors.Node.State;
 using Raft.Actors.Protocol;
 
@@ -40,9 +41,12 @@ internal sealed class Campaign(NodeState state, Outbox outbox)
     public void Rehearse(ServerId leader) =>
         Ask("rehearsal", to => new RequestPreVote(state.HeaderTo(to), LastLogIndex: 0, LastLogTerm: 0), leader);
 
-    /// <summary>Notes an answer.</summary>
-    /// <returns>Whether the election is won.</returns>
-    public bool Record(ServerId voter, bool granted) => _ballot.Record(voter, granted);
+    /// <summary>Counts this server's own vote, and says whether the election is won.</summary>
+    public bool RecordOwn() => _ballot.Record(state.Self, granted: true);
+
+    /// <summary>Counts an answer, and says whether the election is won.</summary>
+    public bool Record(PeerHeader voter, bool granted) =>
+        KnownJournals.Counts(state, outbox, voter) && _ballot.Record(voter.From, granted);
 
     /// <summary>It is over: answers come too late.</summary>
     public void End() => _box.Close();

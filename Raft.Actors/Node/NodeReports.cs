@@ -9,8 +9,7 @@ namespace Raft.Actors.Node;
 
 /// <summary>What a server says of itself and its group when it is asked. Nothing here decides anything.</summary>
 internal sealed class NodeReports(
-    NodeState state, MachineState machine, Serving serving, KeptSnapshots kept,
-    ProposalQueue proposals)
+    NodeState state, MachineState machine, Serving serving, KeptSnapshots kept, ProposalQueue proposals)
 {
     private Abilities Own => machine.Version.Abilities;
 

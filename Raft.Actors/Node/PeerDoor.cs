@@ -47,7 +47,8 @@ internal sealed class PeerDoor(NodeState state, Outbox outbox)
         if (outbox.ShouldLog(default, "unreadable"))
         {
             outbox.Logger.Warning(
-                "{0} refused a request from {1}: {2}", state.Name, LogText.Clean(outbox.Sender.Path.ToString()), unreadable.Reason);
+                "{0} refused a request from {1}: {2}",
+                state.Name, LogText.Clean(outbox.Sender.Path.ToString()), unreadable.Reason);
         }
 
         outbox.Reply(new InvalidRequest(unreadable.Reason));

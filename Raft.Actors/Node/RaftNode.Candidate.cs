@@ -1,6 +1,5 @@
 using Akka.Event;
 using Raft.Actors.Node.Effects;
-using Raft.Actors.Node.Identity;
 using Raft.Actors.Protocol;
 
 namespace Raft.Actors.Node;
@@ -30,8 +29,9 @@ internal sealed partial class RaftNode
     private void AskForVotes(bool leadershipTransfer)
     {
         _logger.Debug("{0} asks for votes in term {1}", PersistenceId, _state.Term);
-        _campaign.Ask("votes", to => new RequestVote(_state.HeaderTo(to), _state.Log.LastIndex, _state.Log.LastTerm, leadershipTransfer));
-        if (_campaign.Record(_state.Self, granted: true))
+        _campaign.Ask(
+            "votes", to => new RequestVote(_state.HeaderTo(to), _state.Log.LastIndex, _state.Log.LastTerm, leadershipTransfer));
+        if (_campaign.RecordOwn())
         {
             BecomeLeader();
         }
@@ -59,9 +59,7 @@ internal sealed partial class RaftNode
         {
             StepDownTo(response.Header.Term);
         }
-        else if (response.Header.Term == _state.Term
-            && KnownJournals.Counts(_state, _outbox, response.Header)
-            && _campaign.Record(response.Header.From, response.Granted))
+        else if (response.Header.Term == _state.Term && _campaign.Record(response.Header, response.Granted))
         {
             BecomeLeader();
         }

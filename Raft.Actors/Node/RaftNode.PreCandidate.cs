@@ -1,6 +1,5 @@
 using Akka.Event;
 using Raft.Actors.Node.Effects;
-using Raft.Actors.Node.Identity;
 using Raft.Actors.Protocol;
 
 namespace Raft.Actors.Node;
@@ -16,14 +15,15 @@ internal sealed partial class RaftNode
         _campaign.Begin(_state.Configuration.Voters);
         _campaign.BeginTimer(_state.Settings.ElectionTimeout);
         BecomeRole(RaftRole.PreCandidate, PreCandidate);
-        if (_campaign.Record(_state.Self, granted: true))
+        if (_campaign.RecordOwn())
         {
             BecomeCandidate(leadershipTransfer: false);
             return;
         }
 
         _logger.Debug("{0} asks whether it could win term {1}", PersistenceId, _state.Term + 1);
-        _campaign.Ask("pre-votes", to => new RequestPreVote(_state.HeaderTo(to, _state.Term + 1), _state.Log.LastIndex, _state.Log.LastTerm));
+        _campaign.Ask(
+            "pre-votes", to => new RequestPreVote(_state.HeaderTo(to, _state.Term + 1), _state.Log.LastIndex, _state.Log.LastTerm));
     }
 
     private bool PreCandidate(object message)
@@ -50,7 +50,7 @@ internal sealed partial class RaftNode
         else if (response.CampaignTerm == _state.Term + 1)
         {
             // Where a majority refuses, the timer runs on: one of them may become the leader meanwhile.
-            if (KnownJournals.Counts(_state, _outbox, response.Header) && _campaign.Record(response.Header.From, response.Granted))
+            if (_campaign.Record(response.Header, response.Granted))
             {
                 BecomeCandidate(leadershipTransfer: false);
             }

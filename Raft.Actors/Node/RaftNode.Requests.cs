@@ -80,10 +80,11 @@ internal sealed partial class RaftNode
 
     private void Refuse(IRaftRequest request)
     {
+        var isOutside = !_state.Configuration.IsEmpty && !_state.Configuration.Contains(_state.Self);
         RaftFailure refusal = request switch
         {
             UnreadableRequest unreadable => new InvalidRequest(unreadable.Reason),
-            _ when _state.Leader.Id.IsNone && !_state.Configuration.IsEmpty && !_state.Configuration.Contains(_state.Self) => new Unavailable(
+            _ when _state.Leader.Id.IsNone && isOutside => new Unavailable(
                 $"server {_state.Self} is not in the group's configuration of entry {_state.Configurations.LatestIndex}: "
                 + "it was removed, or is not added yet"),
             _ => new NotLeader(_state.Leader.Id, _state.LeaderAddress),

@@ -26,7 +26,8 @@ internal sealed partial class RaftNode
             && VotingRule.IsUpToDate(request.LastLogTerm, request.LastLogIndex, _state.Log.LastTerm, _state.Log.LastIndex);
         _outbox.Reply(new PreVoteResponse(_state.HeaderTo(candidate), request.Header.Term, granted));
         if (granted && _state.Role == RaftRole.PreCandidate
-            && VotingRule.Yields(_state.Self, _state.Log.LastTerm, _state.Log.LastIndex, candidate, request.LastLogTerm, request.LastLogIndex))
+            && VotingRule.Yields(
+                _state.Self, _state.Log.LastTerm, _state.Log.LastIndex, candidate, request.LastLogTerm, request.LastLogIndex))
         {
             BecomeFollower(default);
         }

@@ -155,7 +155,8 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
         _state.Role, _state.Term, _state.HardState.DurableTerm, _state.VotedFor, _state.Leader.Id,
         _state.Log.View, _state.Journal.DurableIndex, _state.CommitIndex, _machine.LastApplied, _state.Configuration,
         _proposals.InFlight, _machine.HasState, _machine.StoppedAt?.Index ?? 0,
-        new QueueSizes(_proposals.WaitingCount, (_leader?.Reads.Count ?? 0) + _reading.Count, _state.Journal.Size, _state.Log.Bytes))
+        new QueueSizes(
+            _proposals.WaitingCount, (_leader?.Reads.Count ?? 0) + _reading.Count, _state.Journal.Size, _state.Log.Bytes))
     {
         BrokenSafety = _state.Safety.Broken ?? _state.Safety.Contradiction,
     };

@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using System.Globalization;
 using System.Text.RegularExpressions;
 
 namespace Raft.Simulation.Commands;
@@ -11,6 +10,8 @@ namespace Raft.Simulation.Commands;
 internal static partial class MutationsCommand
 {
     private const string Output = "bin/Release/net10.0";
+    private const string Program = $"Raft.Simulation/{Output}/Raft.Simulation.dll";
+    private const int FirstSeeds = 8;
 
     public static int Run(string[] typed)
     {
@@ -70,25 +71,12 @@ internal static partial class MutationsCommand
         try
         {
             // The simulation itself stays as it is, so that the library alone is compiled.
-            Build(copy, $"'{mutation.Name}'", mutation.Project, "--no-restore");
+            Build(copy, $"'{mutation.Name}'", mutation.Project, "--no-restore", "--no-dependencies");
             File.Copy(Path.Combine(copy, mutation.Project, Output, $"{mutation.Project}.dll"), library, overwrite: true);
-            var run = Dotnet(
-                copy,
-                Path.Combine("Raft.Simulation", Output, "Raft.Simulation.dll"),
-                "run",
-                "--until-violation",
-                "--seeds",
-                seeds.ToString(CultureInfo.InvariantCulture));
-            var found = FirstViolation().Match(run.Output);
-            if (found.Success)
-            {
-                return $"{found.Groups["seed"].Value} | {Shorten(found.Groups["violation"].Value)}";
-            }
 
-            // What chance seldom brings about may have a file of its own.
-            var scenario = FailedScenario()
-                .Match(Dotnet(copy, Path.Combine("Raft.Simulation", Output, "Raft.Simulation.dll"), "scenario").Output);
-            return scenario.Success ? $"{scenario.Groups["file"].Value} | {Shorten(scenario.Groups["what"].Value)}" : null;
+            // The cheapest first. A situation that chance seldom brings about may have a scenario.
+            var first = Math.Min(seeds, FirstSeeds);
+            return BySeeds(copy, 1, first) ?? ByScenario(copy) ?? BySeeds(copy, first + 1, seeds - first);
         }
         finally
         {
@@ -97,13 +85,28 @@ internal static partial class MutationsCommand
         }
     }
 
+    private static string? BySeeds(string copy, long from, long seeds)
+    {
+        var found = seeds == 0
+            ? Match.Empty
+            : FirstViolation().Match(
+                Dotnet(copy, Program, "run", "--until-violation", "--from", $"{from}", "--seeds", $"{seeds}").Output);
+        return found.Success ? $"{found.Groups["seed"].Value} | {Shorten(found.Groups["violation"].Value)}" : null;
+    }
+
+    private static string? ByScenario(string copy)
+    {
+        var found = FailedScenario().Match(Dotnet(copy, Program, "scenario").Output);
+        return found.Success ? $"{found.Groups["file"].Value} | {Shorten(found.Groups["what"].Value)}" : null;
+    }
+
     private static void Build(string copy, string what, string project, params string[] options)
     {
         var build = Dotnet(
             copy,
             [
                 "build", "-c", "Release", "-v", "q", "-p:RunAnalyzers=false", "-p:EnforceCodeStyleInBuild=false",
-                "-p:TreatWarningsAsErrors=false", .. options, project,
+                "-p:TreatWarningsAsErrors=false", "-p:GenerateDocumentationFile=false", .. options, project,
             ]);
         if (build.Code != 0)
         {
@@ -123,7 +126,6 @@ internal static partial class MutationsCommand
         };
         start.Environment["MSBUILDDISABLENODEREUSE"] = "1";
         start.Environment["DOTNET_CLI_USE_MSBUILD_SERVER"] = "0";
-        start.Environment["UseSharedCompilation"] = "false";
         using var process = Process.Start(start)!;
         process.ErrorDataReceived += static (_, _) => { };
         process.BeginErrorReadLine();
@@ -147,7 +149,7 @@ internal static partial class MutationsCommand
 
     private static void Copy(string root, string copy)
     {
-        foreach (var file in Directory.EnumerateFiles(root, "Directory.*.props").Append(Path.Combine(root, ".editorconfig")))
+        foreach (var file in Directory.EnumerateFiles(root, "*"))
         {
             File.Copy(file, Path.Combine(copy, Path.GetFileName(file)));
         }

@@ -138,7 +138,8 @@ internal sealed class FollowerReading(NodeState state, Outbox outbox, MachineSta
     private void Ask()
     {
         var now = state.Now;
-        if (state.Leader.Id != state.Self && _reads.IsDue(now, state.Settings.HeartbeatTimeout / 2) && state.KnownLeader is { } leader)
+        if (state.Leader.Id != state.Self && _reads.IsDue(now, state.Settings.HeartbeatTimeout / 2)
+            && state.KnownLeader is { } leader)
         {
             outbox.Tell(leader, new RequestReadIndex(state.HeaderTo(leader.Id), _reads.Ask(now)));
         }

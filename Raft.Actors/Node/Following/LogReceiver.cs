@@ -156,8 +156,8 @@ internal sealed class LogReceiver(
     }
 
     /// <summary>The log does not match the leader's. That holds at once.</summary>
-    public void Deny(AppendEntries append, LogMatch match) => outbox.Tell(
-        outbox.Sender, NewAnswer(append, append.Sequence, success: false, matchIndex: 0, match.ConflictTerm, match.ConflictIndex));
+    public void Deny(AppendEntries append, LogMatch match) => outbox.Reply(
+        NewAnswer(append, append.Sequence, success: false, matchIndex: 0, match.ConflictTerm, match.ConflictIndex));
 
     private AppendEntriesResponse NewAnswer(
         AppendEntries append, long sequence, bool success, long matchIndex, long conflictTerm, long conflictIndex) => new(

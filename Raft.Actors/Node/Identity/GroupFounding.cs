@@ -73,7 +73,8 @@ internal sealed class GroupFounding(NodeState state, Outbox outbox)
         : null;
 
     private string StateInWords() =>
-        $"server {state.Self} has state already (term {state.Term}, last entry {state.Log.LastIndex}, group {state.Identity.Group})";
+        $"server {state.Self} has state already "
+        + $"(term {state.Term}, last entry {state.Log.LastIndex}, group {state.Identity.Group})";
 
     /// <summary>Who begins: the first voter by its id, so that all who know the configuration agree on it.</summary>
     private static ServerId FounderOf(Configuration configuration) =>

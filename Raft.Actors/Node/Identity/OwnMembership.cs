@@ -41,7 +41,8 @@ internal sealed class OwnMembership(NodeState state, Outbox outbox)
     /// </summary>
     public void WarnOfBeginningAlone()
     {
-        if (LoneBeginning.Why(state.Settings) is { } setting && state.Configuration.Servers.Any(server => server.Id != state.Self))
+        if (LoneBeginning.Why(state.Settings) is { } setting
+            && state.Configuration.Servers.Any(server => server.Id != state.Self))
         {
             outbox.Logger.Warning(
                 "{0} has a group ({1}), and {2}: if it lost its disk, it would begin another group by itself. "

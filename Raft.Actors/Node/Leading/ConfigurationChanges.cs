@@ -16,7 +16,8 @@ namespace Raft.Actors.Node.Leading;
 /// the arithmetic is in <see cref="ConfigurationRules"/>, <see cref="QuorumHealth"/> and <see cref="CatchUp"/>.
 /// </summary>
 internal sealed class ConfigurationChanges(
-    NodeState state, Outbox outbox, Leadership leadership, Followers followers, HandOver handOver, Intake intake, CommandTypes types)
+    NodeState state, Outbox outbox, Leadership leadership, Followers followers, HandOver handOver, Intake intake,
+    CommandTypes types)
 {
     private PendingChange? _change;
 

@@ -10,7 +10,8 @@ using Raft.Actors.Telemetry;
 namespace Raft.Actors.Node.Leading;
 
 /// <summary>What observers and operators hear of a leader's followers. Nothing here decides anything.</summary>
-internal sealed class FollowerReports(NodeState state, MachineState machine, Leadership leadership, Followers followers, Observing observing)
+internal sealed class FollowerReports(
+    NodeState state, MachineState machine, Leadership leadership, Followers followers, Observing observing)
 {
     private readonly FollowerSilence _silence = new();
     private readonly TimeSpan _since = state.Now;
@@ -66,6 +67,8 @@ internal sealed class FollowerReports(NodeState state, MachineState machine, Lea
     {
         Transfer = follower.Transfer?.Progress,
         Software = follower.Abilities?.Software,
-        LacksTypes = follower.Abilities is { } abilities ? machine.Version.Abilities.Types.Count(type => !abilities.Reads(type)) : 0,
+        LacksTypes = follower.Abilities is { } abilities
+            ? machine.Version.Abilities.Types.Count(type => !abilities.Reads(type))
+            : 0,
     };
 }

@@ -12,7 +12,8 @@ namespace Raft.Actors.Node.Leading;
 
 /// <summary>What a leader takes in: each request becomes an entry, waits for room, or is refused.</summary>
 internal sealed class Intake(
-    NodeState state, Outbox outbox, MachineState machine, Leadership leadership, ProposalQueue proposals, CommandTypes types, CommandVersion version)
+    NodeState state, Outbox outbox, MachineState machine, Leadership leadership, ProposalQueue proposals, CommandTypes types,
+    CommandVersion version)
 {
     // Longer waits are cut to this: a client's number must not overflow the clock.
     private static readonly TimeSpan MaxEnqueueTimeout = TimeSpan.FromDays(1);

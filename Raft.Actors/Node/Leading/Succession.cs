@@ -15,7 +15,8 @@ namespace Raft.Actors.Node.Leading;
 /// has taken its own vote away, and when it has no state and another has.
 /// </summary>
 internal sealed class Succession(
-    NodeState state, Outbox outbox, MachineState machine, Leadership leadership, Followers followers, HandOver handOver, ProposalQueue proposals)
+    NodeState state, Outbox outbox, MachineState machine, Leadership leadership, Followers followers, HandOver handOver,
+    ProposalQueue proposals)
 {
     private bool _hasToldSinceTick;
 

@@ -33,7 +33,8 @@ internal sealed class MachineFaults(
             return;
         }
 
-        outbox.Logger.Error(fault.Cause, "{0} stops, and starts again with a fresh state machine: {1}", state.Name, fault.InWords);
+        outbox.Logger.Error(
+            fault.Cause, "{0} stops, and starts again with a fresh state machine: {1}", state.Name, fault.InWords);
         lastWords.Fail(
             new NodeFailed(fault.InWords, index => new StateMachineFailed(index, fault.Cause.Message, Outcome.Unknown))
             {
