@@ -12,11 +12,11 @@ namespace Raft.Actors.Node;
 
 /// <summary>
 /// The mailbox of a group's supervisor and of its node: bounded for what clients ask, in number and in bytes, and open for
-/// all else. Whoever tells a full one a request is answered <see cref="Overloaded"/> at once, by the thread that tells it, so
+/// all else. A request to a full one is answered <see cref="Overloaded"/> at once, by the thread that tells it, so
 /// that a flood of requests that nobody waits for ends at the door instead of in memory.
 /// </summary>
 /// <remarks>
-/// What comes from servers, from the journal and from timers is never refused: it is bounded by windows of its own, and
+/// A message from a server, the journal or a timer is never refused: it is bounded by windows of its own, and
 /// behind no more requests than there may be. Order is that of arrival. Akka makes one from the section that <see cref="Id"/>
 /// names.
 /// </remarks>
@@ -57,7 +57,8 @@ internal sealed class IntakeMailbox : MailboxType, IProducesMessageQueue<IntakeQ
 /// <remarks>
 /// As long as it is less than half full it only counts. Above that one sender (as <see cref="ProposalSender"/> has it) may
 /// add eight times as many as there is room left for, so that one which floods it leaves room for others. The last eighth is
-/// for what is neither a command nor a read: who asks for the status, or takes a server out, should not be kept out by them.
+/// for what is neither a command nor a read: an operator who asks for the status, or takes a server out, should not be kept out
+/// by them.
 /// </remarks>
 internal sealed class IntakeQueue : IMessageQueue, IUnboundedDequeBasedMessageQueueSemantics
 {
@@ -214,7 +215,7 @@ internal sealed class IntakeQueue : IMessageQueue, IUnboundedDequeBasedMessageQu
         }
     }
 
-    /// <summary>What a request takes, in bytes; null for what is none, or must come through.</summary>
+    /// <summary>A request's size in bytes; null for a message that is none, or must come through.</summary>
     private static int? SizeOf(object message) => message switch
     {
         Shutdown => null,
@@ -259,7 +260,7 @@ internal sealed class IntakeQueue : IMessageQueue, IUnboundedDequeBasedMessageQu
     }
 
     /// <param name="Envelope">The message.</param>
-    /// <param name="Cost">What it counts for; 0 for what is not bounded.</param>
+    /// <param name="Cost">Its share of the bounds; 0 for a message that is not bounded.</param>
     /// <param name="Sender">Whose share it is of; null where nobody looked.</param>
     private readonly record struct Item(Envelope Envelope, long Cost, SenderUse? Sender);
 

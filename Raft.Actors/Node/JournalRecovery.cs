@@ -9,7 +9,7 @@ using Raft.Actors.Protocol;
 namespace Raft.Actors.Node;
 
 /// <summary>
-/// What a node makes of its journal when it starts. The journal of a compacted log begins in the middle: what is missing
+/// Builds a node's state from its journal. The journal of a compacted log begins in the middle: everything
 /// before its first event must be in the newest snapshot, or the journal is refused.
 /// </summary>
 internal sealed class JournalRecovery(NodeState state, Outbox outbox, KeptSnapshots kept, Compaction compaction)
@@ -124,7 +124,7 @@ internal sealed class JournalRecovery(NodeState state, Outbox outbox, KeptSnapsh
         }
         else if (first != log.LastIndex + 1 && _first > 1)
         {
-            // What lies before was deleted: it is in a snapshot whose event follows. The first entry that is left is the
+            // The earlier entries were deleted: they are in a snapshot whose event follows. The first entry that is left is the
             // base, and is in that snapshot too.
             log.Reset(first, appended.Entries[0].Term);
             configurations.TruncateFrom(first);

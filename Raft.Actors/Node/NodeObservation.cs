@@ -21,13 +21,13 @@ internal readonly record struct NodeObservation(
     long StoppedAt,
     QueueSizes Queues)
 {
-    /// <summary>What it has found that keeps it out of its group; null where it takes part.</summary>
+    /// <summary>The finding that keeps it out of its group; null where it takes part.</summary>
     public string? BrokenSafety { get; init; }
 }
 
 /// <summary>How much a node holds that others made it hold.</summary>
 /// <param name="CommandsWaiting">Commands that wait for room.</param>
 /// <param name="ReadsWaiting">Reads that wait for the leader to be confirmed.</param>
-/// <param name="Journal">What waits for the journal.</param>
+/// <param name="Journal">The events and steps that wait for the journal.</param>
 /// <param name="LogBytes">The bytes of the log in memory.</param>
 internal readonly record struct QueueSizes(int CommandsWaiting, int ReadsWaiting, JournalQueueSize Journal, long LogBytes);

@@ -7,14 +7,14 @@ using Raft.Actors.Protocol;
 
 namespace Raft.Actors.Node;
 
-/// <summary>What a server says of itself and its group when it is asked. Nothing here decides anything.</summary>
+/// <summary>A server's reports on itself and its group. Nothing here decides anything.</summary>
 internal sealed class NodeReports(
     NodeState state, MachineState machine, Serving serving, KeptSnapshots kept, ProposalQueue proposals)
 {
     private Abilities Own => machine.Version.Abilities;
 
     /// <summary>The server's status.</summary>
-    /// <param name="leader">What it does because it leads; null where it does not lead.</param>
+    /// <param name="leader">Its parts as a leader; null where it does not lead.</param>
     public RaftStatus Status(LeaderRole? leader) => new(
         state.Settings.Group,
         state.Self,

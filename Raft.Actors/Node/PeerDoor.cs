@@ -8,7 +8,7 @@ using Raft.Actors.Replication;
 namespace Raft.Actors.Node;
 
 /// <summary>
-/// What other servers' messages may do here at all (<see cref="PeerGate"/>), answers to nothing (<see cref="QuestionBox"/>), and
+/// Keeps out the messages of strangers (<see cref="PeerGate"/>), answers to nothing (<see cref="QuestionBox"/>), and
 /// messages that contradict what is known here.
 /// </summary>
 internal sealed class PeerDoor(NodeState state, Outbox outbox)

@@ -64,7 +64,7 @@ internal sealed class PeerGate(string group, ServerId self)
 
         if (message is RequestPledge)
         {
-            // Answered whoever asks, with the reason where there is one: who asks cannot know that there is a group.
+            // It is always answered, with the reason where there is one: its sender cannot know that there is a group.
             return null;
         }
 
@@ -103,13 +103,13 @@ internal sealed class PeerGate(string group, ServerId self)
 
     /// <summary>
     /// Whether a refusal is worth a line in the log now: of each kind one in a while for each member, and one for all who
-    /// are none. So who makes messages up does not decide how long the log becomes.
+    /// are none. So a forger of messages does not decide how long the log becomes.
     /// </summary>
     public bool ShouldLog(PeerRefusalKind kind, ServerId sender, Configuration configuration, TimeSpan now) =>
         _lines.ShouldLog(configuration.Contains(sender) ? sender : default, Kinds[(int)kind], now);
 }
 
-/// <summary>What is wrong with a message of another server.</summary>
+/// <summary>The flaw of a message of another server.</summary>
 internal enum PeerRefusalKind
 {
     /// <summary>Its version is not known here.</summary>
@@ -141,11 +141,11 @@ internal enum PeerRefusalKind
 }
 
 /// <summary>Why a message of another server is refused.</summary>
-/// <param name="Kind">What is wrong with it.</param>
+/// <param name="Kind">Its flaw.</param>
 /// <param name="Reason">The same in words.</param>
 internal sealed record PeerRefusal(PeerRefusalKind Kind, string Reason);
 
-/// <summary>What a server knows of itself, for <see cref="PeerGate"/>.</summary>
+/// <summary>A server's knowledge of itself, for <see cref="PeerGate"/>.</summary>
 /// <param name="Group">The identity of its group; none while it does not know it for certain.</param>
 /// <param name="HasEntries">Whether it has any entries.</param>
 /// <param name="Term">Its current term.</param>

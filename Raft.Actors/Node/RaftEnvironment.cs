@@ -9,7 +9,7 @@ using Raft.Actors.Telemetry;
 namespace Raft.Actors.Node;
 
 /// <summary>
-/// What a node is given from outside, so that the same node runs in production and in a simulation. Its clock is the
+/// A node's inputs from outside, so that the same node runs in production and in a simulation. Its clock is the
 /// actor system's scheduler.
 /// </summary>
 /// <param name="Settings">The server's settings.</param>
@@ -24,7 +24,7 @@ internal sealed record RaftEnvironment(
     PayloadCodec Codec,
     int Seed)
 {
-    /// <summary>What the state machine changes, for those who watch; null where it does not tell.</summary>
+    /// <summary>The state machine's changes, for those who watch; null where it does not tell.</summary>
     public Watching.ChangeFeed? Changes { get; init; }
 
     /// <summary>
@@ -40,7 +40,7 @@ internal sealed record RaftEnvironment(
     /// </summary>
     public bool ArePeersProven { get; init; }
 
-    /// <summary>What the server tells those who measure it.</summary>
+    /// <summary>The server's metrics.</summary>
     internal ServerMetrics Metrics { get; init; } = new(Settings.Group, Settings.ServerId);
 
     /// <summary>

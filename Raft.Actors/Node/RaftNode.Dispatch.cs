@@ -11,7 +11,7 @@ using Raft.Actors.Snapshots;
 namespace Raft.Actors.Node;
 
 /// <summary>
-/// Which message goes where: first to the role's own behaviour, then to what all roles share, then to the parts.
+/// The way of a message: first to the role's own behaviour, then to what all roles share, then to the parts.
 /// </summary>
 internal sealed partial class RaftNode
 {
@@ -47,7 +47,7 @@ internal sealed partial class RaftNode
 
         try
         {
-            // What comes most often is looked for first.
+            // The most frequent messages are looked for first.
             if (!behaviour(message) && !OnCommon(message) && !OnPart(message) && !IsTooLate(message))
             {
                 Unhandled(message);
@@ -70,11 +70,11 @@ internal sealed partial class RaftNode
     private static bool IsTooLate(object message) => message
         is PreVoteResponse or VoteResponse or RequestReadIndex or NodeTick or IFollowerReport or LaterTermSeen or CommandDue;
 
-    /// <summary>What is a part's own in every role.</summary>
+    /// <summary>Messages that belong to one part in every role.</summary>
     private bool OnPart(object message) =>
         _snapshots.Handle(message) || _founding.Handle(message) || _reading.Handle(message) || _passedOn.Handle(message);
 
-    /// <summary>What every role answers alike.</summary>
+    /// <summary>Messages that every role answers alike.</summary>
     private bool OnCommon(object message)
     {
         switch (message)

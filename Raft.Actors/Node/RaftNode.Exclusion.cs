@@ -7,10 +7,10 @@ using Raft.Actors.Protocol;
 namespace Raft.Actors.Node;
 
 /// <summary>
-/// What a node does when it finds the group's safety broken: a leader contradicts what is committed here, or two servers lead one
-/// term. One of the two has lost or changed what it had confirmed, and nobody can tell which. The node takes no part any more,
-/// and no later life of it does, until an operator has decided. Where nothing proves who sent a message it is refused instead:
-/// anybody could exclude a server by one.
+/// The exclusion of a node that finds the group's safety broken: a leader contradicts what is committed here, or two servers lead
+/// one term. One of the two has lost or changed what it had confirmed, and nobody can tell which. The node takes no part any
+/// more, and no later life of it does, until an operator has decided. Where nothing proves who sent a message it is refused
+/// instead: anybody could exclude a server by one.
 /// </summary>
 internal sealed partial class RaftNode
 {
@@ -50,7 +50,7 @@ internal sealed partial class RaftNode
                 OnFlush();
                 break;
             case AppliedUpTo applied:
-                // What was committed before is applied and answered all the same.
+                // Entries that were committed before are applied and answered all the same.
                 _machine.Advance(applied);
                 break;
             case StateMachineFault fault:

@@ -7,7 +7,7 @@ using Raft.Actors.Protocol;
 namespace Raft.Actors.Node;
 
 /// <summary>
-/// How the node writes its journal, and what it does when the journal fails (docs/architecture.md, Durability).
+/// The writes to the journal, and their failures (docs/architecture.md, Durability).
 /// </summary>
 internal sealed partial class RaftNode
 {
@@ -81,9 +81,9 @@ internal sealed partial class RaftNode
     }
 
     /// <summary>
-    /// The last word to everybody who waits here: what was in the log may yet be applied, what was not never will be.
-    /// What was committed is the state machine's to answer, and has been by now; what lies unread in its mailbox, or in
-    /// this node's, the supervisor answers.
+    /// The last word to everybody who waits here: a request in the log may yet be applied, any other never.
+    /// The state machine has answered committed commands by now. The supervisor answers messages that lie unread in
+    /// its mailbox or in this node's.
     /// </summary>
     private void AnswerAllPending()
     {

@@ -4,7 +4,7 @@ using Raft.Actors.Protocol;
 
 namespace Raft.Actors.Node;
 
-/// <summary>How a leadership begins and ends. What a leader does stands in <see cref="LeaderRole"/>.</summary>
+/// <summary>The beginning and the end of a leadership. A leader's work stands in <see cref="LeaderRole"/>.</summary>
 internal sealed partial class RaftNode
 {
     private void BecomeLeader()

@@ -3,7 +3,7 @@ using Akka.Persistence;
 
 namespace Raft.Actors.Node;
 
-/// <summary>How a node starts: it reads its journal (<see cref="JournalRecovery"/>), and goes on from there.</summary>
+/// <summary>The start of a node: it reads its journal (<see cref="JournalRecovery"/>), and goes on from there.</summary>
 internal sealed partial class RaftNode
 {
     /// <inheritdoc />

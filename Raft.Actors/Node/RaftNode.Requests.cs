@@ -5,10 +5,10 @@ using Raft.Actors.Replication;
 
 namespace Raft.Actors.Node;
 
-/// <summary>What clients ask of a node, and what they are told. Every request gets one answer.</summary>
+/// <summary>The requests of clients. Every request gets one answer.</summary>
 internal sealed partial class RaftNode
 {
-    /// <summary>What any node answers; and, on a node that does not lead, what only a leader could.</summary>
+    /// <summary>Answers the requests that any server can answer. A leader's are passed on or refused.</summary>
     private void OnRequest(IRaftRequest request)
     {
         if (Carriage.WhyNot(_state, _machine.Codec, request) is { } unfit)

@@ -6,7 +6,7 @@ using Raft.Actors.Protocol;
 
 namespace Raft.Actors.Node;
 
-/// <summary>How a node stops: it hands leadership over first, and answers what it still holds.</summary>
+/// <summary>The stop of a node: it hands leadership over first, and answers what it still holds.</summary>
 internal sealed partial class RaftNode
 {
     /// <summary>

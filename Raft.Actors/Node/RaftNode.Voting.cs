@@ -4,7 +4,7 @@ using Raft.Actors.Protocol;
 
 namespace Raft.Actors.Node;
 
-/// <summary>How a server answers those who want to be elected; the same in every role (RequestVote of figure 3.1).</summary>
+/// <summary>The answers to candidates; the same in every role (RequestVote of figure 3.1).</summary>
 internal sealed partial class RaftNode
 {
     /// <summary>

@@ -150,7 +150,7 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
     /// <inheritdoc />
     protected override void OnCommand(object message) => Unhandled(message);
 
-    /// <summary>What the simulation looks at after every step, to hold it against the rules of Raft.</summary>
+    /// <summary>The state that the simulation holds against the rules of Raft after every step.</summary>
     internal NodeObservation Observe() => new(
         _state.Role, _state.Term, _state.HardState.DurableTerm, _state.VotedFor, _state.Leader.Id,
         _state.Log.View, _state.Journal.DurableIndex, _state.CommitIndex, _machine.LastApplied, _state.Configuration,

@@ -54,7 +54,7 @@ internal sealed class RaftSupervisor : UntypedActor, IWithTimers
 
     private static TimeSpan Now => Context.System.Scheduler.HighResMonotonicClock;
 
-    /// <summary>What another process is told that wants this server to stop.</summary>
+    /// <summary>The answer to another process that wants this server to stop.</summary>
     internal static InvalidRequest RefusedShutdown { get; } = new(
         "a server is shut down by its own process only; raft.accept-remote-shutdown = on lets other processes do it too");
 
@@ -271,7 +271,7 @@ internal sealed class RaftSupervisor : UntypedActor, IWithTimers
     }
 
     /// <summary>
-    /// Akka.Persistence makes a journal's actor once. What is sent to a stopped one is neither written nor refused.
+    /// Akka.Persistence makes a journal's actor once. An event for a stopped one is neither written nor refused.
     /// </summary>
     private void OnJournalEnded()
     {
@@ -332,8 +332,8 @@ internal sealed class RaftSupervisor : UntypedActor, IWithTimers
 
         if (_staysWithSystem)
         {
-            // The other phases of a system's end may take long. Whoever still asks here is told to ask another server; from an
-            // actor that is gone clients would hear nothing, and wait for as long as a server may be slow.
+            // The other phases of a system's end may take long. A client that still asks here is told to ask another server; from
+            // an actor that is gone clients would hear nothing, and wait for as long as a server may be slow.
             _isShutDown = true;
         }
         else

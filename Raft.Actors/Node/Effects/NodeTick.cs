@@ -6,7 +6,7 @@ namespace Raft.Actors.Node.Effects;
 /// <summary>The node's timers and its messages to itself.</summary>
 internal enum NodeTick
 {
-    /// <summary>What gathered while the mailbox was emptied is to be persisted and sent.</summary>
+    /// <summary>The changes that gathered while the mailbox was emptied are to be persisted and sent.</summary>
     Flush,
 
     /// <summary>Time to look whether an election is due.</summary>

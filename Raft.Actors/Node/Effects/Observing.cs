@@ -5,7 +5,7 @@ using Raft.Actors.Protocol;
 namespace Raft.Actors.Node.Effects;
 
 /// <summary>
-/// What observers are told (hashicorp/raft's observers). It goes through the supervisor, which knows them. After each message the
+/// The news for observers (as in hashicorp/raft). It goes through the supervisor, which knows them. After each message the
 /// node's state is compared with what was told last, so that no place which changes a role or a term has to think of it. Nothing
 /// here decides anything.
 /// </summary>

@@ -5,10 +5,10 @@ using Raft.Actors.Node.State;
 namespace Raft.Actors.Node.Effects;
 
 /// <summary>
-/// Where the answers to one kind of question come in. Whoever reaches the port can send what looks like another server's
-/// answer, and a vote that nobody gave would elect a second leader. So each question names an actor that waits for its
-/// answers, whose name nobody can guess: only who was asked, and who listens on the wire, can answer. Servers of all versions
-/// answer the sender of a question, whoever it is.
+/// The address for the answers to one kind of question. Any sender that reaches the port can send what looks like another
+/// server's answer, and a vote that nobody gave would elect a second leader. So each question names an actor that waits for its
+/// answers, whose name nobody can guess: only a server that was asked, or a listener on the wire, can answer. Servers answer the
+/// sender of a question, whoever it is.
 /// </summary>
 internal sealed class QuestionBox(NodeState state, Outbox outbox)
 {
@@ -27,7 +27,7 @@ internal sealed class QuestionBox(NodeState state, Outbox outbox)
         return _box;
     }
 
-    /// <summary>What comes for it from now on comes too late.</summary>
+    /// <summary>From now on answers come too late.</summary>
     public void Close()
     {
         if (!_box.IsNobody())

@@ -65,9 +65,9 @@ internal sealed class FollowerReading(NodeState state, Outbox outbox, MachineSta
     }
 
     /// <summary>
-    /// Somebody watches what changes from now on, and is told from which index on, as a read would be. What this server has
-    /// applied, or knows to be committed, may be far behind, as right after a start. Old changes would then be told as new,
-    /// or be forgotten by the snapshot that comes.
+    /// Somebody watches what changes from now on, and is told from which index on, as a read would be. The entries that this
+    /// server has applied, or knows to be committed, may be far behind, as right after a start. Old changes would then be told as
+    /// new, or be forgotten by the snapshot that comes.
     /// </summary>
     public void OnWatchFromNow(PendingRead read)
     {

@@ -4,7 +4,7 @@ using Raft.Actors.Protocol;
 namespace Raft.Actors.Node.Following;
 
 /// <summary>
-/// What a follower has to tell its leader once a write is durable. Later messages of the same leader that wait for the same
+/// A follower's answer to its leader, held until a write is durable. Later messages of the same leader that wait for the same
 /// write join it: their answer says all that the answers to those before would have said, for a success stands for every
 /// message before it.
 /// </summary>
@@ -13,7 +13,7 @@ namespace Raft.Actors.Node.Following;
 /// matched once matches for as long as the leader is followed.
 /// </remarks>
 /// <param name="write">The number of the write that it waits for.</param>
-/// <param name="leader">Who is answered: one replicator of the leader's.</param>
+/// <param name="leader">The receiver: one replicator of the leader's.</param>
 /// <param name="append">The message.</param>
 /// <param name="matchIndex">Up to here the logs match.</param>
 /// <param name="commitIndex">Up to here the log is then committed.</param>

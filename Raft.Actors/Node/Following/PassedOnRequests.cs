@@ -11,7 +11,7 @@ namespace Raft.Actors.Node.Following;
 
 /// <summary>
 /// The requests that this server has passed on to the leader and that are not answered. The answers come through here, because
-/// this server hears that the leader is gone and the client does not. What may be done twice is then passed on to the next
+/// this server hears that the leader is gone and the client does not. A repeatable request is then passed on to the next
 /// leader. Of the rest nobody knows whether it was done, and its client is told so at once.
 /// </summary>
 internal sealed class PassedOnRequests(NodeState state, Outbox outbox)
@@ -141,7 +141,7 @@ internal sealed class PassedOnRequests(NodeState state, Outbox outbox)
         }
     }
 
-    /// <summary>This server stops. What is answered soon is handed on yet.</summary>
+    /// <summary>This server stops. Answers that come soon are still handed on.</summary>
     public void Stop()
     {
         _isStopping = true;

@@ -76,7 +76,7 @@ internal sealed class GroupFounding(NodeState state, Outbox outbox)
         $"server {state.Self} has state already "
         + $"(term {state.Term}, last entry {state.Log.LastIndex}, group {state.Identity.Group})";
 
-    /// <summary>Who begins: the first voter by its id, so that all who know the configuration agree on it.</summary>
+    /// <summary>The founder: the first voter by its id, so that all who know the configuration agree on it.</summary>
     private static ServerId FounderOf(Configuration configuration) =>
         configuration.Voters.MinBy(static voter => voter.Value, StringComparer.Ordinal);
 
@@ -143,7 +143,7 @@ internal sealed class GroupFounding(NodeState state, Outbox outbox)
         }
     }
 
-    /// <summary>What the beginning of the group waits for; null where this server is not about to begin one.</summary>
+    /// <summary>The reason why the group has not begun; null where this server is not about to begin one.</summary>
     public string? InWords =>
         !IsEmpty || _planned.IsEmpty ? null
         : FounderOf(_planned) is var founder && founder != state.Self
@@ -248,7 +248,7 @@ internal sealed class GroupFounding(NodeState state, Outbox outbox)
     }
 
     /// <summary>
-    /// Who asked for it is told that it was not done, and so it must not be done later. What the settings say goes on.
+    /// The client is told that it was not done, and so it must not be done later. A beginning by the settings goes on.
     /// </summary>
     private void GiveUpBootstrap(string refusal)
     {

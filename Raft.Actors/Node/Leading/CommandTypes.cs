@@ -21,7 +21,7 @@ internal sealed class CommandTypes(NodeState state, MachineState machine, Follow
     private TimeSpan _pausesUntil;
 
     /// <summary>
-    /// Which voter is known not to read a command, with all the objects in it; null where no voter is. One that has not
+    /// Names a voter that is known not to read a command, with all the objects in it; null where no voter is. One that has not
     /// answered in this term has announced nothing: it holds nobody up.
     /// </summary>
     public string? WhyNotRead(Proposal proposal)

@@ -39,8 +39,8 @@ internal sealed class ConfigurationChanges(
         : null;
 
     /// <summary>
-    /// What keeps a server from becoming a voter though it has caught up; null where nothing does, or no such change is
-    /// under way.
+    /// The obstacle that keeps a server from becoming a voter though it has caught up; null where nothing does, or no such change
+    /// is under way.
     /// </summary>
     public string? WhyWaits(ServerId server) => _change is { } change && change.Request.Server == server ? change.Waits : null;
 

@@ -9,7 +9,7 @@ using Raft.Actors.Telemetry;
 
 namespace Raft.Actors.Node.Leading;
 
-/// <summary>What observers and operators hear of a leader's followers. Nothing here decides anything.</summary>
+/// <summary>Reports on a leader's followers, for observers and operators. Nothing here decides anything.</summary>
 internal sealed class FollowerReports(
     NodeState state, MachineState machine, Leadership leadership, Followers followers, Observing observing)
 {

@@ -9,7 +9,7 @@ namespace Raft.Actors.Node.Leading;
 
 /// <summary>
 /// A hand-over of leadership to another server (dissertation 3.10), from its start until the client knows how it ended.
-/// It outlives the leadership: who leads next is known only afterwards.
+/// It outlives the leadership: the next leader is known only afterwards.
 /// </summary>
 internal sealed class HandOver(NodeState state, Outbox outbox)
 {
@@ -27,7 +27,7 @@ internal sealed class HandOver(NodeState state, Outbox outbox)
     /// <summary>Whether a hand-over has begun whose end no client knows yet.</summary>
     public bool IsOpen => _current is not null;
 
-    /// <summary>What clients are told that bring new work meanwhile.</summary>
+    /// <summary>The answer to clients that bring new work meanwhile.</summary>
     public RaftFailure RefusalOfNewWork() =>
         ShutsDownNext ? new ShuttingDown(Outcome.NotDone) : new LeadershipTransferInProgress();
 

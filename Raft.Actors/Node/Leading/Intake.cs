@@ -10,7 +10,7 @@ using Raft.Actors.Telemetry;
 
 namespace Raft.Actors.Node.Leading;
 
-/// <summary>What a leader takes in: each request becomes an entry, waits for room, or is refused.</summary>
+/// <summary>The leader's intake: each request becomes an entry, waits for room, or is refused.</summary>
 internal sealed class Intake(
     NodeState state, Outbox outbox, MachineState machine, Leadership leadership, ProposalQueue proposals, CommandTypes types,
     CommandVersion version)

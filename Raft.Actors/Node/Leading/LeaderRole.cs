@@ -159,8 +159,8 @@ internal sealed class LeaderRole
     }
 
     /// <summary>
-    /// The end of leadership. What is not committed has an open outcome; what waits to be accepted, and every read, was
-    /// certainly not done. What is committed is answered by the state machine all the same.
+    /// The end of leadership. An uncommitted command has an open outcome; one that waits to be accepted, and every read, was
+    /// certainly not done. The state machine answers committed commands all the same.
     /// </summary>
     public void End()
     {
@@ -185,7 +185,7 @@ internal sealed class LeaderRole
     private void StartTimer() =>
         _outbox.Timers.StartPeriodicTimer(NodeTick.Leadership, NodeTick.Leadership, _state.Settings.HeartbeatInterval);
 
-    /// <summary>What the leader's own actors tell it.</summary>
+    /// <summary>A report of the leader's own actors.</summary>
     private void OnReport(IFollowerReport report)
     {
         switch (report)

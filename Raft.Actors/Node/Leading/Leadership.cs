@@ -5,7 +5,7 @@ using Raft.Actors.Replication;
 namespace Raft.Actors.Node.Leading;
 
 /// <summary>
-/// What all parts of a leader look at: the volatile state on leaders of figure 3.1, and what its lease rests on.
+/// The state that all parts of a leader share: the volatile state on leaders of figure 3.1, and what its lease rests on.
 /// </summary>
 internal sealed class Leadership
 {

@@ -17,7 +17,7 @@ internal sealed record Proposal(EntryKind Kind, EncodedPayload Data, ReadOnlyMem
     /// <summary>The version of the group below which the command is not taken.</summary>
     public int MinimumVersion { get; init; }
 
-    /// <summary>What caused it; null: it is not traced.</summary>
+    /// <summary>The trace that caused it; null: it is not traced.</summary>
     public string? TraceParent { get; init; }
 
     public int Size => Data.Length + Extensions.Length + LogEntry.Overhead;

@@ -10,7 +10,7 @@ using Raft.Actors.Snapshots;
 namespace Raft.Actors.Node.Leading;
 
 /// <summary>
-/// Restores by hand, as a leader takes their steps in. What becomes of them is decided where the log is applied
+/// Restores by hand, as a leader takes their steps in. Their outcome is decided where the log is applied
 /// (<see cref="StateReplacement"/>).
 /// </summary>
 /// <remarks>It outlives the leadership: the state machine's check of a content may end after it.</remarks>
@@ -59,7 +59,7 @@ internal sealed class RestoreRequests(NodeState state, Outbox outbox, MachineSta
     }
 
     /// <summary>The state machine has looked at the content of a restore.</summary>
-    /// <param name="result">What it found.</param>
+    /// <param name="result">Its finding.</param>
     /// <param name="intake">The leader's intake; null where this server does not lead any more.</param>
     public void OnReplacementChecked(ReplacementChecked result, Intake? intake)
     {

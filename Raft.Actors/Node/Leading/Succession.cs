@@ -11,8 +11,8 @@ using Raft.Actors.Replication;
 namespace Raft.Actors.Node.Leading;
 
 /// <summary>
-/// Who leads next (dissertation 3.10): when an operator asks for it, when the leader shuts down in good order, when it
-/// has taken its own vote away, and when it has no state and another has.
+/// The choice of the next leader (dissertation 3.10): when an operator asks for it, when the leader shuts down in good order,
+/// when it has taken its own vote away, and when it has no state and another has.
 /// </summary>
 internal sealed class Succession(
     NodeState state, Outbox outbox, MachineState machine, Leadership leadership, Followers followers, HandOver handOver,

@@ -33,7 +33,7 @@ internal static class Carriage
         }
     }
 
-    /// <summary>What the client of a payload that cannot be sent is told.</summary>
+    /// <summary>The answer to a client whose payload cannot be sent.</summary>
     public static RaftFailure RefusalOf(NodeState state, PayloadException unfit) => unfit.Size is { } encoded
         ? new TooLarge(encoded, state.Settings.Intake.MaxCommandBytes)
         : new InvalidRequest(unfit.Message);

@@ -9,8 +9,8 @@ using Raft.Actors.Protocol;
 namespace Raft.Actors.Node.Machine;
 
 /// <summary>
-/// What a node does when its state machine throws (docs/architecture.md, When a state machine throws). The first time it starts
-/// again with a fresh state machine. Where that one throws at the same entry, the node stays up without a state: it votes,
+/// The node's handling of a state machine that throws (docs/architecture.md, When a state machine throws). The first time it
+/// starts again with a fresh state machine. Where that one throws at the same entry, the node stays up without a state: it votes,
 /// replicates and commits, so that the group can decide to skip the entry. Once a skip is committed, each server whose state was
 /// made with the entry, or stopped at it, builds its state anew without it (<see cref="Log.SkippedEntries"/>).
 /// </summary>
@@ -105,7 +105,7 @@ internal sealed class MachineFaults(
     /// state was made with an entry that is skipped, this life of the node is over, and nobody is answered from that state.
     /// </summary>
     /// <param name="before">Up to where the log was committed before.</param>
-    /// <param name="replies">Who waits for which entry; those who asked for a skip are taken out.</param>
+    /// <param name="replies">The clients that wait, each with its entry; those who asked for a skip are taken out.</param>
     /// <returns>Whether the state stands.</returns>
     public bool OnSkipsCommitted(long before, ref ImmutableArray<PendingReply> replies)
     {

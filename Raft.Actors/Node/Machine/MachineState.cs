@@ -25,7 +25,7 @@ internal sealed class MachineState(NodeState state, Outbox outbox, VersionSuppor
     // The snapshot whose state the state machine does not support.
     private (StoredSnapshot Snapshot, bool LibraryOnly)? _withheld;
 
-    /// <summary>Which version of the commands it supports.</summary>
+    /// <summary>The version of the commands that it supports.</summary>
     public VersionSupport Version => version;
 
     /// <summary>Reads and writes its commands and queries.</summary>
@@ -154,7 +154,7 @@ internal sealed class MachineState(NodeState state, Outbox outbox, VersionSuppor
     /// <summary>
     /// Hands the state machine what is committed, as far as it is known what of it is to be applied, and supported.
     /// </summary>
-    /// <param name="replies">Who waits for which entry.</param>
+    /// <param name="replies">The clients that wait, each with its entry.</param>
     public void HandOut(ImmutableArray<PendingReply> replies)
     {
         if (HasState || Loading is not null)

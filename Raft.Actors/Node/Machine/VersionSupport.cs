@@ -5,13 +5,15 @@ using Raft.Actors.Protocol;
 namespace Raft.Actors.Node.Machine;
 
 /// <summary>
-/// What this server can read and apply, and whether that is enough for its group. The version of the group's commands is in the
+/// This server's abilities, and whether they are enough for its group. The version of the group's commands is in the
 /// configuration (docs/architecture.md, The version of the commands). A server whose state machine does not support it keeps its
 /// log and its votes, applies nothing and serves nobody.
 /// </summary>
 internal sealed class VersionSupport(NodeState state, Abilities abilities)
 {
-    /// <summary>What this server can read, and the version that its state machine supports: 0 until it has said so.</summary>
+    /// <summary>
+    /// The entries and types that this server can read, and the version that its state machine supports: 0 until it has said so.
+    /// </summary>
     public Abilities Abilities { get; private set; } = abilities;
 
     /// <summary>Whether commands of a version that the state machine does not support are in the log.</summary>

@@ -11,8 +11,8 @@ using Raft.Actors.Snapshots;
 namespace Raft.Actors.Node.Snapshotting;
 
 /// <summary>
-/// What a snapshot makes superfluous goes from the log: from memory at once, from the journal in the background (dissertation,
-/// chapter 5).
+/// Entries that a snapshot makes superfluous go from the log: from memory at once, from the journal in the background
+/// (dissertation, chapter 5).
 /// </summary>
 internal sealed class Compaction(NodeState state, Outbox outbox, KeptSnapshots kept, MachineState machine)
 {

@@ -224,7 +224,7 @@ internal sealed class LocalSnapshots(
         AnswerAwaiting(new SnapshotNotTaken(reason));
     }
 
-    /// <summary>What is being taken or received is not wanted any more.</summary>
+    /// <summary>The snapshot under way is not wanted any more.</summary>
     public void Abandon(string reason)
     {
         if (UnderWay is { IsStored: false } underWay)
@@ -243,7 +243,7 @@ internal sealed class LocalSnapshots(
         UnderWay = null;
     }
 
-    /// <summary>What was received is of no use any more, although all of it is stored.</summary>
+    /// <summary>The received snapshot is of no use any more, although all of it is stored.</summary>
     public void Discard() => UnderWay = null;
 
     /// <summary>Answers the clients that wait for a snapshot.</summary>

@@ -7,7 +7,7 @@ using Raft.Actors.Snapshots;
 
 namespace Raft.Actors.Node.Snapshotting;
 
-/// <summary>Which of its snapshots a server takes its state from when it starts, and when one of them cannot be read.</summary>
+/// <summary>Chooses the snapshot that a server takes its state from: when it starts, and when one cannot be read.</summary>
 internal sealed class StateLoading(NodeState state, Outbox outbox, KeptSnapshots kept, MachineState machine)
 {
     /// <summary>

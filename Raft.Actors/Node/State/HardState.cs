@@ -9,7 +9,7 @@ internal sealed class HardState
     /// <summary>The current term. It may not be durable yet.</summary>
     public long Term { get; private set; }
 
-    /// <summary>Who has the vote of the current term; none where nobody has.</summary>
+    /// <summary>The server that has the vote of the current term; none where nobody has.</summary>
     public ServerId VotedFor { get; private set; }
 
     /// <summary>The latest term that is durable.</summary>

@@ -6,7 +6,7 @@ namespace Raft.Actors.Node.State;
 /// <param name="startedAt">When this life of the server began.</param>
 internal sealed class LeaderSeen(TimeSpan startedAt)
 {
-    // Who is known to have led the latest term that had a leader. Unlike the leader it is not forgotten when that one falls
+    // The leader of the latest term that is known to have had one. Unlike Id it is not forgotten when that one falls
     // silent.
     private (long Term, ServerId Leader) _ledBy;
 

@@ -1,6 +1,6 @@
 namespace Raft.Actors.Node.State;
 
-/// <summary>What a server has found that contradicts the rules of Raft, and that keeps it from serving.</summary>
+/// <summary>Contradictions to the rules of Raft that a server has found. They keep it from serving.</summary>
 internal sealed class Safety
 {
     /// <summary>Why the server takes no part in its group any more, until an operator has decided; null where it does.</summary>

@@ -15,9 +15,9 @@ internal sealed class LostMessages(ActorPath node)
 {
     /// <summary>Answers those who wait for a message, and lets go of a view that lies in it.</summary>
     /// <param name="lost">The message; one that was for another actor than the node and its children is left alone.</param>
-    /// <param name="notDone">What is told about a request that was not begun.</param>
-    /// <param name="openOutcome">What is told about an entry that was committed.</param>
-    /// <param name="self">Who answers.</param>
+    /// <param name="notDone">The answer for a request that was not begun.</param>
+    /// <param name="openOutcome">The answer for an entry that was committed.</param>
+    /// <param name="self">The sender of the answers.</param>
     public void Answer(DeadLetter lost, RaftFailure notDone, Func<long, RaftFailure> openOutcome, IActorRef self)
     {
         switch (lost.Message)

@@ -8,8 +8,8 @@ using Raft.Actors.Settings;
 namespace Raft.Actors.Node.Supervision;
 
 /// <summary>
-/// What a supervisor knows of its node through all its lives: whether it serves, why not, how long the next life waits, and
-/// what is told to whoever asks meanwhile.
+/// A supervisor's knowledge of its node through all its lives: whether it serves, why not, how long the next life waits, and
+/// the answer to clients meanwhile.
 /// </summary>
 internal sealed class NodeCondition
 {
@@ -29,7 +29,7 @@ internal sealed class NodeCondition
     /// <summary>The entries at which a state machine threw last; null if none threw.</summary>
     public FailedEntries? FailedBefore { get; private set; }
 
-    /// <summary>What a client is told whose request has not been begun.</summary>
+    /// <summary>The answer to a client whose request has not been begun.</summary>
     public RaftFailure NotDone => new Unavailable(Reason) { OnlyRestartHelps = IsDownForGood };
 
     /// <summary>A life begins.</summary>
@@ -55,7 +55,7 @@ internal sealed class NodeCondition
     /// <summary>The node threw.</summary>
     public void Threw(Exception thrown)
     {
-        // What could not even be made is most often the user's state machine, whose reason lies below Akka's.
+        // A part that could not even be made is most often the user's state machine, whose reason lies below Akka's.
         Reason = thrown is ActorInitializationException
             ? $"{thrown.Message}: {thrown.GetBaseException().Message}"
             : thrown.Message;
@@ -87,7 +87,7 @@ internal sealed class NodeCondition
         return Backoff.Exponential(settings.RestartMinBackoff, settings.RestartMaxBackoff, _failures, random);
     }
 
-    /// <summary>What a client is told whose entry was committed, and may or may not have been applied.</summary>
+    /// <summary>The answer to a client whose entry was committed, and may or may not have been applied.</summary>
     /// <param name="index">The entry.</param>
     public RaftFailure OpenOutcome(long index) => _failure?.OpenOutcome(index) ?? new ShuttingDown(Outcome.Unknown);
 }
