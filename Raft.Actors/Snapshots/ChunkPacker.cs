@@ -6,7 +6,7 @@ namespace Raft.Actors.Snapshots;
 /// <summary>Cuts a snapshot's content into chunks of one length and keeps count of it.</summary>
 internal sealed class ChunkPacker(long number, int chunkBytes)
 {
-    private byte[] _buffer = new byte[chunkBytes];
+    private byte[] _buffer = [];
     private int _length;
     private uint _checksum;
 
@@ -28,6 +28,12 @@ internal sealed class ChunkPacker(long number, int chunkBytes)
     public int Add(ReadOnlySpan<byte> bytes)
     {
         var count = Math.Min(bytes.Length, chunkBytes - _length);
+        if (_buffer.Length < _length + count)
+        {
+            // The first chunk grows: many states are small, and a whole chunk's array belongs to the oldest generation.
+            Array.Resize(ref _buffer, Chunks > 0 ? chunkBytes : (int)Math.Min(chunkBytes, 2L * (_length + count)));
+        }
+
         bytes[..count].CopyTo(_buffer.AsSpan(_length));
         _checksum = Crc32C.Continue(_checksum, bytes[..count]);
         _length += count;
@@ -39,7 +45,7 @@ internal sealed class ChunkPacker(long number, int chunkBytes)
     public SnapshotChunk Take()
     {
         var chunk = new SnapshotChunk(number, ++Chunks, _buffer.AsMemory(0, _length));
-        _buffer = new byte[chunkBytes];
+        _buffer = [];
         _length = 0;
         return chunk;
     }

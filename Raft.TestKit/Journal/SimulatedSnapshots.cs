@@ -13,7 +13,7 @@ namespace Raft.TestKit.Journal;
 internal sealed class SimulatedSnapshots(SimulatedWorld world, string name)
 {
     private readonly SeededRandom _random = SeededRandom.Stream(world.Seed, $"snapshots {name}");
-    private readonly SortedDictionary<long, (string Manifest, byte[] Bytes)> _rows = [];
+    private readonly SortedList<long, (string Manifest, byte[] Bytes)> _rows = [];
     private readonly List<Action> _pending = [];
 
     /// <summary>Whether a chunk was ever lost or damaged here.</summary>
@@ -67,15 +67,13 @@ internal sealed class SimulatedSnapshots(SimulatedWorld world, string name)
     /// <summary>The newest row at or below a sequence number, as the stores of Akka.Persistence.Sql find it.</summary>
     public (long SequenceNr, string Manifest, byte[] Bytes)? FindAtOrBelow(long sequenceNr)
     {
-        foreach (var (found, row) in _rows.Reverse())
+        var place = _rows.Count - 1;
+        while (place >= 0 && _rows.GetKeyAtIndex(place) > sequenceNr)
         {
-            if (found <= sequenceNr)
-            {
-                return (found, row.Manifest, row.Bytes);
-            }
+            place--;
         }
 
-        return null;
+        return place < 0 ? null : (_rows.Keys[place], _rows.Values[place].Manifest, _rows.Values[place].Bytes);
     }
 
     /// <summary>The process died: what was under way was done or was not.</summary>
@@ -108,7 +106,7 @@ internal sealed class SimulatedSnapshots(SimulatedWorld world, string name)
         }
 
         WasDamaged = true;
-        var sequenceNr = _rows.Keys.ElementAt((int)(where * _rows.Count));
+        var sequenceNr = _rows.Keys[(int)(where * _rows.Count)];
         if (isLost)
         {
             _rows.Remove(sequenceNr);
