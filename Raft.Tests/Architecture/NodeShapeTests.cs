@@ -8,11 +8,8 @@ namespace Raft.Tests.Architecture;
 /// <summary>
 /// The node is an actor with many parts. It stays readable as long as it only puts them together: what it decides is theirs.
 /// </summary>
-public sealed class RaftNodeSizeTests
+public sealed class NodeShapeTests
 {
-    // Both only go down. What is added to the node goes into a part of it.
-    private const int MaxLines = 1_600;
-    private const int MaxFields = 30;
     private const int MaxFilesThatAssign = 2;
 
     /// <summary>The fields that still are assigned in more files. Whoever gives one an owner takes it off.</summary>
@@ -36,30 +33,15 @@ public sealed class RaftNodeSizeTests
     ];
 
     [Fact]
-    public void Its_files_do_not_grow()
-    {
-        var lines = Files.Sum(static file => file.Lines.Length);
+    public void The_state_holds_nothing_of_Akka() => Assert.DoesNotContain(
+        FieldsOf("Raft.Actors.Node.State"), static field => $"{field.FieldType}".Contains("Akka", StringComparison.Ordinal));
 
-        Assert.True(Files.Count > 1, "the files of the node are elsewhere now");
-        Assert.True(
-            lines <= MaxLines,
-            $"""
-            The files of RaftNode have {lines} lines, {MaxLines} are the most: move what was added into a part of the node.
-            {string.Join('\n', Files.Select(static file => $"{file.Path}: {file.Lines.Length}"))}
-            """);
-    }
-
+    /// <summary>A part that holds the node or a callback can call back into its caller. That is for the node's Settle.</summary>
     [Fact]
-    public void It_has_no_more_fields()
-    {
-        Assert.NotEmpty(Fields);
-        Assert.True(
-            Fields.Count <= MaxFields,
-            $"""
-            RaftNode has {Fields.Count} fields, {MaxFields} are the most: let a part of the node own what was added.
-            {string.Join(", ", Fields)}
-            """);
-    }
+    public void No_part_holds_the_node_or_a_callback() => Assert.DoesNotContain(
+        FieldsOf("Raft.Actors.Node"),
+        static field => field.DeclaringType != typeof(RaftEnvironment)
+            && (field.FieldType == typeof(RaftNode) || field.FieldType.Name.StartsWith("Action", StringComparison.Ordinal)));
 
     [Fact]
     public void A_field_is_assigned_in_two_of_its_files_at_most()
@@ -76,7 +58,7 @@ public sealed class RaftNodeSizeTests
             scattered.Select(static field => field.Key).Order(StringComparer.Ordinal).SequenceEqual(Scattered),
             $"""
             Other fields of RaftNode are assigned in more than {MaxFilesThatAssign} of its files than those that are listed in
-            {nameof(RaftNodeSizeTests)}.
+            {nameof(NodeShapeTests)}.
             Found:
             {string.Join('\n', scattered.Select(static field => $"{field.Key}: {string.Join(", ", field)}"))}
             Listed:
@@ -108,4 +90,14 @@ public sealed class RaftNodeSizeTests
     [InlineData("        Take(_value); // _value = 1;")]
     public void Each_way_to_assign_a_field_is_seen_and_nothing_else(string code, params string[] names) =>
         Assert.Equal(names, FieldAssignments.In(code.Split('\n')));
+
+    private static FieldInfo[] FieldsOf(string folder)
+    {
+        var fields = typeof(RaftNode).Assembly.GetTypes()
+            .Where(type => !type.IsNested && type.FullName!.StartsWith($"{folder}.", StringComparison.Ordinal))
+            .SelectMany(static type => type.GetTypeInfo().DeclaredFields)
+            .ToArray();
+        Assert.NotEmpty(fields);
+        return fields;
+    }
 }

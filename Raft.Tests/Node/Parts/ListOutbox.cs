@@ -1,0 +1,113 @@
+using Akka.Actor;
+using Akka.Event;
+using Raft.Actors.Model;
+using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.State;
+using Xunit;
+
+namespace Raft.Tests.Node.Parts;
+
+/// <summary>An outbox without actors: it lists what the parts send, start, stop and log.</summary>
+internal sealed class ListOutbox(NodeState state) : Outbox(state), ITimerScheduler
+{
+    private readonly List<(string To, object Message)> _sent = [];
+    private readonly Dictionary<string, IActorRef> _addresses = [];
+    private readonly HashSet<object> _timers = [];
+    private readonly Lines _log = new();
+    private int _secrets;
+
+    public List<string> Started { get; } = [];
+
+    public List<string> Stopped { get; } = [];
+
+    public IReadOnlyList<string> Logged => _log.All;
+
+    public long DeletedTo { get; private set; }
+
+    /// <summary>The name of the sender of the message that is being handled.</summary>
+    public string From { get; set; } = "sender";
+
+    public override IActorRef Self => Address("node");
+
+    public override IActorRef Sender => Address(From);
+
+    public override IActorRef Supervisor => Address("supervisor");
+
+    public override ILoggingAdapter Logger => _log;
+
+    public override ITimerScheduler Timers => this;
+
+    public IReadOnlyCollection<object> ActiveTimers => _timers;
+
+    /// <summary>Takes the messages of a type off the list, for all receivers whose name begins so.</summary>
+    public T[] Take<T>(string to = "")
+    {
+        var taken = _sent.FindAll(Fits);
+        _sent.RemoveAll(Fits);
+        return [.. taken.Select(static sent => (T)sent.Message)];
+
+        bool Fits((string To, object Message) sent) => sent.Message is T && sent.To.StartsWith(to, StringComparison.Ordinal);
+    }
+
+    /// <summary>Takes the only message of a type off the list.</summary>
+    public T One<T>(string to = "") => Assert.Single(Take<T>(to));
+
+    public IActorRef Address(string name) => _addresses.GetValueOrDefault(name) ?? (_addresses[name] = new Receiver(name, _sent));
+
+    public override IActorRef Resolve(Server server) => Address(server.Id.Value);
+
+    public override string NewSecret() => $"{++_secrets}";
+
+    public override IActorRef Spawn(Props props, string name)
+    {
+        Started.Add(name);
+        return Address(name);
+    }
+
+    public override void Stop(IActorRef actor) => Stopped.Add(actor.Path.Name);
+
+    public override void DeleteJournalTo(long sequenceNr) => DeletedTo = sequenceNr;
+
+    public void StartPeriodicTimer(object key, object msg, TimeSpan interval) => _timers.Add(key);
+
+    public void StartPeriodicTimer(object key, object msg, TimeSpan interval, IActorRef sender) => _timers.Add(key);
+
+    public void StartPeriodicTimer(object key, object msg, TimeSpan initialDelay, TimeSpan interval) => _timers.Add(key);
+
+    public void StartPeriodicTimer(object key, object msg, TimeSpan initialDelay, TimeSpan interval, IActorRef sender) =>
+        _timers.Add(key);
+
+    public void StartSingleTimer(object key, object msg, TimeSpan timeout) => _timers.Add(key);
+
+    public void StartSingleTimer(object key, object msg, TimeSpan timeout, IActorRef sender) => _timers.Add(key);
+
+    public bool IsTimerActive(object key) => _timers.Contains(key);
+
+    public void Cancel(object key) => _timers.Remove(key);
+
+    public void CancelAll() => _timers.Clear();
+
+    private sealed class Receiver(string name, List<(string, object)> sent) : MinimalActorRef
+    {
+        public override ActorPath Path { get; } = new RootActorPath(new Address("akka", "parts")) / "user" / name;
+
+        public override IActorRefProvider Provider => throw new NotSupportedException("there is no actor system");
+
+        protected override void TellInternal(object message, IActorRef sender) => sent.Add((Path.Name, message));
+    }
+
+    private sealed class Lines() : LoggingAdapterBase(DefaultLogMessageFormatter.Instance)
+    {
+        public List<string> All { get; } = [];
+
+        public override bool IsDebugEnabled => false;
+
+        public override bool IsInfoEnabled => false;
+
+        public override bool IsWarningEnabled => true;
+
+        public override bool IsErrorEnabled => true;
+
+        protected override void NotifyLog(LogLevel logLevel, object message, Exception? cause = null) => All.Add($"{message}");
+    }
+}
