@@ -25,6 +25,7 @@ try
         ["load", .. var options] => await LoadCommand.RunAsync(options),
         ["reads", .. var options] => await ReadsCommand.RunAsync(options),
         ["objects", .. var options] => await ObjectsCommand.RunAsync(options),
+        ["slices", .. var options] => await SlicesCommand.RunAsync(options),
         ["metrics", .. var options] => await MetricsCommand.RunAsync(options),
         ["flood", .. var options] => await FloodCommand.RunAsync(options),
         ["longrun", .. var options] => await LongRunCommand.RunAsync(options),
@@ -64,6 +65,7 @@ static int Usage()
                     ops/s, p50 and p99 of each workload [--seconds S]
           reads     64 readers of each consistency beside 64 writers, on one server and on several at once [--seconds S]
           objects   records as commands, as JSON and by Hyperion, beside bytes [--seconds S] [--rounds N]
+          slices    a follower's memory where the state machine keeps commands, with and without a copy [--seconds S]
           metrics   what it costs that somebody listens to the metrics [--turns N]
           flood     commands told without waiting to a leader with a slow disk: answers, memory, heartbeats and health after it
                     [--commands N] [--bytes 1KiB] [--write-time MILLISECONDS] [--mailbox bounded|unbounded]

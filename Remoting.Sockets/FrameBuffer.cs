@@ -20,6 +20,7 @@ internal sealed class FrameBuffer(int maxFrame, bool littleEndian)
     private const int LeastRoom = 1024;
 
     // A peer that announces a longer frame gets the rest of its memory as the bytes arrive, and not for the announcement.
+    // Once it has sent long frames, it gets as much at once: arrays that grow take twice the fresh memory.
     private const int FirstOfLarge = 128 * 1024;
 
     private volatile int _maxFrame = maxFrame;
@@ -29,6 +30,7 @@ internal sealed class FrameBuffer(int maxFrame, bool littleEndian)
     private byte[]? _large;
     private int _largeLength;
     private int _largeEnd;
+    private int _longestTaken;
 
     /// <summary>A longer frame is refused. Any thread may change it.</summary>
     public int MaxFrame
@@ -75,7 +77,7 @@ internal sealed class FrameBuffer(int maxFrame, bool littleEndian)
             }
 
             payload = UnsafeByteOperations.UnsafeWrap(large.AsMemory(0, _largeLength));
-            _large = null;
+            (_large, _longestTaken) = (null, Math.Max(_longestTaken, _largeLength));
             return true;
         }
 
@@ -126,7 +128,7 @@ internal sealed class FrameBuffer(int maxFrame, bool littleEndian)
 
     private void BeginLarge(int length, int there)
     {
-        _large = GC.AllocateUninitializedArray<byte>(Math.Min(length, FirstOfLarge));
+        _large = GC.AllocateUninitializedArray<byte>(Math.Min(length, Math.Max(FirstOfLarge, _longestTaken)));
         (_largeLength, _largeEnd) = (length, there);
         _bytes.AsSpan(_start + Header, there).CopyTo(_large);
         (_start, _end) = (0, 0);

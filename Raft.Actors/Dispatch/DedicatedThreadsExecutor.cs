@@ -23,7 +23,7 @@ internal sealed class DedicatedThreadsExecutor : ExecutorServiceConfigurator
     private readonly TimeSpan _borrowBelow;
 
     /// <summary>Made by the actor system, with the dispatcher's section.</summary>
-    /// <exception cref="ConfigurationException"><c>dedicated-threads.count</c> is below 1.</exception>
+    /// <exception cref="ConfigurationException">A setting below <c>dedicated-threads</c> is out of range.</exception>
     public DedicatedThreadsExecutor(Config config, IDispatcherPrerequisites prerequisites)
         : base(config, prerequisites)
     {
@@ -33,6 +33,13 @@ internal sealed class DedicatedThreadsExecutor : ExecutorServiceConfigurator
         if (_count < 1)
         {
             throw new ConfigurationException($"dedicated-threads.count = {_count}: use a number above 0");
+        }
+
+        if (_borrowBelow > WorkChain.LongestLoan)
+        {
+            throw new ConfigurationException(
+                $"dedicated-threads.borrow-below = {config.GetString("dedicated-threads.borrow-below")}: "
+                + $"no thread is lent for so long; use at most {WorkChain.LongestLoan.TotalMilliseconds}ms");
         }
     }
 

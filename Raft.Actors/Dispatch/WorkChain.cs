@@ -18,7 +18,7 @@ internal sealed class WorkChain
     private const int Most = 16;
 
     // Enough for one write and some state machines. The writes of several groups run side by side.
-    private static readonly TimeSpan LongestLoan = TimeSpan.FromMilliseconds(1.5);
+    internal static readonly TimeSpan LongestLoan = TimeSpan.FromMilliseconds(1.5);
 
     [ThreadStatic]
     private static WorkChain? _ofThread;

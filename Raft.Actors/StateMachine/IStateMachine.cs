@@ -3,7 +3,10 @@ namespace Raft.Actors.StateMachine;
 /// <summary>A committed command, as the state machine receives it.</summary>
 /// <param name="Index">The log index; each command that a state machine sees has a higher one than the last.</param>
 /// <param name="Term">The term in which a leader appended it.</param>
-/// <param name="Bytes">The command, if it was sent as bytes; empty for a typed object.</param>
+/// <param name="Bytes">
+/// The command, if it was sent as bytes; empty for a typed object. The bytes never change, but they are a slice of a whole
+/// message, which stays in memory for as long as the slice does. Copy what the state keeps.
+/// </param>
 /// <param name="Value">The command, if it was sent as an object of a listed type; otherwise null.</param>
 /// <param name="Extensions">What the sender put beside the command.</param>
 /// <param name="Timestamp">When the leader appended it, in milliseconds since 1970 (UTC). Within a term it advances by the

@@ -13,6 +13,9 @@ internal static class ObjectsCommand
 {
     private const int Servers = 3;
 
+    // Until then .NET still compiles.
+    private const int WarmUpSeconds = 10;
+
     private static readonly (string Name, PayloadFormat Format)[] Forms =
         [("bytes", PayloadFormat.Bytes), ("json", PayloadFormat.Json), ("hyperion", PayloadFormat.Hyperion)];
 
@@ -60,6 +63,7 @@ internal static class ObjectsCommand
             """);
         group.StartAll();
         var leader = await group.LeaderAsync();
+        await leader.AskAsync($"run {clients} {LengthIn(format)} {WarmUpSeconds}");
         var (from, before) = ((await leader.StatusAsync()).CommitIndex, await UsedAsync());
         var result = WorkloadResult.Decode(await leader.AskAsync(
             string.Create(CultureInfo.InvariantCulture, $"run {clients} {LengthIn(format)} {seconds}")));

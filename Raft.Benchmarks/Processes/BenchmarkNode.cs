@@ -61,9 +61,10 @@ internal sealed class BenchmarkNode
         using var storage = RaftStorage.Open(RaftStorageSettings.Create(config), settings.ServerId, groups);
         var system = ActorSystem.Create("raft", storage.Apply(BootstrapSetup.Create().WithConfig(config)));
         var isKeyValue = config.GetString("benchmark.state-machine", "count") == "key-value";
+        var (keepsOneIn, copies) = (config.GetInt("benchmark.keeps-one-in"), config.GetBoolean("benchmark.copies"));
         var started = groups.Select(group => RaftExtension.Get(system).Start(
             settings with { Group = group },
-            isKeyValue ? static () => new KeyValueStateMachine() : static () => new CountingStateMachine())).ToArray();
+            () => isKeyValue ? new KeyValueStateMachine() : new CountingStateMachine(keepsOneIn, copies))).ToArray();
         var raft = started[0];
         RoundTrip.StartEcho(system);
         var node = new BenchmarkNode(

@@ -19,13 +19,21 @@ internal sealed class KeyValueLoad(int keys, int bytes)
 }
 
 /// <summary>The smallest state there is.</summary>
-internal sealed class CountingStateMachine : IStateMachine
+/// <param name="keepsOneIn">Of so many commands it keeps one in memory; 0: none.</param>
+/// <param name="copies">Whether it keeps a copy of the command, or the slice that it was given.</param>
+internal sealed class CountingStateMachine(int keepsOneIn = 0, bool copies = false) : IStateMachine
 {
+    private readonly List<ReadOnlyMemory<byte>> _kept = [];
     private long _count;
 
     public object? Apply(in Command command)
     {
         _count++;
+        if (keepsOneIn > 0 && _count % keepsOneIn == 0)
+        {
+            _kept.Add(copies ? command.Bytes.ToArray() : command.Bytes);
+        }
+
         return null;
     }
 

@@ -19,6 +19,11 @@ public sealed class DedicatedThreadsExecutorTests : IAsyncLifetime
           dedicated-threads.count = 2
           shutdown-timeout = 20ms
         }
+        long-loans {
+          type = Dispatcher
+          executor = "Raft.Actors.Dispatch.DedicatedThreadsExecutor, Raft.Actors"
+          dedicated-threads.borrow-below = 2ms
+        }
         no-threads {
           type = Dispatcher
           executor = "Raft.Actors.Dispatch.DedicatedThreadsExecutor, Raft.Actors"
@@ -52,12 +57,14 @@ public sealed class DedicatedThreadsExecutorTests : IAsyncLifetime
         Assert.StartsWith("two-threads-", await Start().Ask<string>("where", Patience), StringComparison.Ordinal);
     }
 
-    [Fact]
-    public void A_count_that_makes_no_sense_is_refused()
+    [Theory]
+    [InlineData("no-threads", "count = 0")]
+    [InlineData("long-loans", "borrow-below = 2ms")]
+    public void A_setting_that_makes_no_sense_is_refused(string dispatcher, string setting)
     {
         var refused = Assert.ThrowsAny<Exception>(
-            () => _system.ActorOf(Props.Create(() => new WhereActor()).WithDispatcher("no-threads")));
-        Assert.Contains("dedicated-threads.count = 0", refused.ToString(), StringComparison.Ordinal);
+            () => _system.ActorOf(Props.Create(() => new WhereActor()).WithDispatcher(dispatcher)));
+        Assert.Contains(setting, refused.ToString(), StringComparison.Ordinal);
     }
 
     private IActorRef Start() => _system.ActorOf(Props.Create(() => new WhereActor()).WithDispatcher("two-threads"));

@@ -102,6 +102,34 @@ public sealed class BlockingUserTests : IAsyncLifetime, IDisposable
         await CommitsGoOnAsync();
     }
 
+    /// <summary>Under such a load the guard takes threads away that merely wait for a core.</summary>
+    [Fact]
+    public async Task At_a_load_of_70_the_follower_hears_its_leader()
+    {
+        // A thread waits for dozens of others at each step. A connection that nobody reads outlasts any timeout.
+        var timeout = TimeSpan.FromSeconds(4);
+        var reload = new ReloadSettings { HeartbeatTimeout = timeout, ElectionTimeout = timeout, LeaderLeaseTimeout = timeout };
+        await Task.WhenAll(_servers.Select(server => server.Raft.Ask<SettingsReloaded>(reload, Patience)));
+        var term = (await _client.ApplyAsync(new byte[1])).Term;
+
+        // Each ends by itself, should this process die.
+        var hogs = Enumerable.Range(0, 70)
+            .Select(static _ => Process.Start("bash", ["-c", "sleep 1; while [ $SECONDS -lt 30 ]; do :; done"]))
+            .ToList();
+        try
+        {
+            for (var clock = Stopwatch.StartNew(); clock.Elapsed < 3 * timeout;)
+            {
+                Assert.Equal(term, (await _client.ApplyAsync(new byte[1], Patience)).Term);
+            }
+        }
+        finally
+        {
+            hogs.ForEach(static hog => hog.Kill());
+            hogs.ForEach(static hog => hog.Dispose());
+        }
+    }
+
     private void Block()
     {
         _isBlocked = true;

@@ -65,6 +65,7 @@ public sealed class FrameBufferTests
         frames.Read(FrameBuffer.Header);
         Assert.Throws<InvalidDataException>(() => frames.TryTake(out ByteString _));
     }
+
     /// <summary>Otherwise whoever announces much and sends nothing would take that much memory.</summary>
     [Fact]
     public void The_longest_frame_is_taken_and_gets_its_memory_as_its_bytes_arrive()
@@ -84,5 +85,11 @@ public sealed class FrameBufferTests
         }
 
         Assert.Equal(MaxFrame, payload.Length);
+
+        // It has shown that it sends so much.
+        FrameBuffer.WriteHeader(frames.Room.Span, MaxFrame, littleEndian: true);
+        frames.Read(FrameBuffer.Header);
+        Assert.False(frames.TryTake(out _));
+        Assert.Equal(MaxFrame, frames.Room.Length);
     }
 }
