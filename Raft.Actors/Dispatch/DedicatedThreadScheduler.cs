@@ -67,7 +67,9 @@ internal sealed class DedicatedThreadScheduler : SchedulerBase, IDisposable
         }
     }
 
-    /// <summary>Ends the thread; what is still scheduled never fires. The actor system does it when it has terminated.</summary>
+    /// <summary>
+    /// Ends the thread; a timer that is still scheduled never fires. The actor system does it when it has terminated.
+    /// </summary>
     public void Dispose()
     {
         lock (_lock)
@@ -211,7 +213,7 @@ internal sealed class DedicatedThreadScheduler : SchedulerBase, IDisposable
                     _timers.Dequeue();
                     if (timer.Interval is { } interval)
                     {
-                        // What was missed in a long pause is not made up for.
+                        // Runs that a long pause has missed are not made up for.
                         var next = key.Due + interval;
                         Add(timer, next > MonotonicClock ? next : Beat(MonotonicClock + interval, interval));
                     }

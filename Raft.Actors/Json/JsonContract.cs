@@ -12,8 +12,8 @@ using System.Text.Json.Serialization.Metadata;
 namespace Raft.Actors.Json;
 
 /// <summary>
-/// How types become JSON, so that releases of an application read one another's objects: what is unknown is passed over, and what
-/// is missing has its default value. A type of which something would be lost on the way is refused.
+/// How types become JSON, so that releases of an application read one another's objects: an unknown property is passed over, and
+/// a missing one has its default value. A type of which something would be lost on the way is refused.
 /// </summary>
 /// <remarks>
 /// Metadata come from reflection and not from a source generator: with generated ones, a property with <c>init</c> that is
@@ -67,7 +67,7 @@ internal sealed class JsonContract
     public static IEnumerable<Type> DerivedTypes(Type type) =>
         type.GetCustomAttributes<JsonDerivedTypeAttribute>(inherit: false).Select(static derived => derived.DerivedType);
 
-    /// <summary>What .NET says of an object that does not fit, without the place in the bytes.</summary>
+    /// <summary>The message of .NET about an object that does not fit, without the place in the bytes.</summary>
     public static string ReasonOf(Exception cause) => cause.Message.Split(" Path: ")[0];
 
     /// <summary>How a type is written and read.</summary>
@@ -266,7 +266,7 @@ internal sealed class JsonContract
             return;
         }
 
-        // What is only computed from the rest need not be in the log.
+        // A property that is only computed from the rest need not be in the log.
         for (var i = info.Properties.Count - 1; i >= 0; i--)
         {
             info.Properties[i].IsRequired = false;

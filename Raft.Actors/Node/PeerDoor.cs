@@ -70,7 +70,7 @@ internal sealed class PeerDoor(NodeState state, Outbox outbox)
         {
             outbox.Logger.Error(
                 "{0} refused {1}: {2}. Either somebody else sent it in that server's name, or the group's safety is broken "
-                + "(docs/operations.md, Broken safety)",
+                + "(docs/repair.md, Broken safety)",
                 state.Name, message.GetType().Name, broken.Message);
         }
     }

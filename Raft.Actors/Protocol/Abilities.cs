@@ -6,8 +6,8 @@ using System.Text;
 namespace Raft.Actors.Protocol;
 
 /// <summary>
-/// What a server can read: it announces this to its leader, which takes no command that a voter is known not to read. Types are
-/// announced by a hash of their names, so that a long list stays far below a frame.
+/// The things that a server can read: it announces them to its leader, which takes no command that a voter is known not to read.
+/// Types are announced by a hash of their names, so that a long list stays far below a frame.
 /// </summary>
 internal sealed class Abilities
 {
@@ -27,8 +27,6 @@ internal sealed class Abilities
         (Software, HighestEntryKind, Types, StateMachineVersion) = (software, highestEntryKind, types, stateMachineVersion);
         _types = types.ToFrozenSet();
         var digest = types.Aggregate(Mix(Hash(Encoding.UTF8.GetBytes(software)), highestEntryKind), Mix);
-
-        // An earlier version of the library does not know state machine versions, and must compute the same digest without one.
         Digest = stateMachineVersion == 0 ? digest : Mix(digest, (ulong)stateMachineVersion);
     }
 

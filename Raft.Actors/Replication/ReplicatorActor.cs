@@ -158,7 +158,7 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
         SendWhatIsDue();
     }
 
-    /// <summary>What was known is known of the journal that was lost; nothing is known of the other one.</summary>
+    /// <summary>The progress so far belongs to the journal that was lost; nothing is known of the other one.</summary>
     private void NoteJournal(JournalIdentity journal)
     {
         if (_journal is { } known && known != journal)
@@ -205,7 +205,7 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
                 _logger.Error(
                     "{0} has lost entries that it had confirmed as durable: its disk lost them, or was set back. "
                     + "It gets them again, and does not count for any majority until it has all of the log; "
-                    + "look at its disk (docs/operations.md)",
+                    + "look at its disk (docs/repair.md)",
                     _link.Follower);
                 BackOff();
                 break;

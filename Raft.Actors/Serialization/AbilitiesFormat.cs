@@ -3,7 +3,7 @@ using Raft.Actors.Protocol;
 
 namespace Raft.Actors.Serialization;
 
-/// <summary>What servers announce of themselves, after the identities of heartbeats and their answers.</summary>
+/// <summary>The servers' announcements, after the identities of heartbeats and their answers.</summary>
 internal static class AbilitiesFormat
 {
     private const int HashSize = 8;
@@ -39,7 +39,7 @@ internal static class AbilitiesFormat
             }
         }
 
-        // Appended later, where earlier versions stop reading.
+        // The message ends where there is no more to say.
         if (message.Abilities is { StateMachineVersion: > 0 } || message.NotServing is not null || message.State is not null)
         {
             writer.Index(message.Abilities?.StateMachineVersion ?? 0);

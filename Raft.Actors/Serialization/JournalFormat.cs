@@ -27,7 +27,8 @@ internal static class JournalFormat
         if (version != known)
         {
             throw new MalformedMessageException(
-                $"{what} of format {version}, which never existed; this version reads format {known}");
+                $"{what} of format {version}, which no release of RaftAkka wrote; this version reads format {known}. "
+                + "If a build before 0.1.0 wrote it, export a snapshot with that build, and import it into a new group");
         }
     }
 
@@ -113,7 +114,7 @@ internal static class JournalFormat
         return new SafetyRestored();
     }
 
-    /// <summary>What an event says, after its version and without its checksum; both are checked.</summary>
+    /// <summary>An event's fields, after its version and without its checksum; both are checked.</summary>
     private static WireReader Body(ref WireReader reader)
     {
         CheckVersion(reader.Byte(), Version, "a journal event");

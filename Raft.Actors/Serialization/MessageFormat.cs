@@ -30,7 +30,7 @@ internal sealed class MessageFormat
         SizeHint = sizeHint ?? (static _ => 0);
     }
 
-    /// <summary>What stands for the type on the wire and in the journal. Never given to another type.</summary>
+    /// <summary>The name that stands for the type on the wire and in the journal. Never given to another type.</summary>
     public string Manifest { get; }
 
     public Type Type { get; }
@@ -51,15 +51,13 @@ internal sealed class MessageFormat
             (ref reader, header, _) => read(ref reader, header),
             sizeHint);
 
-    /// <summary>
-    /// A message with fields that were appended later, after the identities, where older versions ignore them.
-    /// </summary>
-    public static MessageFormat PeerWithLaterFields<T>(
+    /// <summary>A message with optional fields after the identities. They take no bytes if they are not set.</summary>
+    public static MessageFormat PeerWithOptionalFields<T>(
         string manifest,
         WriteMessage<T> write,
         ReadPeerMessage read,
-        WriteMessage<T> writeLater,
-        ReadLaterFields readLater,
+        WriteMessage<T> writeOptional,
+        ReadOptionalFields readOptional,
         Func<T, int>? sizeHint = null)
         where T : IPeerMessage =>
         PeerWithPayload<T>(
@@ -67,16 +65,16 @@ internal sealed class MessageFormat
             (ref writer, message, _) => write(ref writer, message),
             (ref reader, header, _) => read(ref reader, header),
             sizeHint,
-            writeLater,
-            readLater);
+            writeOptional,
+            readOptional);
 
     public static MessageFormat PeerWithPayload<T>(
         string manifest,
         WriteMessageWithPayload<T> write,
         ReadPeerMessageWithPayload read,
         Func<T, int>? sizeHint = null,
-        WriteMessage<T>? writeLater = null,
-        ReadLaterFields? readLater = null)
+        WriteMessage<T>? writeOptional = null,
+        ReadOptionalFields? readOptional = null)
         where T : IPeerMessage =>
         new(
             manifest,
@@ -97,7 +95,7 @@ internal sealed class MessageFormat
                 PeerFormat.Write(ref writer, peerMessage.Header.Identity);
                 if (peerMessage.Header.Identity is not null)
                 {
-                    writeLater?.Invoke(ref writer, peerMessage);
+                    writeOptional?.Invoke(ref writer, peerMessage);
                 }
             },
             (ref reader, codec) =>
@@ -114,7 +112,7 @@ internal sealed class MessageFormat
                     message = message.With(header with { Identity = identity });
                 }
 
-                return readLater is not null && reader.Remaining > 0 ? readLater(ref reader, message) : message;
+                return readOptional is not null && reader.Remaining > 0 ? readOptional(ref reader, message) : message;
             },
             sizeHint is null ? null : message => sizeHint((T)message));
 
@@ -125,6 +123,11 @@ internal sealed class MessageFormat
     public static MessageFormat Request<T>(string manifest, WriteMessage<T> write, ReadMessage read)
         where T : IRaftRequest =>
         Request<T>(manifest, (ref writer, message, _) => write(ref writer, message), (ref reader, _) => read(ref reader));
+
+    /// <summary>A request of plain fields.</summary>
+    public static MessageFormat Request<T>(string manifest, Layout<T> layout)
+        where T : class, IRaftRequest =>
+        Request(manifest, Fields.WriterOf(layout), Fields.ReaderOf(layout));
 
     /// <summary>A request without fields.</summary>
     public static MessageFormat Request<T>(string manifest)
@@ -138,6 +141,11 @@ internal sealed class MessageFormat
     public static MessageFormat Reply<T>(string manifest, WriteMessage<T> write, ReadMessage read)
         where T : notnull =>
         Reply<T>(manifest, (ref writer, message, _) => write(ref writer, message), (ref reader, _) => read(ref reader));
+
+    /// <summary>An answer of plain fields.</summary>
+    public static MessageFormat Reply<T>(string manifest, Layout<T> layout)
+        where T : class =>
+        Reply(manifest, Fields.WriterOf(layout), Fields.ReaderOf(layout));
 
     /// <summary>An answer without fields.</summary>
     public static MessageFormat Reply<T>(string manifest)
@@ -184,6 +192,6 @@ internal sealed class MessageFormat
 }
 
 /// <summary>Reads what stands after a message's identities, and gives the message with it.</summary>
-internal delegate IPeerMessage ReadLaterFields(ref WireReader reader, IPeerMessage message);
+internal delegate IPeerMessage ReadOptionalFields(ref WireReader reader, IPeerMessage message);
 
 internal delegate IPeerMessage ReadPeerMessageWithPayload(ref WireReader reader, PeerHeader header, PayloadCodec codec);

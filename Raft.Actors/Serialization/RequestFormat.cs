@@ -1,6 +1,5 @@
 using Raft.Actors.Model;
 using Raft.Actors.Protocol;
-using ApplyBarrier = Raft.Actors.Protocol.ApplyBarrier;
 
 namespace Raft.Actors.Serialization;
 
@@ -10,7 +9,7 @@ namespace Raft.Actors.Serialization;
 /// </summary>
 /// <remarks>
 /// A command or query that cannot be encoded (its type is not listed with the sender) still goes out, as a statement of what
-/// was wrong with it, so that whoever sent it gets an answer instead of a timeout: the receiver reads an
+/// was wrong with it, so that its sender gets an answer instead of a timeout: the receiver reads an
 /// <see cref="UnreadableRequest"/>.
 /// </remarks>
 internal static class RequestFormat
@@ -88,10 +87,6 @@ internal static class RequestFormat
             ? new Read(query, consistency) { MaxStaleness = maxStaleness, Timeout = timeout }
             : new UnreadableRequest("the query is null");
     }
-
-    public static void Write(ref WireWriter writer, ApplyBarrier message) => writer.Duration(message.EnqueueTimeout);
-
-    public static ApplyBarrier ReadBarrier(ref WireReader reader) => new() { EnqueueTimeout = reader.Duration() };
 
     private static bool WritePayload(ref WireWriter writer, object? value, PayloadCodec codec)
     {

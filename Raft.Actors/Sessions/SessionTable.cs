@@ -4,8 +4,8 @@ using Raft.Actors.Serialization;
 
 namespace Raft.Actors.Sessions;
 
-/// <summary>What becomes of an entry that belongs to a session.</summary>
-/// <param name="Kind">What to do.</param>
+/// <summary>The verdict on an entry that belongs to a session.</summary>
+/// <param name="Kind">The action to take.</param>
 /// <param name="Answer">For <see cref="SessionVerdictKind.Answer"/>: the answer to the client that waits for the entry; a kept
 /// result is in its encoded form.</param>
 internal readonly record struct SessionVerdict(SessionVerdictKind Kind, IRaftReply? Answer = null)
@@ -183,14 +183,12 @@ internal sealed class SessionTable(PayloadCodec codec)
                 + "close some or wait until they expire"));
         }
 
-        var session = new ClientSession(SessionLimits.HasIdByIndex(entry.Data) ? entry.Index : NewId(entry), _limits.Timeout);
+        var session = new ClientSession(NewId(entry), _limits.Timeout);
         _sessions.Add(session.Id, session);
         session.ExpiresAt = _time + session.Timeout;
         _expiry.Add((session.ExpiresAt, session.Id));
-        return SessionVerdict.Reply(new SessionRegistered(session.Id, TimeSpan.FromMilliseconds(session.Timeout))
-        {
-            MaxAnswers = _limits.MaxAnswers,
-        });
+        return SessionVerdict.Reply(
+            new SessionRegistered(session.Id, TimeSpan.FromMilliseconds(session.Timeout), _limits.MaxAnswers));
     }
 
     private SessionVerdict KeepAlive(CommandSession asked)

@@ -18,7 +18,7 @@ internal abstract class SnapshotInput(long number, int chunkBytes) : IDisposable
     /// <summary>The next chunk to be stored; null while there is none, or no more.</summary>
     public abstract SnapshotChunk? Next();
 
-    /// <summary>What was stored, when it is at its end.</summary>
+    /// <summary>The stored snapshot, once the input is at its end.</summary>
     public abstract StoredSnapshot Describe();
 
     public virtual void Dispose()
@@ -71,7 +71,7 @@ internal sealed class ViewInput : SnapshotInput
         base.Dispose();
     }
 
-    // Asked for as late as possible: what the user's Blocks() throws is then caught where the pieces are pulled.
+    // Asked for as late as possible: an exception of the user's Blocks() is then caught where the pieces are pulled.
     private static IEnumerable<ReadOnlyMemory<byte>> Blocks(WriteSnapshot write)
     {
         foreach (var block in write.View.View.Blocks())

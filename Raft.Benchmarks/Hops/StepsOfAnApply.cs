@@ -12,7 +12,7 @@ using Raft.Benchmarks.Micro;
 
 namespace Raft.Benchmarks.Hops;
 
-/// <summary>What a step takes.</summary>
+/// <summary>The cost of a step.</summary>
 internal sealed record Step(string Name, double Microseconds, double Allocated);
 
 /// <summary>The steps of an Apply, each by itself and in the order in which they come.</summary>
@@ -155,9 +155,7 @@ internal static class StepsOfAnApply
 
     private static Action Slice(int bytes)
     {
-        var log = new RaftLog();
-        log.Append(SampleEntries.Of(4 * Batch, bytes));
-        var view = log.View;
+        var view = SampleEntries.View(4 * Batch, bytes);
         return () => view.Slice(Batch, Batch, 1024 * 1024);
     }
 

@@ -1,10 +1,11 @@
 using System.Collections.Immutable;
+using Raft.Actors.Log;
 using Raft.Actors.Model;
 using Raft.Actors.Protocol;
 
 namespace Raft.Benchmarks.Micro;
 
-/// <summary>What the steps and parts of an Apply are measured with.</summary>
+/// <summary>The entries with which the steps and parts of an Apply are measured.</summary>
 internal static class SampleEntries
 {
     private const long SomeTime = 1_700_000_000_000;
@@ -17,6 +18,17 @@ internal static class SampleEntries
     {
         var data = Payload(bytes);
         return [.. Enumerable.Range(1, count).Select(index => Entry(index, data))];
+    }
+
+    public static LogView View(int count, int bytes)
+    {
+        var log = new RaftLog();
+        foreach (var entry in Of(count, bytes))
+        {
+            log.Append(entry);
+        }
+
+        return log.View;
     }
 
     public static AppendEntries Append(ImmutableArray<LogEntry> entries) =>

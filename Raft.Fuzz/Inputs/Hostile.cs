@@ -3,7 +3,7 @@ using Raft.Actors.Serialization;
 
 namespace Raft.Fuzz.Inputs;
 
-/// <summary>What a stranger sends to Akka.Remote who knows how it works.</summary>
+/// <summary>The frames of a stranger who knows how Akka.Remote works.</summary>
 internal static class Hostile
 {
     private const string Stranger = "akka.tcp://stranger@127.0.0.1:1/user/x";
@@ -21,7 +21,7 @@ internal static class Hostile
         """{"$type":"Raft.Actors.Node.NodeFailed, Raft.Actors","Reason":"no"}""", "\u001b[31m\r\nforged line",
     ];
 
-    /// <summary>None of those that end a connection: what is sent behind them would reach nobody.</summary>
+    /// <summary>None of those that end a connection: a frame behind them would reach nobody.</summary>
     private static readonly long[] Instructions = [0, 1, 3, 6, -1, long.MaxValue];
 
     private static readonly string[][] Paths =

@@ -15,7 +15,7 @@ namespace Raft.Fuzz.Targets;
 /// value.
 /// </summary>
 /// <remarks>
-/// What a client may do without TLS is not tried: who reaches the port may write, and change the members. Commands are, for
+/// A client's rights without TLS are not tried: anybody who reaches the port may write, and change the members. Commands are, for
 /// the golden ones make no sense to the host's state machine.
 /// </remarks>
 internal sealed class WireTarget(ServersUnderFire servers) : IFuzzTarget
@@ -75,7 +75,7 @@ internal sealed class WireTarget(ServersUnderFire servers) : IFuzzTarget
         return bytes;
     }
 
-    /// <summary>What stands for a client's right is left out.</summary>
+    /// <summary>A frame that stands for a client's right is left out.</summary>
     private static byte[] Damaged(byte[] frame, Random luck) =>
         HoldsRight(frame) ? [] : luck.Next(2) == 0 ? frame : Mutation.Of(frame, [], luck);
 
@@ -203,7 +203,7 @@ internal sealed class WireTarget(ServersUnderFire servers) : IFuzzTarget
         var stream = new NetworkStream(socket, ownsSocket: true);
         await stream.WriteAsync(AkkaFrame.WithLength(AkkaFrame.Associate("stranger", "127.0.0.1", 1, 7)));
 
-        // The server's side of the handshake, and then nothing: what it answers goes to the address that was claimed.
+        // The server's side of the handshake, and then nothing: its answers go to the address that was claimed.
         var length = new byte[sizeof(int)];
         await stream.ReadExactlyAsync(length);
         await stream.ReadExactlyAsync(new byte[BinaryPrimitives.ReadInt32LittleEndian(length)]);

@@ -3,7 +3,7 @@ using Raft.Actors.Remoting;
 
 namespace Raft.Host.Hosting;
 
-/// <summary>What a host may do beyond this machine without protection.</summary>
+/// <summary>The traffic that a host may take from beyond this machine without protection.</summary>
 internal enum Insecurity
 {
     /// <summary>Nothing.</summary>
@@ -34,7 +34,7 @@ internal static class Exposure
             throw new HostStartException(
                 $"{Text(refused)}: everyone who reaches it can read and change all data. Listen at 127.0.0.1, "
                 + (word == "on"
-                    ? "give each server a certificate (Raft.Host certificates; docs/operations.md, Certificates), "
+                    ? "give each server a certificate (Raft.Host certificates; docs/protect.md, Certificates), "
                     : string.Empty)
                 + $"or say that the network is yours alone: host.insecure = {word}, RAFT_INSECURE={word} or --insecure");
         }

@@ -30,7 +30,7 @@ public sealed class HttpAccessTests
 
     private static readonly ImmutableArray<string?> Columns = [null, "reader", "writer", "operator"];
 
-    /// <summary>The table of docs/operations.md, cell by cell.</summary>
+    /// <summary>The table of docs/protect.md, cell by cell.</summary>
     [Fact]
     public async Task Each_cell_of_the_documented_table_is_so()
     {
@@ -52,7 +52,7 @@ public sealed class HttpAccessTests
             ]);
 
         var cells = 0;
-        foreach (var row in RepositoryFiles.Lines("docs/operations.md")
+        foreach (var row in RepositoryFiles.Lines("docs/protect.md")
             .SkipWhile(static line => line != "| request | nobody | `read` | `write` | `operate` |").Skip(2)
             .TakeWhile(static line => line.StartsWith('|')))
         {
@@ -101,9 +101,9 @@ public sealed class HttpAccessTests
     public async Task Over_TLS_a_client_certificate_says_who_it_is()
     {
         using var directory = new TemporaryDirectory();
-        var make = Assert.IsType<CommandLineArguments.Certificates>(CommandLineArguments.Parse(
-            ["certificates", "--out", directory.Path, "--servers", "n1=127.0.0.1", "--clients", "anna=a.test,bert=b.test"]));
-        Assert.Equal(ExitCode.Success, await CertificatesCommand.RunAsync(make, TextWriter.Null, TextWriter.Null));
+        var (code, _, _) = await HostCommands.RunAsync(
+            "certificates", "--out", directory.Path, "--servers", "n1=127.0.0.1", "--clients", "anna=a.test,bert=b.test");
+        Assert.Equal(ExitCode.Success, code);
         var authority = Path.Combine(directory.Path, "authority.pem");
         var config = Config($$"""
             akka.remote.dot-netty.tcp.ssl.certificate.path = "{{Path.Combine(directory.Path, "n1", "n1.pfx")}}"

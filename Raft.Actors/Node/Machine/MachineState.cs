@@ -54,7 +54,7 @@ internal sealed class MachineState(NodeState state, Outbox outbox, VersionSuppor
         ? fault.InWords + (fault.IsUnreadable
             ? ". Start this server with the release before, or with one that reads it (docs/state-machines.md, The next release)"
             : ". Mend the state machine, or have the group skip the entry "
-                + "(docs/operations.md, A command that no state machine can apply)")
+                + "(docs/repair.md, A command that no state machine can apply)")
         : null;
 
     /// <summary>Up to where clients are answered. A state machine that has stopped tells them so, and applies nothing.</summary>

@@ -2,6 +2,7 @@ using Akka.Actor;
 using Akka.Event;
 using Akka.Remote.Transport;
 using Raft.Actors.LogLines;
+using Raft.Actors.Remoting.Frames;
 using Raft.Actors.Remoting.Identity;
 using Raft.Actors.Remoting.Shortcut;
 using Remoting.Sockets;
@@ -21,7 +22,7 @@ internal sealed class FrontDoor
 
     /// <summary>Makes a door.</summary>
     /// <param name="system">The actor system that it protects.</param>
-    /// <param name="settings">What it lets in.</param>
+    /// <param name="settings">The messages that it lets in.</param>
     /// <param name="holders">And from whom.</param>
     /// <param name="maxFrame">The longest frame that the transport sends, in bytes.</param>
     public FrontDoor(ActorSystem system, DoorSettings settings, HolderRules holders, long maxFrame)
@@ -69,9 +70,9 @@ internal sealed class FrontDoor
         : (connection as SocketConnection)?.Peer as CertificateHolder ?? CertificateHolder.Nobody;
 
     /// <summary>Whether a frame is read. One that is not is dropped, and the connection goes on.</summary>
-    public bool LetsIn(ReadOnlySpan<byte> frame, Address from, CertificateHolder? peer)
+    public bool LetsIn(ReadOnlySpan<byte> frame, Address from, CertificateHolder? peer, out PeerFrame parts)
     {
-        if (_rules.Check(frame, peer) is not { } refusal)
+        if (_rules.Check(frame, peer, out parts) is not { } refusal)
         {
             return true;
         }

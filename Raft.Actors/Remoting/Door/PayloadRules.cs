@@ -5,11 +5,11 @@ using Raft.Actors.Serialization;
 namespace Raft.Actors.Remoting.Door;
 
 /// <summary>
-/// Which messages are let in, by the numbers of their serializers and their manifests; and to which selections of actors. What
-/// holds another message is looked into.
+/// Which messages are let in, by the numbers of their serializers and their manifests; and to which selections of actors. A
+/// message that holds another message is looked into.
 /// </summary>
-/// <param name="settings">What is let in beside what the group needs.</param>
-/// <param name="holders">What a peer may say by its certificate; null if certificates do not matter.</param>
+/// <param name="settings">The messages to let in beside the group's own.</param>
+/// <param name="holders">The rules for a peer's certificate; null if certificates do not matter.</param>
 internal sealed class PayloadRules(DoorSettings settings, HolderRules? holders = null)
 {
     /// <summary>A path of ours is below 400 bytes. Akka.NET builds an object for each part of one.</summary>
@@ -37,10 +37,13 @@ internal sealed class PayloadRules(DoorSettings settings, HolderRules? holders =
     /// <summary>Why a message is refused; null: it is let in.</summary>
     /// <param name="payload">The message as Akka.Remote wraps it: its bytes, its serializer and its manifest.</param>
     /// <param name="peer">The holder of the peer's certificate; null if certificates do not matter.</param>
-    public Refusal? Check(ReadOnlySpan<byte> payload, CertificateHolder? peer = null) => Check(payload, Place.Message, peer);
+    /// <param name="parts">Its manifest and bytes, if it is itself a message between servers.</param>
+    public Refusal? Check(ReadOnlySpan<byte> payload, CertificateHolder? peer, out PeerFrame parts) =>
+        Check(payload, Place.Message, peer, out parts);
 
-    private Refusal? Check(ReadOnlySpan<byte> payload, Place place, CertificateHolder? peer)
+    private Refusal? Check(ReadOnlySpan<byte> payload, Place place, CertificateHolder? peer, out PeerFrame parts)
     {
+        parts = default;
         var reader = new ProtobufReader(payload);
         ReadOnlySpan<byte> message = default, manifest = default;
         var serializer = 0;
@@ -70,7 +73,12 @@ internal sealed class PayloadRules(DoorSettings settings, HolderRules? holders =
             return new Refusal(RefusalKind.TooLong, serializer, Refusal.Clean(manifest));
         }
 
-        // What is sent to a selection is looked at also where all selections are let in. By a manifest there Akka.NET would
+        if (serializer == RaftMessageSerializer.FixedIdentifier && MessageTable.IsOfPeers(manifest))
+        {
+            parts = new PeerFrame { Manifest = manifest, Message = message };
+        }
+
+        // A message to a selection is checked even where all selections are let in. By a manifest there Akka.NET would
         // look for a type.
         if (serializer == AkkaSerializers.Selection && place == Place.Message && manifest.IsEmpty)
         {
@@ -130,7 +138,7 @@ internal sealed class PayloadRules(DoorSettings settings, HolderRules? holders =
 
         return !reader.IsMalformed
             && path.Length <= MaxPathBytes
-            && Check(correlation, Place.Correlation, peer: null) is null;
+            && Check(correlation, Place.Correlation, peer: null, out _) is null;
     }
 
     private Refusal? CheckSelection(ReadOnlySpan<byte> message, CertificateHolder? peer)
@@ -172,7 +180,7 @@ internal sealed class PayloadRules(DoorSettings settings, HolderRules? holders =
 
         var selected = path[..length];
         return settings.Serializers.Contains(AkkaSerializers.Selection) || (isPlain && IsKnown(selected))
-            ? Check(payload, Place.Selected, peer)
+            ? Check(payload, Place.Selected, peer, out _)
             : new Refusal(
                 RefusalKind.Selection,
                 AkkaSerializers.Selection,

@@ -1,0 +1,52 @@
+using Raft.Actors.StateMachine;
+
+namespace Raft.Coordination.State;
+
+/// <summary>Puts a state together from a snapshot's blocks.</summary>
+/// <param name="complete">Takes the state when it is whole.</param>
+internal sealed class CoordinationRestore(Action<CoordinationState> complete) : IStateMachineRestore
+{
+    private CoordinationState _state = CoordinationState.Empty;
+
+    /// <inheritdoc />
+    public void Add(ReadOnlyMemory<byte> block)
+    {
+        var saved = SnapshotJson.Read(block.Span);
+        _state = new CoordinationState(
+            Math.Max(_state.Now, saved.Now),
+            Math.Max(_state.LogTime, saved.LogTime),
+            Math.Max(_state.LastToken, saved.LastToken),
+            _state.Owners.AddRange(saved.Owners.Select(static owner => KeyValuePair.Create(
+                owner.Name,
+                Owner.Begin(owner.ExpiresAt - owner.TimeToLive, owner.TimeToLive, owner.BegunAt, owner.Address) with
+                {
+                    LastTicket = owner.LastTicket,
+                    Tokens = owner.Tokens,
+                    RememberedUntil = owner.RememberedUntil,
+                }))),
+            _state.Resources.AddRange(saved.Resources.Select(static resource => KeyValuePair.Create(
+                resource.Name, new Resource(resource.Permits, [.. resource.Holders], [.. resource.Line])))),
+            _state.Counters.AddRange(saved.Counters.Select(static counter => KeyValuePair.Create(counter.Name, counter.Value))));
+    }
+
+    /// <inheritdoc />
+    public void Complete()
+    {
+        var owners = _state.Owners.ToBuilder();
+        foreach (var (name, resource) in _state.Resources)
+        {
+            foreach (var (owner, _) in resource.Holders.Select(static holder => holder.Claim).Concat(resource.Line))
+            {
+                owners[owner] = owners[owner] with { Resources = owners[owner].Resources.Add(name) };
+            }
+        }
+
+        complete(_state with { Owners = owners.ToImmutable() });
+    }
+
+    /// <inheritdoc />
+    public void Dispose()
+    {
+        // Nothing to release: an incomplete state belongs to the garbage collector.
+    }
+}

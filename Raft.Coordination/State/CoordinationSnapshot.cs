@@ -1,0 +1,53 @@
+using Raft.Actors.StateMachine;
+
+namespace Raft.Coordination.State;
+
+/// <summary>Writes a state in blocks of some hundred names each.</summary>
+internal sealed class CoordinationSnapshot(CoordinationState state) : IStateMachineSnapshot
+{
+    private const int NamesPerBlock = 256;
+
+    /// <inheritdoc />
+    public IEnumerable<ReadOnlyMemory<byte>> Blocks()
+    {
+        yield return SnapshotJson.Write(new SavedBlock { Now = state.Now, LogTime = state.LogTime, LastToken = state.LastToken });
+        foreach (var owners in state.Owners.Chunk(NamesPerBlock))
+        {
+            yield return SnapshotJson.Write(new SavedBlock
+            {
+                Owners = [.. owners.Select(static owner => new SavedOwner(
+                    owner.Key,
+                    owner.Value.ExpiresAt,
+                    owner.Value.TimeToLive,
+                    owner.Value.BegunAt,
+                    owner.Value.LastTicket,
+                    owner.Value.Address,
+                    owner.Value.Tokens,
+                    owner.Value.RememberedUntil))],
+            });
+        }
+
+        foreach (var resources in state.Resources.Chunk(NamesPerBlock))
+        {
+            yield return SnapshotJson.Write(new SavedBlock
+            {
+                Resources = [.. resources.Select(static resource => new SavedResource(
+                    resource.Key, resource.Value.Permits, resource.Value.Holders, resource.Value.Line))],
+            });
+        }
+
+        foreach (var counters in state.Counters.Chunk(NamesPerBlock))
+        {
+            yield return SnapshotJson.Write(new SavedBlock
+            {
+                Counters = [.. counters.Select(static counter => new SavedCounter(counter.Key, counter.Value))],
+            });
+        }
+    }
+
+    /// <inheritdoc />
+    public void Dispose()
+    {
+        // Nothing to release: the state belongs to the garbage collector.
+    }
+}

@@ -1,0 +1,200 @@
+using System.CommandLine;
+using System.Net;
+using System.Text;
+using System.Text.Json;
+
+namespace Raft.Host.CommandLine;
+
+/// <summary><c>get</c>, <c>put</c>, <c>delete</c>, <c>list</c>, <c>watch</c> and <c>locks</c>: what a group keeps.</summary>
+internal static class KeyCommands
+{
+    private const string Event = "event: ";
+    private const string Data = "data: ";
+
+    private static readonly UTF8Encoding Strict = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
+
+    public static IEnumerable<Command> Create(ServerOptions options)
+    {
+        var key = new Argument<string>("key");
+        var value = new Argument<string?>("value")
+        {
+            Description = "Without it, standard input",
+            Arity = ArgumentArity.ZeroOrOne,
+        };
+        var expected = new Option<string?>("--expect") { Description = "Only if the key has this value" };
+        var prefix = new Argument<string>("prefix")
+        {
+            Description = "What the keys begin with",
+            DefaultValueFactory = static _ => string.Empty,
+        };
+
+        var get = new Command("get", "Print a key's value, as it is") { key };
+        get.SetAction((parsed, cancellation) => CopyAsync(options, parsed, $"kv?key={parsed.Escaped(key)}", cancellation));
+        yield return get;
+
+        var put = new Command("put", "Write a key") { key, value, expected };
+        put.SetAction(async (parsed, cancellation) =>
+        {
+            using var servers = options.ServersOf(parsed);
+            var condition = parsed.GetValue(expected) is { } text ? $"&expect={Uri.EscapeDataString(text)}" : string.Empty;
+            return await servers.ShowAsync(
+                parsed, HttpMethod.Put, $"kv?key={parsed.Escaped(key)}{condition}",
+                body: parsed.GetValue(value) is { } given ? Encoding.UTF8.GetBytes(given) : await InputAsync(cancellation),
+                cancellation: cancellation);
+        });
+        yield return put;
+
+        yield return options.Requesting(new("delete", "Delete a key") { key }, parsed =>
+            (HttpMethod.Delete, $"kv?key={parsed.Escaped(key)}"));
+
+        var list = new Command("list", "List keys with their values; --json: with their versions") { prefix };
+        list.SetAction((parsed, cancellation) => ListAsync(options, parsed, parsed.Escaped(prefix), cancellation));
+        yield return list;
+
+        var watch = new Command("watch", "Print each change from now on, until Ctrl-C; --json: values in base64") { prefix };
+        watch.SetAction((parsed, cancellation) => WatchAsync(options, parsed, parsed.Escaped(prefix), cancellation));
+        yield return watch;
+
+        yield return options.Requesting(new("locks", "Show who has a lock, and who waits for it") { key }, parsed =>
+            (HttpMethod.Get, $"locks/{parsed.Escaped(key)}"));
+    }
+
+    private static async Task<byte[]> InputAsync(CancellationToken cancellation)
+    {
+        using var memory = new MemoryStream();
+        await using var input = Console.OpenStandardInput();
+        await input.CopyToAsync(memory, cancellation);
+        return memory.ToArray();
+    }
+
+    /// <summary>Prints all keys. Each value is read for itself, so another client may change one meanwhile.</summary>
+    private static async Task<int> ListAsync(
+        ServerOptions options, ParseResult parsed, string prefix, CancellationToken cancellation)
+    {
+        using var servers = options.ServersOf(parsed);
+        if (parsed.GetValue(options.AsJson))
+        {
+            return await servers.ShowAsync(parsed, HttpMethod.Get, $"kv?prefix={prefix}", cancellation: cancellation);
+        }
+
+        string? after = string.Empty;
+        while (after is not null)
+        {
+            var keys = new List<string>();
+            var exit = await servers.ShowAsync(
+                parsed, HttpMethod.Get, $"kv?prefix={prefix}&after={after}", cancellation: cancellation, show: answer =>
+                {
+                    keys.AddRange(answer.GetProperty("keys").EnumerateArray().Select(static key => TextIn(key, "key")));
+                    after = answer.GetProperty("truncated").GetBoolean() ? keys[^1] : null;
+                });
+            if (exit != ExitCode.Success)
+            {
+                return exit;
+            }
+
+            foreach (var key in keys)
+            {
+                using var answer = await servers.SendAsync(HttpMethod.Get, $"kv?key={key}", cancellation: cancellation);
+                if (answer.IsSuccessStatusCode)
+                {
+                    var value = InText(await answer.Content.ReadAsByteArrayAsync(cancellation));
+                    await parsed.Output().WriteLineAsync($"{key} = {value}");
+                }
+                else if (answer.StatusCode != HttpStatusCode.NotFound)
+                {
+                    return await FailedAsync(parsed, answer, cancellation);
+                }
+            }
+        }
+
+        return ExitCode.Success;
+    }
+
+    /// <summary>Prints changes as they come: server-sent events, whose parts are lines.</summary>
+    private static async Task<int> WatchAsync(
+        ServerOptions options, ParseResult parsed, string prefix, CancellationToken cancellation)
+    {
+        using var servers = options.ServersOf(parsed);
+        using var answer = await servers.SendAsync(HttpMethod.Get, $"watch?prefix={prefix}", cancellation: cancellation);
+        if (!answer.IsSuccessStatusCode)
+        {
+            return await FailedAsync(parsed, answer, cancellation);
+        }
+
+        var (output, error) = (parsed.Output(), parsed.Error());
+        try
+        {
+            using var events = new StreamReader(await answer.Content.ReadAsStreamAsync(cancellation));
+            var kind = string.Empty;
+            while (await events.ReadLineAsync(cancellation) is { } line)
+            {
+                if (line.StartsWith(Event, StringComparison.Ordinal))
+                {
+                    kind = line[Event.Length..];
+                }
+                else if (line.StartsWith(Data, StringComparison.Ordinal))
+                {
+                    using var change = JsonDocument.Parse(line[Data.Length..]);
+                    if (kind == "gone")
+                    {
+                        await error.WriteLineAsync(TextIn(change.RootElement, "reason"));
+                        return ExitCode.Failure;
+                    }
+
+                    await output.WriteLineAsync(
+                        parsed.GetValue(options.AsJson) ? line[Data.Length..]
+                        : kind == "delete" ? $"{TextIn(change.RootElement, "key")} deleted"
+                        : $"{TextIn(change.RootElement, "key")} = "
+                            + InText(change.RootElement.GetProperty("value").GetBytesFromBase64()));
+                    await output.FlushAsync(cancellation);
+                }
+            }
+        }
+        catch (OperationCanceledException)
+        {
+            // Ctrl-C is how a watch ends.
+            return ExitCode.Success;
+        }
+
+        await error.WriteLineAsync("the server ended the watch; changes from now on are missed until you watch again");
+        return ExitCode.Failure;
+    }
+
+    private static string TextIn(JsonElement element, string name) => element.GetProperty(name).GetString()!;
+
+    /// <summary>A value on a line of its own; one that is no text, or has several lines, by its length.</summary>
+    private static string InText(byte[] value)
+    {
+        try
+        {
+            var text = Strict.GetString(value);
+            return text.Any(char.IsControl) ? $"({value.Length} bytes)" : text;
+        }
+        catch (DecoderFallbackException)
+        {
+            return $"({value.Length} bytes)";
+        }
+    }
+
+    private static async Task<int> FailedAsync(ParseResult parsed, HttpResponseMessage answer, CancellationToken cancellation)
+    {
+        await parsed.Error().WriteAsync(await answer.Content.ReadAsStringAsync(cancellation));
+        return ExitCode.Failure;
+    }
+
+    /// <summary>Prints a value's bytes as they are.</summary>
+    private static async Task<int> CopyAsync(
+        ServerOptions options, ParseResult parsed, string path, CancellationToken cancellation)
+    {
+        using var servers = options.ServersOf(parsed);
+        using var answer = await servers.SendAsync(HttpMethod.Get, path, cancellation: cancellation);
+        if (!answer.IsSuccessStatusCode)
+        {
+            return await FailedAsync(parsed, answer, cancellation);
+        }
+
+        await using var output = Console.OpenStandardOutput();
+        await answer.Content.CopyToAsync(output, cancellation);
+        return ExitCode.Success;
+    }
+}

@@ -1,0 +1,52 @@
+using System.CommandLine;
+
+namespace Raft.Host.CommandLine;
+
+/// <summary><c>member</c> and <c>transfer</c>: who is in the group, and who leads it.</summary>
+internal static class MemberCommands
+{
+    public static IEnumerable<Command> Create(ServerOptions options)
+    {
+        var force = new Option<bool>("--force")
+        {
+            Description = "Even if nobody answers at the address, or if the remaining servers could commit nothing",
+        };
+        var previous = CommandParts.Number("--previous", "Only if the configuration of this index is in force", least: 0);
+        var id = new Argument<string>("id") { Description = "A server's id, such as n4" };
+        var address = new Argument<string>("address") { Description = "Where the others reach it, HOST:PORT" };
+        var isNonvoter = new Option<bool>("--nonvoter") { Description = "Without a vote" };
+        var member = new Command("member", "Show and change the members")
+        {
+            options.Requesting(new("list", "Show the members"), List),
+            options.Requesting(new("add", "Add a server that runs") { id, address, isNonvoter, previous, force }, parsed => (
+                HttpMethod.Put,
+                $"members/{parsed.Escaped(id)}?address={parsed.Escaped(address)}"
+                    + (parsed.GetValue(isNonvoter) ? "&suffrage=nonvoter" : string.Empty) + Conditions(parsed))),
+            options.Requesting(new("remove", "Remove a server") { id, previous, force }, parsed =>
+                (HttpMethod.Delete, $"members/{parsed.Escaped(id)}?{Conditions(parsed)}")),
+            options.Requesting(new("promote", "Give a server a vote") { id, previous }, parsed =>
+                (HttpMethod.Post, $"members/{parsed.Escaped(id)}/promote?{Conditions(parsed)}")),
+            options.Requesting(new("demote", "Take a server's vote") { id, previous, force }, parsed =>
+                (HttpMethod.Post, $"members/{parsed.Escaped(id)}/demote?{Conditions(parsed)}")),
+            Transfer(options),
+        };
+        return [options.Requesting(member, List), Transfer(options)];
+
+        static (HttpMethod, string) List(ParseResult parsed) => (HttpMethod.Get, "members");
+
+        string Conditions(ParseResult parsed) =>
+            (parsed.GetValue(previous) is { } index ? $"&previous={index}" : string.Empty)
+            + (parsed.GetValue(force) ? "&force=true" : string.Empty);
+    }
+
+    private static Command Transfer(ServerOptions options)
+    {
+        var successor = new Argument<string?>("id")
+        {
+            Description = "To whom; without it, the most advanced follower",
+            Arity = ArgumentArity.ZeroOrOne,
+        };
+        return options.Requesting(new("transfer", "Hand leadership over") { successor }, parsed =>
+            (HttpMethod.Post, parsed.GetValue(successor) is { } to ? $"leader?to={Uri.EscapeDataString(to)}" : "leader"));
+    }
+}

@@ -1,0 +1,73 @@
+using System.CommandLine;
+using System.IO.Compression;
+
+namespace Raft.Host.CommandLine;
+
+/// <summary><c>log</c>, <c>settings</c>, <c>bundle</c> and <c>entry</c>: finds out what is wrong, and mends it.</summary>
+internal static class SupportCommands
+{
+    private static readonly (string Name, string Path)[] Parts =
+    [
+        ("status.json", "status"), ("members.json", "members"), ("health.json", "health"), ("history.json", "dashboard"),
+        ("metrics.txt", "/metrics"), ("log.txt", "/log"), ("settings.txt", "/settings"),
+    ];
+
+    public static IEnumerable<Command> Create(ServerOptions options)
+    {
+        var level = new Option<string?>("--level") { Description = "Write from now on what is at least as important" };
+        level.AcceptOnlyFromAmong("debug", "info", "warning", "error");
+        yield return options.Requesting(
+            new("log", "Print the last lines of a server's log, or set its level") { level }, parsed =>
+                parsed.GetValue(level) is { } wanted ? (HttpMethod.Put, $"/log?level={wanted}") : (HttpMethod.Get, "/log"));
+        yield return options.Requesting(
+            new("settings", "Print a server's settings, without those that are secret"), static _ =>
+                (HttpMethod.Get, "/settings"));
+
+        var file = new Argument<string>("file") { Description = "A new zip file" };
+        var bundle = new Command(
+            "bundle", "Collect state, log, settings and metrics of each --url in a file, for a bug report; no keys and values")
+        {
+            file,
+        };
+        bundle.SetAction((parsed, cancellation) => BundleAsync(options, parsed, parsed.GetRequiredValue(file), cancellation));
+        yield return bundle;
+
+        var index = new Argument<long>("index") { Description = "Its index, as status names it" };
+        var term = new Argument<long>("term") { Description = "Its term" };
+        yield return new Command("entry", "Repair a group whose state machines cannot apply a command")
+        {
+            options.Requesting(new("skip", "Have the group skip that command") { index, term }, parsed =>
+                (HttpMethod.Post, $"entries/{parsed.GetValue(index)}/skip?term={parsed.GetValue(term)}")),
+        };
+    }
+
+    private static async Task<int> BundleAsync(
+        ServerOptions options, ParseResult parsed, string file, CancellationToken cancellation)
+    {
+        var urls = options.UrlsOf(parsed);
+        await using var written = new FileStream(file, FileMode.CreateNew);
+        await using var bundle = new ZipArchive(written, ZipArchiveMode.Create);
+        foreach (var url in urls)
+        {
+            using var server = new Servers([url]);
+            foreach (var (name, path) in Parts)
+            {
+                await using var part = await bundle.CreateEntry($"{url.Host}-{url.Port}/{name}").OpenAsync(cancellation);
+                await using var text = new StreamWriter(part);
+                try
+                {
+                    using var answer = await server.SendAsync(HttpMethod.Get, path, cancellation: cancellation);
+                    await text.WriteAsync(await answer.Content.ReadAsStringAsync(cancellation));
+                }
+                catch (HttpRequestException silence)
+                {
+                    // That a server is down belongs into the report.
+                    await text.WriteLineAsync(silence.Message);
+                }
+            }
+        }
+
+        await parsed.Output().WriteLineAsync($"{file}: {urls.Length} servers");
+        return ExitCode.Success;
+    }
+}
