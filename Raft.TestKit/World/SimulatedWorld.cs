@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Akka.Actor.Setup;
+using Akka.Configuration;
 using Akka.Dispatch;
 using Akka.Event;
 using Raft.Actors.Node;
@@ -36,12 +37,14 @@ internal sealed class SimulatedWorld
     /// <param name="seed">Every choice is drawn from it.</param>
     /// <param name="trace">Takes what happens.</param>
     /// <param name="types">The types of the users' commands, queries and answers, as <c>raft.types</c> lists them.</param>
-    public SimulatedWorld(ulong seed, Trace trace, IEnumerable<Type>? types = null)
+    /// <param name="config">Further settings of the actor system, such as a test's own plugins.</param>
+    public SimulatedWorld(ulong seed, Trace trace, IEnumerable<Type>? types = null, Config? config = null)
     {
         Seed = seed;
         Trace = trace;
         _random = SeededRandom.Stream(seed, "schedule");
-        var bootstrap = BootstrapSetup.Create().WithConfig(WorldConfiguration.With(types ?? []));
+        var common = WorldConfiguration.With(types ?? []);
+        var bootstrap = BootstrapSetup.Create().WithConfig(config?.WithFallback(common) ?? common);
         var outer = _current;
         _current = this;
         try

@@ -1,5 +1,7 @@
 using Raft.Actors.Client;
 using Raft.Actors.Protocol;
+using Raft.Actors.Serialization;
+using Raft.Actors.Snapshots;
 using Raft.Tests.Infrastructure;
 using Xunit;
 using Xunit.Abstractions;
@@ -7,7 +9,7 @@ using Xunit.Abstractions;
 namespace Raft.Tests.Client;
 
 /// <summary>A client of a real group whose leaders come and go.</summary>
-public sealed class ClientClusterTests(ITestOutputHelper output) : ClusterTest(output)
+public sealed class ClientClusterTests(ITestOutputHelper output) : ClusterTest(output, TestTime.Real)
 {
     [Fact]
     public async Task Every_command_is_applied_once_while_leaders_are_killed()
@@ -46,6 +48,30 @@ public sealed class ClientClusterTests(ITestOutputHelper output) : ClusterTest(o
         var refused = await Assert.ThrowsAsync<RaftRequestException>(() => client.ApplyAsync(new byte[200_000]));
         Assert.Equal(Outcome.NotDone, refused.Outcome);
         Assert.IsType<TooLarge>(refused.Failure);
+    }
+
+    [Fact]
+    public async Task A_client_restores_from_a_stream()
+    {
+        StartCluster(3);
+        await Leader();
+        var lines = Enumerable.Range(0, 3000).Select(static i => $"one of many lines that are cut into pieces: {i}").ToArray();
+        var content = SnapshotFrames.Write([], [], lines.Select(static line => (ReadOnlyMemory<byte>)Bytes(line)))
+            .SelectMany(static piece => piece.ToArray())
+            .ToArray();
+        Assert.InRange(content.Length, 2 * 64 * 1024, 4 * 64 * 1024);
+
+        var restored = await StartClient().RestoreSnapshotAsync(new MemoryStream(content), content.Length, Crc32C.Of(content));
+
+        Assert.Equal(content.Length, restored.Size);
+        await Eventually(async () =>
+        {
+            foreach (var server in Servers)
+            {
+                var state = await Ask<ReadResult>(server, new Read(Bytes(""), ReadConsistency.Stale));
+                Assert.Equal(lines, Text(state.Result).Split(','));
+            }
+        });
     }
 
     private RaftClient StartClient()

@@ -8,7 +8,7 @@ using Xunit.Abstractions;
 namespace Raft.Tests.Cluster;
 
 /// <summary>Every request gets one answer, and it is true, whatever happens to the node while thousands are in flight.</summary>
-public sealed class AnswerTests(ITestOutputHelper output) : ClusterTest(output)
+public sealed class AnswerTests(ITestOutputHelper output) : ClusterTest(output, TestTime.Real)
 {
     private const int Flood = 3000;
 

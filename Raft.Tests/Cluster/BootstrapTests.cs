@@ -36,7 +36,8 @@ public sealed class BootstrapTests(ITestOutputHelper output) : MembershipTest(ou
         }
 
         // The group may have begun through another of them before a server reads its own request.
-        var answers = await Task.WhenAll(Servers.Select(server => Ask<object>(server, new Bootstrap(ConfigurationOf(3)))));
+        var inquiries = Servers.Select(server => Send(server, string.Empty, new Bootstrap(ConfigurationOf(3)))).ToArray();
+        var answers = await Task.WhenAll(inquiries.Select(AnswerTo));
         Assert.Contains(answers, static answer => answer is ConfigurationChanged { Index: 1 });
         Assert.All(
             answers.Where(static answer => answer is not ConfigurationChanged),

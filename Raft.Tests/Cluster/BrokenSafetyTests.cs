@@ -44,9 +44,9 @@ public sealed class BrokenSafetyTests(ITestOutputHelper output) : ClusterTest(ou
         server = StartServer(server.Settings);
         await StaysOut(server, reason);
         var silent = CreateTestProbe();
-        TellNode(server, new RequestVote(await HeaderTo(server, Id(7), 99), 99, 99, LeadershipTransfer: true), silent.Ref);
+        TellNode(server, new RequestVote(await HeaderTo(server, Id(7), 99), 99, 99, LeadershipTransfer: true), silent);
         await StaysOut(server, reason);
-        await silent.ExpectNoMsgAsync(TimeSpan.Zero);
+        Assert.Empty(silent.Messages);
 
         await StopAsync(server);
         await Append(server, new SafetyRestored());
@@ -95,7 +95,7 @@ public sealed class BrokenSafetyTests(ITestOutputHelper output) : ClusterTest(ou
             await Eventually(async () => Assert.Equal(default, (await StatusOf(server)).LeaderId));
         }
 
-        TellNode(server, message, CreateTestProbe().Ref);
+        TellNode(server, message, CreateTestProbe());
     }
 
     private Task StaysOut(TestServer server, string reason) => Eventually(async () =>
@@ -112,7 +112,7 @@ public sealed class BrokenSafetyTests(ITestOutputHelper output) : ClusterTest(ou
     {
         var seed = Sys.ActorOf(Props.Create(() =>
             new JournalSeed(server.Settings.PersistenceId, server.Settings.Journal.Plugin)));
-        await seed.Ask<JournalSeed.Done>(events, Patience);
+        await AskActor<JournalSeed.Done>(seed, events);
         Sys.Stop(seed);
     }
 }

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Akka.Event;
 using Raft.Actors.Model;
 using Raft.Actors.Protocol;
 using Raft.Actors.Serialization;
@@ -91,10 +92,11 @@ public sealed class CommandVersionTests(ITestOutputHelper output) : MembershipTe
         await Apply(await Leader(), "a");
         await EveryoneApplied("a v1");
         var back = Other(await Leader());
-        await CreateEventFilter(Sys)
-            .Error(contains: "applies nothing and serves nobody: the group's commands are of version 1, "
-                + "and this server's state machine supports version 0")
-            .ExpectOneAsync(() => RestartAs(NumberOf(back.Id), software: 0));
+        await Logs<Error>(
+            1,
+            "applies nothing and serves nobody: the group's commands are of version 1, "
+                + "and this server's state machine supports version 0",
+            () => RestartAs(NumberOf(back.Id), software: 0));
         back = this[NumberOf(back.Id)];
         var leader = await LeaderAmong([.. Servers.Where(server => server != back)]);
         await Apply(leader, "b");

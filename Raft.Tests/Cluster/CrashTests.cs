@@ -7,7 +7,7 @@ namespace Raft.Tests.Cluster;
 /// <summary>
 /// Servers that crash and come back under load, at whatever moment: what was acknowledged is there, once, in one order.
 /// </summary>
-public sealed class CrashTests(ITestOutputHelper output) : ClusterTest(output)
+public sealed class CrashTests(ITestOutputHelper output) : ClusterTest(output, TestTime.Real)
 {
     [Fact]
     public async Task Each_server_killed_in_turn_under_load_loses_nothing_acknowledged()
@@ -88,9 +88,7 @@ public sealed class CrashTests(ITestOutputHelper output) : ClusterTest(output)
 
     private async Task Restart(TestServer server)
     {
-        var probe = CreateTestProbe();
-        await probe.WatchAsync(server.Supervisor);
-        await probe.ExpectTerminatedAsync(server.Supervisor, Patience);
+        await EndOf(server.Supervisor);
         server.SetGone();
         StartServer(server.Settings);
     }

@@ -38,11 +38,11 @@ public sealed partial class ElectionTests(ITestOutputHelper output) : ClusterTes
             TellNode(
                 voter,
                 new RequestVote(await HeaderTo(voter, other.Id, term + 10), 1000, term + 9, LeadershipTransfer: false),
-                probe.Ref);
-            var vote = await probe.ExpectMsgAsync<VoteResponse>(Patience);
+                probe);
+            var vote = await probe.ExpectMsgAsync<VoteResponse>();
             Assert.Equal((false, term), (vote.Granted, vote.Header.Term));
-            TellNode(voter, new RequestPreVote(await HeaderTo(voter, other.Id, term + 10), 1000, term + 9), probe.Ref);
-            Assert.False((await probe.ExpectMsgAsync<PreVoteResponse>(Patience)).Granted);
+            TellNode(voter, new RequestPreVote(await HeaderTo(voter, other.Id, term + 10), 1000, term + 9), probe);
+            Assert.False((await probe.ExpectMsgAsync<PreVoteResponse>()).Granted);
             Assert.Equal(term, (await StatusOf(voter)).Term);
         }
 
@@ -66,7 +66,7 @@ public sealed partial class ElectionTests(ITestOutputHelper output) : ClusterTes
         TellNode(
             follower,
             new RequestVote(await HeaderTo(follower, third.Id, term + 5), 0, 0, LeadershipTransfer: false),
-            CreateTestProbe().Ref);
+            CreateTestProbe());
         await Eventually(async () => Assert.True((await StatusOf(follower)).Term >= term + 5));
         Network.Heal();
         await Eventually(async () =>
@@ -98,10 +98,10 @@ public sealed partial class ElectionTests(ITestOutputHelper output) : ClusterTes
         Network.Drop(static message => message is RequestPreVote { Header.From.Value: not "n1" });
         var leader = await LeaderAmong(this[1]);
         await EveryoneApplied();
-        var started = Environment.TickCount64;
+        var started = Now;
         await Apply(leader, "a");
         await EveryoneApplied("a");
-        Assert.True(Environment.TickCount64 - started < _heartbeatTimeout.TotalMilliseconds / 2);
+        Assert.True(Now - started < _heartbeatTimeout / 2);
         var index = (await StatusOf(leader)).CommitIndex;
         foreach (var server in Servers)
         {

@@ -15,7 +15,7 @@ namespace Raft.Tests.Cluster;
 /// starved. Nothing runs beside it: it measures what the process holds.
 /// </summary>
 [Collection(ProcessGroup.Name)]
-public sealed class FloodTests(ITestOutputHelper output) : ClusterTest(output)
+public sealed class FloodTests(ITestOutputHelper output) : ClusterTest(output, TestTime.Real)
 {
     private const int Commands = 100_000;
 
@@ -55,14 +55,14 @@ public sealed class FloodTests(ITestOutputHelper output) : ClusterTest(output)
             Assert.Equal(Commands, counting.Values.Sum());
             return Task.CompletedTask;
         });
-        Output?.WriteLine(
+        Output.WriteLine(
             $"{string.Join(", ", counting.Select(static pair => $"{pair.Key.Name} {pair.Value}"))}; the other had "
                 + $"{taken.Refused} of {taken.Refused + 50} refused");
         Assert.Equal([nameof(Applied), nameof(Overloaded)], counting.Keys.Select(static type => type.Name).Order());
         Assert.True(taken.Refused <= 5, $"{taken.Refused} refused");
 
         await watching.CancelAsync();
-        Output?.WriteLine(
+        Output.WriteLine(
             $"at most {most} messages waited; the followers did not hear their leader for "
                 + $"{(await longest).TotalMilliseconds:0} ms at most");
         Assert.InRange(most, 1, 16384 + 1000);

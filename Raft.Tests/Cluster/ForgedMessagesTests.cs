@@ -1,4 +1,3 @@
-using System.Text.RegularExpressions;
 using Akka.Event;
 using Raft.Actors.Model;
 using Raft.Actors.Protocol;
@@ -12,7 +11,7 @@ namespace Raft.Tests.Cluster;
 /// Messages in a member's name from somebody who is none, over a network that proves nobody's name. He knows the group's
 /// identity, its journals and its term, but not the names of the actors that wait for answers.
 /// </summary>
-public sealed partial class ForgedMessagesTests(ITestOutputHelper output) : ScenarioTest(output)
+public sealed class ForgedMessagesTests(ITestOutputHelper output) : ScenarioTest(output)
 {
     private const string TheLeader = "the leader";
     private const string Member = "another member";
@@ -67,8 +66,8 @@ public sealed partial class ForgedMessagesTests(ITestOutputHelper output) : Scen
         {
             foreach (var message in AllOf(header, before, leads: name == TheLeader))
             {
-                TellNode(receiver, message, forger.Ref);
-                receiver.Supervisor.Tell(message, forger.Ref);
+                TellNode(receiver, message, forger);
+                receiver.Supervisor.Tell(message, forger);
             }
 
             var after = await StatusOf(receiver);
@@ -94,7 +93,7 @@ public sealed partial class ForgedMessagesTests(ITestOutputHelper output) : Scen
         var alone = StartServer(SettingsOf(1, 3));
         var asked = ProbeAs(2);
         await Next<RequestPreVote>(asked);
-        await CreateEventFilter(Sys).Warning(pattern: Unasked()).ExpectAsync(2, async () =>
+        await Logs<Warning>(2, "asked nobody to answer there", async () =>
         {
             for (var round = 0; round < 50; round++)
             {
@@ -193,7 +192,7 @@ public sealed partial class ForgedMessagesTests(ITestOutputHelper output) : Scen
         var before = await StatusOf(server);
         await WithoutRestarts(async () =>
         {
-            await CreateEventFilter(Sys).Warning(contains: "refused AppendEntries").ExpectOneAsync(() =>
+            await Logs<Warning>(1, "refused AppendEntries", () =>
             {
                 foreach (var message in Senseless(header))
                 {
@@ -210,14 +209,10 @@ public sealed partial class ForgedMessagesTests(ITestOutputHelper output) : Scen
     private async Task WithoutRestarts(Func<Task> action)
     {
         var warnings = CreateTestProbe();
-        Sys.EventStream.Subscribe(warnings.Ref, typeof(Warning));
+        Sys.EventStream.Subscribe(warnings, typeof(Warning));
         await action();
-        Sys.EventStream.Unsubscribe(warnings.Ref);
-        while (warnings.HasMessages)
-        {
-            Assert.DoesNotContain(
-                "starts again in", (await warnings.ExpectMsgAsync<Warning>()).ToString(), StringComparison.Ordinal);
-        }
+        Sys.EventStream.Unsubscribe(warnings);
+        Assert.DoesNotContain(warnings.Messages, static line => $"{line}".Contains("starts again in", StringComparison.Ordinal));
     }
 
     private async Task<(long LastLogIndex, long Term, ServerId LeaderId)> Where(TestServer server)
@@ -290,7 +285,4 @@ public sealed partial class ForgedMessagesTests(ITestOutputHelper output) : Scen
             }
         }
     }
-
-    [GeneratedRegex("asked nobody to answer there")]
-    private static partial Regex Unasked();
 }

@@ -14,7 +14,7 @@ namespace Raft.Tests.Cluster;
 /// What a leader takes in, what it refuses and what it lets wait. The state machine is held by a gate, so that commands
 /// are committed and stay in flight until the test says so.
 /// </summary>
-public sealed class IntakeTests(ITestOutputHelper output) : ClusterTest(output)
+public sealed class IntakeTests(ITestOutputHelper output) : ClusterTest(output, TestTime.Real)
 {
     private readonly Gate _gate = new();
     private readonly ConcurrentQueue<(string Extensions, long Timestamp)> _seen = new();

@@ -77,7 +77,7 @@ public sealed class JournalFaultTests(ITestOutputHelper output) : ClusterTest(ou
         TellNode(
             server,
             new RequestVote(new PeerHeader(ProtocolVersion.Current, "test", Id(2), Id(1), 50), 1, 1, LeadershipTransfer: false),
-            voter.Ref);
+            voter);
 
         // The write of the vote is on its way; when it has been there for too long, the server knows.
         var preVotes = CreateTestProbe();
@@ -86,8 +86,8 @@ public sealed class JournalFaultTests(ITestOutputHelper output) : ClusterTest(ou
             TellNode(
                 server,
                 new RequestPreVote(new PeerHeader(ProtocolVersion.Current, "test", Id(2), Id(1), 1000), 1, 1),
-                preVotes.Ref);
-            Assert.False((await preVotes.ExpectMsgAsync<PreVoteResponse>(Patience)).Granted);
+                preVotes);
+            Assert.False((await preVotes.ExpectMsgAsync<PreVoteResponse>()).Granted);
         });
         Network.Records = static message => message is RequestPreVote or RequestVote;
         var asked = 0;
@@ -98,10 +98,10 @@ public sealed class JournalFaultTests(ITestOutputHelper output) : ClusterTest(ou
             Assert.True(++asked > 10);
         });
         Assert.Empty(Network.Delivered);
-        Assert.False(voter.HasMessages);
+        Assert.Empty(voter.Messages);
 
         server.Journal.Heal();
-        Assert.True((await voter.ExpectMsgAsync<VoteResponse>(Patience)).Granted);
+        Assert.True((await voter.ExpectMsgAsync<VoteResponse>()).Granted);
         await Eventually(() =>
         {
             Assert.NotEmpty(Network.Delivered);

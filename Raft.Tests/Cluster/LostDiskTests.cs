@@ -1,4 +1,4 @@
-using System.Text.RegularExpressions;
+using Akka.Event;
 using Raft.Actors.Model;
 using Raft.Actors.Protocol;
 using Raft.Actors.Settings;
@@ -78,8 +78,7 @@ public sealed class LostDiskTests(ITestOutputHelper output) : MembershipTest(out
         var left = Other(leader);
         await StopAsync(leader);
         StartServer(WithEmptyDisk(leader.Settings));
-        await CreateEventFilter(Sys).Warning(contains: $"{left.Id} does not count what {leader.Id} says")
-            .ExpectAsync(1, Patience, () => Task.CompletedTask);
+        await Logs<Warning>(1, $"{left.Id} does not count what {leader.Id} says", () => Task.CompletedTask);
         Assert.Equal((RaftRole.PreCandidate, 3), ((await StatusOf(left)).Role, (await StatusOf(left)).LastLogIndex));
         Assert.Equal(0, (await StatusOf(this[NumberOf(leader.Id)])).LastLogIndex);
     }
@@ -98,7 +97,7 @@ public sealed class LostDiskTests(ITestOutputHelper output) : MembershipTest(out
         Network.Drop(message => message is AppendEntries { Entries.IsEmpty: false } && message.Header.To == behind.Id);
         await Apply(leader, "acknowledged");
         await StopAsync(lost);
-        await CreateEventFilter(Sys).Error(pattern: new Regex("has lost its journal")).ExpectAsync(1, Patience, async () =>
+        await Logs<Error>(1, "has lost its journal", async () =>
         {
             lost = StartServer(WithEmptyDisk(lost.Settings));
             await Eventually(
@@ -197,8 +196,10 @@ public sealed class LostDiskTests(ITestOutputHelper output) : MembershipTest(out
         // It is told when its list is changed back, while it has a journal to tell by. (Groups that grew under older versions
         // have such lists.)
         await StopAsync(this[1]);
-        await CreateEventFilter(Sys).Warning(contains: "if it lost its disk, it would begin another group by itself")
-            .ExpectOneAsync(() => Task.FromResult(StartServer(SettingsOf(1, 1))));
+        await Logs<Warning>(
+            1,
+            "if it lost its disk, it would begin another group by itself",
+            () => Task.FromResult(StartServer(SettingsOf(1, 1))));
 
         // With its disk lost it asks the other one, which has the group.
         await StopAsync(this[1]);
@@ -220,8 +221,7 @@ public sealed class LostDiskTests(ITestOutputHelper output) : MembershipTest(out
         }
 
         // Said by both whose list it is, n1 and n2; the others have none.
-        var warning = CreateEventFilter(Sys).Warning(contains: "raft.servers lists the voters n1, n2, but the group has n3, n4");
-        await warning.ExpectAsync(2, Patience, async () =>
+        await Logs<Warning>(2, "raft.servers lists the voters n1, n2, but the group has n3, n4", async () =>
         {
             await Change(new DemoteVoter(Id(1)));
             await Change(new DemoteVoter(Id(2)));

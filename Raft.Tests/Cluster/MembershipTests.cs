@@ -1,3 +1,4 @@
+using Akka.Event;
 using Raft.Actors.Protocol;
 using Raft.Actors.Settings;
 using Raft.Tests.Infrastructure;
@@ -34,8 +35,8 @@ public sealed class MembershipTests(ITestOutputHelper output) : MembershipTest(o
         var leader = await Leader();
         var removed = Other(leader);
         var term = (await StatusOf(leader)).Term;
-        await CreateEventFilter(Sys).Warning(contains: $"/{removed.Id} was removed from its group by entry ")
-            .ExpectOneAsync(() => Change(new RemoveServer(removed.Id)));
+        await Logs<Warning>(
+            1, $"/{removed.Id} was removed from its group by entry ", () => Change(new RemoveServer(removed.Id)));
         await EveryoneKnows(string.Join(' ', Servers.Where(server => server != removed).Select(static server => server.Id)));
         await Eventually(async () => Assert.True((await StatusOf(removed)).LeaderId.IsNone));
         await Eventually(

@@ -1,5 +1,4 @@
 using Akka.Actor;
-using Akka.TestKit;
 using Raft.Actors.Model;
 using Raft.Actors.Observation;
 using Raft.Actors.Protocol;
@@ -30,17 +29,17 @@ public sealed class ObserverTests(ITestOutputHelper output) : MembershipTest(out
         var server = StartEmpty(1);
         var (early, state) = await Observer(server, ObservationKinds.All);
         Assert.Equal((RaftRole.Recovering, 0L, true), (state.Role, state.Term, state.LeaderId.IsNone));
-        await early.FishForMessageAsync<RoleChanged>(static seen => seen is { Role: RaftRole.Follower, Term: 0 }, Patience);
+        await early.FishForMessageAsync<RoleChanged>(static seen => seen is { Role: RaftRole.Follower, Term: 0 });
         await Ask<ConfigurationChanged>(server, new Bootstrap(ConfigurationOf(1)));
 
-        var configuration = await early.FishForMessageAsync<MembershipChanged>(static _ => true, Patience);
+        var configuration = await early.FishForMessageAsync<MembershipChanged>(static _ => true);
         Assert.Equal((1L, false), (configuration.Index, configuration.IsCommitted));
-        var leader = await early.FishForMessageAsync<LeaderChanged>(static seen => !seen.LeaderId.IsNone, Patience);
+        var leader = await early.FishForMessageAsync<LeaderChanged>(static seen => !seen.LeaderId.IsNone);
         Assert.Equal(
             (Id(1), AddressOf(1), "test", Id(1)), (leader.LeaderId, leader.LeaderAddress!, leader.Group, leader.ServerId));
         Assert.Equal(
-            new RoleChanged("test", Id(1), RaftRole.Leader, leader.Term), await early.ExpectMsgAsync<RoleChanged>(Patience));
-        Assert.True((await early.ExpectMsgAsync<MembershipChanged>(Patience)).IsCommitted);
+            new RoleChanged("test", Id(1), RaftRole.Leader, leader.Term), await early.ExpectMsgAsync<RoleChanged>());
+        Assert.True((await early.ExpectMsgAsync<MembershipChanged>()).IsCommitted);
 
         var (_, late) = await Observer(server, ObservationKinds.All);
         Assert.Equal(
@@ -57,14 +56,14 @@ public sealed class ObserverTests(ITestOutputHelper output) : MembershipTest(out
         var (probe, state) = await Observer(leader, ObservationKinds.Heartbeats);
         Assert.Empty(state.Silent);
         Network.Cut(leader.Id, cut.Id);
-        var failed = await probe.ExpectMsgAsync<HeartbeatFailed>(Patience);
+        var failed = await probe.ExpectMsgAsync<HeartbeatFailed>();
         Assert.Equal(cut.Id, failed.Follower);
         Assert.True(failed.SilentFor > leader.Settings.HeartbeatTimeout);
 
         var (_, late) = await Observer(leader, ObservationKinds.None);
         Assert.Equal(cut.Id, Assert.Single(late.Silent));
         Network.Heal();
-        Assert.Equal(cut.Id, (await probe.ExpectMsgAsync<HeartbeatResumed>(Patience)).Follower);
+        Assert.Equal(cut.Id, (await probe.ExpectMsgAsync<HeartbeatResumed>()).Follower);
     }
 
     [Fact]
@@ -75,21 +74,20 @@ public sealed class ObserverTests(ITestOutputHelper output) : MembershipTest(out
         await Apply(leader, "a");
         var (sender, _) = await Observer(leader, ObservationKinds.Snapshots | ObservationKinds.Membership);
         await Ask<SnapshotTaken>(leader, new TakeSnapshot());
-        Assert.Equal(SnapshotActivity.Taking, (await sender.ExpectMsgAsync<SnapshotProgress>(Patience)).Activity);
-        var taken = await sender.ExpectMsgAsync<SnapshotProgress>(Patience);
+        Assert.Equal(SnapshotActivity.Taking, (await sender.ExpectMsgAsync<SnapshotProgress>()).Activity);
+        var taken = await sender.ExpectMsgAsync<SnapshotProgress>();
         Assert.Equal((SnapshotActivity.Taken, true), (taken.Activity, taken.Bytes > 0 && taken.BytesDone == taken.Bytes));
 
         // The log begins behind the snapshot: who joins is sent it.
         var (receiver, _) = await Observer(StartEmpty(2), ObservationKinds.Snapshots);
         await Change(new AddNonvoter(Id(2), AddressOf(2)));
-        var members = (await sender.ExpectMsgAsync<MembershipChanged>(Patience)).Configuration.Servers
+        var members = (await sender.ExpectMsgAsync<MembershipChanged>()).Configuration.Servers
             .Select(static member => member.Suffrage == Suffrage.Voter ? $"{member.Id}" : $"{member.Id} (nonvoter)");
         Assert.Equal("n1, n2 (nonvoter)", string.Join(", ", members));
-        var receiving = await receiver.ExpectMsgAsync<SnapshotProgress>(Patience);
+        var receiving = await receiver.ExpectMsgAsync<SnapshotProgress>();
         Assert.Equal((SnapshotActivity.Receiving, Id(1), taken.Index), (receiving.Activity, receiving.Peer, receiving.Index));
-        Assert.Equal(SnapshotActivity.Installed, (await receiver.ExpectMsgAsync<SnapshotProgress>(Patience)).Activity);
-        var sent = (SnapshotProgress)await sender.FishForMessageAsync(
-            static seen => seen is SnapshotProgress { Activity: SnapshotActivity.Sent }, Patience);
+        Assert.Equal(SnapshotActivity.Installed, (await receiver.ExpectMsgAsync<SnapshotProgress>()).Activity);
+        var sent = await sender.FishForMessageAsync<SnapshotProgress>(static seen => seen.Activity == SnapshotActivity.Sent);
         Assert.Equal((Id(2), taken.Index), (sent.Peer, sent.Index));
     }
 
@@ -101,10 +99,10 @@ public sealed class ObserverTests(ITestOutputHelper output) : MembershipTest(out
         var (probe, _) = await Observer(server, ObservationKinds.Roles | ObservationKinds.Leaders);
         server.Journal.Break(JournalFault.Fail);
         Assert.IsType<StorageFailed>(await Ask<object>(server, new Apply(Bytes("a"))));
-        Assert.True((await probe.ExpectMsgAsync<LeaderChanged>(Patience)).LeaderId.IsNone);
-        Assert.Equal(RaftRole.Recovering, (await probe.ExpectMsgAsync<RoleChanged>(Patience)).Role);
+        Assert.True((await probe.ExpectMsgAsync<LeaderChanged>()).LeaderId.IsNone);
+        Assert.Equal(RaftRole.Recovering, (await probe.ExpectMsgAsync<RoleChanged>()).Role);
         server.Journal.Heal();
-        await probe.FishForMessageAsync<RoleChanged>(static seen => seen.Role == RaftRole.Leader, Patience);
+        await probe.FishForMessageAsync<RoleChanged>(static seen => seen.Role == RaftRole.Leader);
     }
 
     [Fact]
@@ -113,29 +111,30 @@ public sealed class ObserverTests(ITestOutputHelper output) : MembershipTest(out
         StartCluster(1);
         var server = await Leader();
         var (first, _) = await Observer(server, ObservationKinds.All);
-        var (second, _) = await Observer(server, ObservationKinds.All);
+        var second = Sys.ActorOf(Props.Empty);
+        server.Supervisor.Tell(new Observe(second));
         var third = CreateTestProbe();
         server.Supervisor.Tell(new Observe(third));
         Assert.Contains(
-            "raft.max-observers", (await third.ExpectMsgAsync<ObservationRefused>(Patience)).Reason, StringComparison.Ordinal);
+            "raft.max-observers", (await third.ExpectMsgAsync<ObservationRefused>()).Reason, StringComparison.Ordinal);
 
         // One that asks again is not counted twice, and is told the present state again.
         server.Supervisor.Tell(new Observe(first, ObservationKinds.None));
-        await first.ExpectMsgAsync<ObservedState>(Patience);
+        await first.ExpectMsgAsync<ObservedState>();
         server.Supervisor.Tell(new StopObserving(first));
         server.Supervisor.Tell(new Observe(third));
-        await third.ExpectMsgAsync<ObservedState>(Patience);
+        await third.ExpectMsgAsync<ObservedState>();
 
         var fourth = CreateTestProbe();
         Sys.Stop(second);
         await Eventually(async () =>
         {
             server.Supervisor.Tell(new Observe(fourth));
-            Assert.IsType<ObservedState>(await fourth.ReceiveOneAsync(TimeSpan.FromSeconds(1)));
+            await fourth.ExpectMsgAsync<ObservedState>();
         });
-        await server.Supervisor.Ask<object>(new Shutdown(), Patience);
-        await fourth.FishForMessageAsync<RoleChanged>(static seen => seen.Role == RaftRole.Recovering, Patience);
-        await first.ExpectNoMsgAsync(TimeSpan.Zero);
+        await Ask<object>(server, new Shutdown());
+        await fourth.FishForMessageAsync<RoleChanged>(static seen => seen.Role == RaftRole.Recovering);
+        Assert.Empty(first.Messages);
     }
 
     [Fact]
@@ -151,10 +150,10 @@ public sealed class ObserverTests(ITestOutputHelper output) : MembershipTest(out
         Assert.Equal(0, list.Count);
     }
 
-    private async Task<(TestProbe Probe, ObservedState State)> Observer(TestServer server, ObservationKinds kinds)
+    private async Task<(Probe Probe, ObservedState State)> Observer(TestServer server, ObservationKinds kinds)
     {
         var probe = CreateTestProbe();
         server.Supervisor.Tell(new Observe(probe, kinds));
-        return (probe, await probe.ExpectMsgAsync<ObservedState>(Patience));
+        return (probe, await probe.ExpectMsgAsync<ObservedState>());
     }
 }

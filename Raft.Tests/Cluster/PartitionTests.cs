@@ -6,7 +6,7 @@ using Xunit.Abstractions;
 namespace Raft.Tests.Cluster;
 
 /// <summary>What a cut network does to a group, and that mending it is all that is ever needed.</summary>
-public sealed class PartitionTests(ITestOutputHelper output) : ClusterTest(output)
+public sealed class PartitionTests(ITestOutputHelper output) : ClusterTest(output, TestTime.Real)
 {
     [Fact]
     public async Task Each_server_isolated_in_turn_costs_no_acknowledged_command()

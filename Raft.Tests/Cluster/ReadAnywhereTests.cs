@@ -56,8 +56,8 @@ public sealed class ReadAnywhereTests(ITestOutputHelper output) : ClusterTest(ou
         await EveryoneApplied("a");
         var follower = Servers.First(server => server != leader);
         Network.Records = static message => message is RequestReadIndex;
-        var answers = await Task.WhenAll(
-            Enumerable.Range(0, 5000).Select(_ => Ask<ReadResult>(follower, new Read(Bytes("all"), ReadConsistency.Follower))));
+        var answers = await AskAtOnce<ReadResult>(
+            follower, Enumerable.Repeat(new Read(Bytes("all"), ReadConsistency.Follower), 5000));
         Assert.All(answers, answer => Assert.Equal("a", Text(answer.Result)));
         Assert.InRange(Network.Delivered.Count, 1, 2500);
     }

@@ -33,9 +33,9 @@ public sealed class ReadTests(ITestOutputHelper output) : ClusterTest(output)
         var writes = Servers.Select(static server => server.Journal.Writes).ToArray();
 
         Network.Records = static message => message is Heartbeat;
-        var started = Environment.TickCount64;
-        var answers = await Task.WhenAll(Enumerable.Range(0, 5000).Select(_ => Ask<ReadResult>(leader, new Read(Bytes("all")))));
-        var periodic = 2 * (((Environment.TickCount64 - started) / leader.Settings.HeartbeatInterval.TotalMilliseconds) + 1);
+        var started = Now;
+        var answers = await AskAtOnce<ReadResult>(leader, Enumerable.Repeat(new Read(Bytes("all")), 5000));
+        var periodic = 2 * (((Now - started) / leader.Settings.HeartbeatInterval) + 1);
         Assert.All(answers, answer => Assert.Equal("a", Text(answer.Result)));
         Assert.True(Network.Delivered.Count - periodic < 2 * answers.Length / 10, $"{Network.Delivered.Count} heartbeats");
         var after = await StatusOf(leader);

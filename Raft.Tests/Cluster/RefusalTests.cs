@@ -1,4 +1,4 @@
-using System.Text.RegularExpressions;
+using Akka.Event;
 using Raft.Actors.Model;
 using Raft.Actors.Protocol;
 using Raft.Actors.Serialization;
@@ -43,7 +43,7 @@ public sealed class RefusalTests(ITestOutputHelper output) : ClusterTest(output)
         await Eventually(async () => Assert.Equal(2, (await Ask<object>(node, new GetStatus()) as RaftStatus)?.DurableIndex + 1));
 
         // It has a leader: without one it would hear a server that may have been added without its knowledge.
-        TellNode(node, new Heartbeat(new PeerHeader(ProtocolVersion.Current, "test", Id(2), Id(1), 1), 1), CreateTestProbe().Ref);
+        TellNode(node, new Heartbeat(new PeerHeader(ProtocolVersion.Current, "test", Id(2), Id(1), 1), 1), CreateTestProbe());
         await Eventually(async () => Assert.Equal(Id(2), (await StatusOf(node)).LeaderId));
         var before = await StatusOf(node);
         var writes = node.Journal.Writes;
@@ -60,13 +60,13 @@ public sealed class RefusalTests(ITestOutputHelper output) : ClusterTest(output)
             new UnknownVersionMessage(header, "p.future"),
         ];
         var probe = CreateTestProbe();
-        await CreateEventFilter(Sys).Warning(pattern: new Regex(Regex.Escape(reason))).ExpectOneAsync(async () =>
+        await Logs<Warning>(1, reason, async () =>
         {
             // The unknown one has a reason of its own; it comes with the version that is refused.
             foreach (var message in messages.Where(
                 message => stranger == "another version" || message is not UnknownVersionMessage))
             {
-                TellNode(node, message, probe.Ref);
+                TellNode(node, message, probe);
             }
 
             await StatusOf(node);
@@ -83,8 +83,8 @@ public sealed class RefusalTests(ITestOutputHelper output) : ClusterTest(output)
         Assert.Equal(writes, node.Journal.Writes);
 
         // Nobody but the client, whose request was certainly not done.
-        Assert.Equal(Outcome.NotDone, (await probe.ExpectMsgAsync<NotLeader>(Patience)).Outcome);
-        Assert.False(probe.HasMessages);
+        Assert.Equal(Outcome.NotDone, (await probe.ExpectMsgAsync<NotLeader>()).Outcome);
+        Assert.Empty(probe.Messages);
     }
 
     [Fact]

@@ -4,7 +4,7 @@ using Xunit.Abstractions;
 
 namespace Raft.Tests.Cluster;
 
-public sealed class ReplicationTests(ITestOutputHelper output) : ClusterTest(output)
+public sealed class ReplicationTests(ITestOutputHelper output) : ClusterTest(output, TestTime.Real)
 {
     [Fact]
     public async Task A_single_voter_elects_itself_and_commits()

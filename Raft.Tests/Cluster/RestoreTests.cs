@@ -1,4 +1,3 @@
-using Raft.Actors.Client;
 using Raft.Actors.Model;
 using Raft.Actors.Protocol;
 using Raft.Actors.Serialization;
@@ -203,38 +202,6 @@ public sealed class RestoreTests(ITestOutputHelper output) : ClusterTest(output)
     }
 
     [Fact]
-    public async Task A_client_restores_from_a_stream()
-    {
-        StartCluster(3);
-        var leader = await Leader();
-        var settings = new RaftClientSettings
-        {
-            Group = "test",
-            Contacts = [.. Servers.Select(server => AddressOf(server.Id))],
-            Timeout = Patience,
-        };
-        var client = new RaftClient(
-            Sys.ActorOf(RaftClientActor.Props(
-                settings, address => Servers.Single(server => AddressOf(server.Id) == address).Supervisor, 1)),
-            Patience);
-        var content = ContentOf(
-            [.. Enumerable.Range(0, 3000).Select(static i => $"a line that is long enough to be cut into pieces {i}")]);
-        Assert.InRange(content.Length, 2 * 64 * 1024, 4 * 64 * 1024);
-
-        var restored = await client.RestoreSnapshotAsync(new MemoryStream(content), content.Length, Crc32C.Of(content));
-
-        Assert.Equal(content.Length, restored.Size);
-        Assert.Equal(3000, (await State(leader)).Length);
-        await Eventually(async () =>
-        {
-            foreach (var server in Servers)
-            {
-                Assert.Equal(3000, (await State(server)).Length);
-            }
-        });
-    }
-
-    [Fact]
     public async Task A_snapshot_that_is_copied_is_kept_meanwhile_and_brings_its_state_back()
     {
         _snapshots = _snapshots with { Retain = 1 };
@@ -270,8 +237,6 @@ public sealed class RestoreTests(ITestOutputHelper output) : ClusterTest(output)
         await Restore(leader, [.. content]);
         Assert.Equal(expected, await State(leader));
     }
-
-    private static string AddressOf(Raft.Actors.Model.ServerId id) => ConfigurationOf(3).Find(id)!.Address;
 
     private static byte[] ContentOf(params string[] commands) =>
         [.. SnapshotFrames.Write([], [], commands.Select(static command => (ReadOnlyMemory<byte>)Bytes(command))).SelectMany(

@@ -189,8 +189,8 @@ public sealed class SnapshotTests(ITestOutputHelper output) : ClusterTest(output
         Network.Isolate(behind.Id);
         await ApplyMany(leader, 40);
         await TakeSnapshot(leader);
-        var opens = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        behind.Snapshots.OnSave = _ => opens.Task;
+        var opens = new TaskCompletionSource();
+        behind.Snapshots.OnSave = _ => opens.Task.EndInline();
         Network.Heal();
         await Eventually(async () => Assert.NotNull(
             (await StatusOf(leader)).Followers.Single(follower => follower.ServerId == behind.Id).Transfer));
@@ -204,7 +204,7 @@ public sealed class SnapshotTests(ITestOutputHelper output) : ClusterTest(output
         var follower = (await StatusOf(leader)).Followers.Single(other => other.ServerId == behind.Id);
         Assert.InRange(follower.LastContact!.Value, TimeSpan.Zero, leader.Settings.HeartbeatTimeout);
         Assert.NotNull(follower.Transfer);
-        opens.SetResult();
+        opens.CompleteIn(Sys);
         await EveryoneHas([.. Many(40), .. Enumerable.Range(0, 10).Select(static i => $"during {i}"), "last"], leader, "last");
         Assert.Equal(term, (await StatusOf(leader)).Term);
     }

@@ -17,7 +17,7 @@ public sealed class ProcessWideFault
 /// scheduler have threads of their own.
 /// </summary>
 [Collection(ProcessWideFault.Name)]
-public sealed class StarvedThreadPoolTests(ITestOutputHelper output) : ClusterTest(output)
+public sealed class StarvedThreadPoolTests(ITestOutputHelper output) : ClusterTest(output, TestTime.Real)
 {
     private const int Blockers = 500;
 

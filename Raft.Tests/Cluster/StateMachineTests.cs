@@ -10,7 +10,7 @@ using Xunit.Abstractions;
 namespace Raft.Tests.Cluster;
 
 /// <summary>State machines that throw, that are slow, that take batches, and what their results may be.</summary>
-public sealed class StateMachineTests(ITestOutputHelper output) : ClusterTest(output)
+public sealed class StateMachineTests(ITestOutputHelper output) : ClusterTest(output, TestTime.Real)
 {
     private readonly Gate _gate = new();
     private readonly ConcurrentDictionary<ServerId, int> _lives = new();

@@ -39,25 +39,6 @@ public sealed class TransferTests(ITestOutputHelper output) : MembershipTest(out
     }
 
     [Fact]
-    public async Task Every_command_that_was_taken_is_answered_across_transfers()
-    {
-        StartCluster(3);
-        var load = StartLoad();
-        var leader = await Leader();
-        for (var time = 0; time < 3; time++)
-        {
-            await Eventually(async () =>
-                Assert.IsType<LeadershipTransferred>(await Ask<object>(await Leader(), new TransferLeadership())));
-        }
-
-        var inquiries = await load.StopAsync();
-        Assert.Contains(inquiries, static inquiry => inquiry.Outcome == Outcome.Done);
-        Assert.DoesNotContain(inquiries, static inquiry => inquiry.Outcome == Outcome.Unknown);
-        await EveryAnswerIsTrue(inquiries);
-        Assert.NotNull(leader);
-    }
-
-    [Fact]
     public async Task A_server_that_cannot_lead_is_refused()
     {
         StartCluster(3);

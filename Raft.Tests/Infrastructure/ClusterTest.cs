@@ -3,6 +3,7 @@ using System.Collections.Immutable;
 using System.Globalization;
 using System.Text;
 using Akka.Actor;
+using Akka.Event;
 using Raft.Actors;
 using Raft.Actors.Model;
 using Raft.Actors.Node;
@@ -17,22 +18,38 @@ using Xunit.Abstractions;
 namespace Raft.Tests.Infrastructure;
 
 /// <summary>
-/// The base of TestKit-driven tests: a group of servers n1 to n7 in one actor system, each with its own supervisor,
-/// journal and state machine, joined by a <see cref="TestNetwork"/>. Real time, with timeouts a few times shorter than the
-/// defaults.
+/// The base of tests of whole groups: servers n1 to n7 in one actor system, each with its own supervisor, journal and state
+/// machine, joined by a <see cref="TestNetwork"/>. They run in <see cref="VirtualTime"/> unless the class asks for
+/// <see cref="RealTime"/>. With RAFT_TEST_TIME=real all of them run in real time.
 /// </summary>
-public abstract class ClusterTest : Akka.TestKit.Xunit2.TestKit
+public abstract class ClusterTest : IDisposable
 {
     private volatile ImmutableSortedDictionary<string, TestServer> _servers =
         ImmutableSortedDictionary.Create<string, TestServer>(StringComparer.Ordinal);
+    private readonly ITestTime _time;
     private int _markers;
+    private int _probes;
 
-    protected ClusterTest(ITestOutputHelper output)
-        : base(Configuration(), "raft-test", output)
+    protected ClusterTest(ITestOutputHelper output, TestTime time = TestTime.Virtual)
     {
+        _time = time == TestTime.Real || Environment.GetEnvironmentVariable("RAFT_TEST_TIME") == "real"
+            ? new RealTime(Plugins(), output)
+            : new VirtualTime(Plugins(), output);
         _ = RaftExtension.Get(Sys);
+        Output = output;
         Network = new TestNetwork(Sys);
+        TestActor = CreateTestProbe();
     }
+
+    protected ActorSystem Sys => _time.Sys;
+
+    protected ITestOutputHelper Output { get; }
+
+    /// <summary>A sender for messages whose answers do not matter.</summary>
+    protected IActorRef TestActor { get; }
+
+    /// <summary>The monotonic clock of the group.</summary>
+    protected TimeSpan Now => Sys.Scheduler.MonotonicClock;
 
     protected TestNetwork Network { get; }
 
@@ -44,6 +61,12 @@ public abstract class ClusterTest : Akka.TestKit.Xunit2.TestKit
 
     /// <summary>Whether the network proves who sends a message, as it does with certificates.</summary>
     protected virtual bool ArePeersProven => false;
+
+    public void Dispose()
+    {
+        _time.Dispose();
+        GC.SuppressFinalize(this);
+    }
 
     protected static ServerId Id(int number) => new($"n{number}");
 
@@ -107,9 +130,8 @@ public abstract class ClusterTest : Akka.TestKit.Xunit2.TestKit
         {
             Changes = ChangesOf(settings.ServerId),
             ArePeersProven = ArePeersProven,
-            HasGauges = true,
         };
-        var supervisor = Sys.ActorOf(RaftSupervisor.Props(environment));
+        var supervisor = Sys.ActorOf(RaftSupervisor.Props(_time.Adapt(environment)));
         Network.Attach(settings.ServerId, new NodeOf(supervisor, Sys));
         var server = new TestServer(settings, supervisor, applied, FaultyJournal.Control.Of(Sys, settings.ServerId.Value))
         {
@@ -128,10 +150,9 @@ public abstract class ClusterTest : Akka.TestKit.Xunit2.TestKit
             .Prepend(new HardStateChanged(term, votedFor))
             .ToImmutableArray();
         var seed = Sys.ActorOf(Props.Create(() => new JournalSeed(settings.PersistenceId, settings.Journal.Plugin)));
-        await seed.Ask<JournalSeed.Done>(events, TimeSpan.FromSeconds(20));
-        await WatchAsync(seed);
+        await AskActor<JournalSeed.Done>(seed, events);
         Sys.Stop(seed);
-        await ExpectTerminatedAsync(seed, TimeSpan.FromSeconds(20));
+        await EndOf(seed);
     }
 
     /// <summary>
@@ -174,14 +195,37 @@ public abstract class ClusterTest : Akka.TestKit.Xunit2.TestKit
     /// <summary>Waits until a server's supervisor, and with it all of its actors, have ended.</summary>
     protected async Task GoneAsync(TestServer server)
     {
-        var probe = CreateTestProbe();
-        await probe.WatchAsync(server.Supervisor);
-        await probe.ExpectTerminatedAsync(server.Supervisor, Patience);
+        await EndOf(server.Supervisor);
         _servers = _servers.Remove(server.Id.Value);
         server.SetGone();
     }
 
-    protected Task<T> Ask<T>(TestServer server, IRaftRequest request) => server.Supervisor.Ask<T>(request, Patience);
+    /// <summary>Waits until an actor has ended.</summary>
+    protected Task EndOf(IActorRef actor)
+    {
+        var probe = CreateTestProbe();
+        probe.Watch(actor);
+        return probe.ExpectMsgAsync<Terminated>();
+    }
+
+    protected Probe CreateTestProbe(string name = "probe") =>
+        new(_time, $"{name}-{Interlocked.Increment(ref _probes)}", Patience);
+
+    protected Task<T> AskActor<T>(ICanTell actor, object message)
+    {
+        var probe = CreateTestProbe();
+        actor.Tell(message, probe);
+        return probe.ExpectMsgAsync<T>();
+    }
+
+    protected Task<T> Ask<T>(TestServer server, IRaftRequest request) => AskActor<T>(server.Supervisor, request);
+
+    /// <summary>Sends all requests before it waits for the first answer.</summary>
+    protected async Task<T[]> AskAtOnce<T>(TestServer server, IEnumerable<IRaftRequest> requests)
+    {
+        var inquiries = requests.Select(request => Send(server, string.Empty, request)).ToArray();
+        return [.. (await Task.WhenAll(inquiries.Select(AnswerTo))).Select(static answer => Assert.IsType<T>(answer))];
+    }
 
     protected Task<RaftStatus> StatusOf(TestServer server) => Ask<RaftStatus>(server, new GetStatus());
 
@@ -203,7 +247,22 @@ public abstract class ClusterTest : Akka.TestKit.Xunit2.TestKit
     protected TestLoad StartLoad(int writers = 4) => new(Sys, () => Servers, writers);
 
     /// <summary>Waits for an answer, with patience.</summary>
-    protected static Task<object> AnswerTo(Inquiry inquiry) => inquiry.Answer.WaitAsync(Patience);
+    protected Task<object> AnswerTo(Inquiry inquiry) => _time.Await(inquiry.Answer, Patience);
+
+    /// <summary>Does something, and waits until the log has exactly so many new lines of a level with a text.</summary>
+    protected async Task Logs<TLevel>(int times, string text, Func<Task> action)
+        where TLevel : LogEvent
+    {
+        var log = CreateTestProbe();
+        Sys.EventStream.Subscribe(log, typeof(TLevel));
+        await action();
+        await Eventually(() =>
+        {
+            Assert.Equal(times, log.Messages.Count(line => $"{line}".Contains(text, StringComparison.Ordinal)));
+            return Task.CompletedTask;
+        });
+        Sys.EventStream.Unsubscribe(log);
+    }
 
     /// <summary>
     /// Has a last command applied everywhere, and returns what the state machines then hold: the same on each, nothing twice.
@@ -265,7 +324,7 @@ public abstract class ClusterTest : Akka.TestKit.Xunit2.TestKit
 
     /// <summary>Waits until an assertion holds. Every wait in a test is one for a condition, with ample time.</summary>
     protected Task Eventually(Func<Task> assertion) =>
-        AwaitAssertAsync(assertion, Patience, TimeSpan.FromMilliseconds(20));
+        _time.Eventually(assertion, Patience, TimeSpan.FromMilliseconds(20));
 
     /// <summary>Waits until every server has applied exactly these commands, in this order.</summary>
     protected Task EveryoneApplied(params string[] commands) => Eventually(() =>
@@ -278,17 +337,8 @@ public abstract class ClusterTest : Akka.TestKit.Xunit2.TestKit
         return Task.CompletedTask;
     });
 
-    private static string Configuration() => string.Concat(Enumerable.Range(1, 7).Select(static number =>
-        FaultyJournal.Control.PluginConfig($"n{number}") + TestSnapshotStore.Control.PluginConfig($"n{number}"))) + """
-        akka {
-          loglevel = INFO
-          stdout-loglevel = OFF
-          log-dead-letters = off
-          test.single-expect-default = 20s
-          scheduler.implementation = "Raft.Actors.Dispatch.DedicatedThreadScheduler, Raft.Actors"
-          persistence.max-concurrent-recoveries = 50
-        }
-        """;
+    private static string Plugins() => string.Concat(Enumerable.Range(1, 7).Select(static number =>
+        FaultyJournal.Control.PluginConfig($"n{number}") + TestSnapshotStore.Control.PluginConfig($"n{number}")));
 
     /// <summary>A supervisor's node, whichever is its present one.</summary>
     private sealed class NodeOf(IActorRef supervisor, ActorSystem system) : MinimalActorRef

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
+using System.Runtime.CompilerServices;
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.Persistence;
@@ -36,7 +37,7 @@ public sealed class FaultyJournal : MemoryJournal
     public override async Task<long> ReadHighestSequenceNrAsync(
         string persistenceId, long fromSequenceNr, CancellationToken cancellationToken)
     {
-        await _writing;
+        await _writing.EndInline();
         return await base.ReadHighestSequenceNrAsync(persistenceId, fromSequenceNr, cancellationToken);
     }
 
@@ -48,7 +49,7 @@ public sealed class FaultyJournal : MemoryJournal
         long max,
         Action<IPersistentRepresentation> recoveryCallback)
     {
-        await _writing;
+        await _writing.EndInline();
         _control.CountRead();
         var read = _control.OnRead;
         await base.ReplayMessagesAsync(context, persistenceId, fromSequenceNr, toSequenceNr, max, row =>
@@ -68,8 +69,7 @@ public sealed class FaultyJournal : MemoryJournal
         IEnumerable<AtomicWrite> messages, CancellationToken cancellationToken)
     {
         var write = Write([.. messages]);
-        _writing = write.ContinueWith(
-            static _ => { }, CancellationToken.None, TaskContinuationOptions.None, TaskScheduler.Default);
+        _writing = write;
         return write;
 
         async Task<IImmutableList<Exception?>?> Write(AtomicWrite[] writes)
@@ -87,7 +87,7 @@ public sealed class FaultyJournal : MemoryJournal
                     return writes.Select(
                         Exception? (_) => new NotSupportedException("the test's journal rejects")).ToImmutableList();
                 case JournalFault.Hang:
-                    await healed.Task;
+                    await healed.Task.EndInline();
                     break;
             }
 
@@ -105,12 +105,12 @@ public sealed class FaultyJournal : MemoryJournal
     }
 
     /// <summary>What a test holds of one journal.</summary>
-    public sealed class Control
+    public sealed class Control(ActorSystem system)
     {
-        private static readonly ConcurrentDictionary<(ActorSystem, string), Control> Controls = new();
+        private static readonly ConditionalWeakTable<ActorSystem, ConcurrentDictionary<string, Control>> Controls = [];
         private readonly Lock _lock = new();
         private readonly ConcurrentQueue<TimeSpan> _reads = new();
-        private (JournalFault Fault, TaskCompletionSource Healed) _state = (JournalFault.None, NewSource());
+        private (JournalFault Fault, TaskCompletionSource Healed) _state = (JournalFault.None, new());
         private int _writes;
 
         public JournalFault Fault => State.Fault;
@@ -121,7 +121,7 @@ public sealed class FaultyJournal : MemoryJournal
         /// <summary>How many batches were written.</summary>
         public int Writes => Volatile.Read(ref _writes);
 
-        /// <summary>How long each write takes: a slow disk.</summary>
+        /// <summary>How long each write takes: a slow disk. For real time only.</summary>
         public TimeSpan WriteTime { get; set; }
 
         /// <summary>When the journal was read, since the system started.</summary>
@@ -143,7 +143,8 @@ public sealed class FaultyJournal : MemoryJournal
             }
         }
 
-        public static Control Of(ActorSystem system, string name) => Controls.GetOrAdd((system, name), static _ => new Control());
+        public static Control Of(ActorSystem system, string name) =>
+            Controls.GetOrCreateValue(system).GetOrAdd(name, _ => new Control(system));
 
         /// <summary>The configuration of a plugin of its own for one server.</summary>
         public static string PluginConfig(string name) => $$"""
@@ -168,16 +169,14 @@ public sealed class FaultyJournal : MemoryJournal
             lock (_lock)
             {
                 healed = _state.Healed;
-                _state = (JournalFault.None, NewSource());
+                _state = (JournalFault.None, new());
             }
 
-            healed.TrySetResult();
+            healed.CompleteIn(system);
         }
 
         internal void CountWrite() => Interlocked.Increment(ref _writes);
 
-        internal void CountRead() => _reads.Enqueue(TimeSpan.FromMilliseconds(Environment.TickCount64));
-
-        private static TaskCompletionSource NewSource() => new(TaskCreationOptions.RunContinuationsAsynchronously);
+        internal void CountRead() => _reads.Enqueue(system.Scheduler.MonotonicClock);
     }
 }

@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using Akka.Actor;
 using Akka.Persistence;
-using Akka.TestKit;
 using Raft.Actors.Model;
 using Raft.Actors.Protocol;
 using Raft.Actors.Settings;
@@ -18,7 +17,7 @@ public abstract class ScenarioTest(ITestOutputHelper output) : ClusterTest(outpu
 {
     private static readonly TimeSpan Never = TimeSpan.FromMinutes(10);
 
-    private readonly Dictionary<int, TestProbe> _probes = [];
+    private readonly Dictionary<int, Probe> _probes = [];
 
     /// <summary>
     /// Starts a server with a log whose first entry is the configuration (so the first term is its) and the rest are
@@ -70,7 +69,7 @@ public abstract class ScenarioTest(ITestOutputHelper output) : ClusterTest(outpu
     {
         var settings = SettingsOf(number, 1);
         var reader = Sys.ActorOf(Props.Create(() => new JournalReader(settings.PersistenceId, settings.Journal.Plugin)));
-        var log = await reader.Ask<ImmutableArray<LogEntry>>(JournalReader.Read.Instance, TimeSpan.FromSeconds(20));
+        var log = await AskActor<ImmutableArray<LogEntry>>(reader, JournalReader.Read.Instance);
         Sys.Stop(reader);
         return [.. log.Select(static entry => entry.Term)];
     }
@@ -89,53 +88,48 @@ public abstract class ScenarioTest(ITestOutputHelper output) : ClusterTest(outpu
     }
 
     /// <summary>A probe in a server's place: it receives what is sent to that server.</summary>
-    protected TestProbe ProbeAs(int number)
+    protected Probe ProbeAs(int number)
     {
         if (!_probes.TryGetValue(number, out var probe))
         {
             probe = CreateTestProbe($"probe-n{number}");
             _probes.Add(number, probe);
-            Network.Attach(Id(number), probe.Ref);
+            Network.Attach(Id(number), probe);
         }
 
         return probe;
     }
 
     /// <summary>Sends a message from a probe to a server, over the network.</summary>
-    private protected void Send(TestProbe probe, IPeerMessage message) =>
-        Network.ResolverOf(message.Header.From).Resolve(new Server(message.Header.To, string.Empty)).Tell(message, probe.Ref);
+    private protected void Send(Probe probe, IPeerMessage message) =>
+        Network.ResolverOf(message.Header.From).Resolve(new Server(message.Header.To, string.Empty)).Tell(message, probe);
 
     private protected static PeerHeader Header(int from, int to, long term) =>
         new(ProtocolVersion.Current, "test", Id(from), Id(to), term);
 
     /// <summary>Waits for the next message of a kind that fits, and passes over all others.</summary>
-    protected static async Task<T> Next<T>(TestProbe probe, Func<T, bool>? fits = null)
-        where T : class
-    {
-        var message = await probe.FishForMessageAsync(
-            received => received is T candidate && (fits is null || fits(candidate)), TimeSpan.FromSeconds(20));
-        return (T)message;
-    }
+    protected static Task<T> Next<T>(Probe probe, Func<T, bool>? fits = null) =>
+        probe.FishForMessageAsync(fits ?? (static _ => true));
 
     /// <summary>Answers the message that a probe received last.</summary>
-    private protected static void Grant(TestProbe probe, RequestPreVote request) =>
+    private protected static void Grant(Probe probe, RequestPreVote request) =>
         probe.Reply(new PreVoteResponse(HeaderBack(request), request.Header.Term, Granted: true));
 
-    /// <inheritdoc cref="Grant(TestProbe, RequestPreVote)" />
-    private protected static void Grant(TestProbe probe, RequestVote request) =>
+    /// <inheritdoc cref="Grant(Probe, RequestPreVote)" />
+    private protected static void Grant(Probe probe, RequestVote request) =>
         probe.Reply(new VoteResponse(HeaderBack(request), Granted: true));
 
-    /// <inheritdoc cref="Grant(TestProbe, RequestPreVote)" />
-    private protected static void Accept(TestProbe probe, AppendEntries append) => probe.Reply(new AppendEntriesResponse(
+    /// <inheritdoc cref="Grant(Probe, RequestPreVote)" />
+    private protected static void Accept(Probe probe, AppendEntries append) => probe.Reply(new AppendEntriesResponse(
         HeaderBack(append), append.Sequence, true, append.PrevLogIndex + append.Entries.Length, 0, 0));
 
-    /// <inheritdoc cref="Grant(TestProbe, RequestPreVote)" />
+    /// <inheritdoc cref="Grant(Probe, RequestPreVote)" />
     private protected static void Reject(
-        TestProbe probe, AppendEntries append, long lastLogIndex) => probe.Reply(new AppendEntriesResponse(
+        Probe probe, AppendEntries append, long lastLogIndex) => probe.Reply(new AppendEntriesResponse(
         HeaderBack(append), append.Sequence, false, 0, ConflictTerm: 0, ConflictIndex: lastLogIndex + 1));
 
     /// <summary>A probe's votes make a server the leader; returns when the probe has its first AppendEntries.</summary>
-    private protected static async Task<AppendEntries> Elect(TestProbe voter)
+    private protected static async Task<AppendEntries> Elect(Probe voter)
     {
         Grant(voter, await Next<RequestPreVote>(voter));
         Grant(voter, await Next<RequestVote>(voter));

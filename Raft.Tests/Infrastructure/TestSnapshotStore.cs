@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
+using System.Runtime.CompilerServices;
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.Persistence;
@@ -44,7 +45,7 @@ public sealed class TestSnapshotStore : SnapshotStore
     /// <summary>What a test holds of one store.</summary>
     public sealed class Control
     {
-        private static readonly ConcurrentDictionary<(ActorSystem, string), Control> Controls = new();
+        private static readonly ConditionalWeakTable<ActorSystem, ConcurrentDictionary<string, Control>> Controls = [];
         private readonly Lock _lock = new();
         private ImmutableSortedDictionary<long, (string Manifest, byte[] Bytes)> _rows =
             ImmutableSortedDictionary<long, (string, byte[])>.Empty;
@@ -72,7 +73,8 @@ public sealed class TestSnapshotStore : SnapshotStore
 
         internal ExtendedActorSystem? System { get; set; }
 
-        public static Control Of(ActorSystem system, string name) => Controls.GetOrAdd((system, name), static _ => new Control());
+        public static Control Of(ActorSystem system, string name) =>
+            Controls.GetOrCreateValue(system).GetOrAdd(name, static _ => new Control());
 
         /// <summary>The configuration of a plugin of its own for one server.</summary>
         public static string PluginConfig(string name) => $$"""

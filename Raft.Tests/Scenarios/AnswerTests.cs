@@ -1,4 +1,4 @@
-using Akka.TestKit;
+using Akka.Actor;
 using Raft.Actors.Node;
 using Raft.Actors.Protocol;
 using Raft.Actors.Settings;
@@ -18,25 +18,25 @@ public sealed class AnswerTests(ITestOutputHelper output) : ScenarioTest(output)
     public async Task A_command_with_less_patience_than_the_one_before_it_is_told_in_its_own_time()
     {
         var follower = await LeadWith(new IntakeSettings { MaxCommandsInFlight = 1 });
-        var first = Ask<object>(this[1], new Apply(Bytes("a")));
-        var patient = Ask<object>(this[1], new Apply(Bytes("b")) { EnqueueTimeout = Long });
-        var impatient = Ask<object>(this[1], new Apply(Bytes("c")) { EnqueueTimeout = Short });
-        Assert.IsType<EnqueueTimedOut>(await impatient);
+        var first = Send(this[1], string.Empty, new Apply(Bytes("a")));
+        var patient = Send(this[1], string.Empty, new Apply(Bytes("b")) { EnqueueTimeout = Long });
+        var impatient = Send(this[1], string.Empty, new Apply(Bytes("c")) { EnqueueTimeout = Short });
+        Assert.IsType<EnqueueTimedOut>(await AnswerTo(impatient));
 
         Accept(follower, await Next<AppendEntries>(follower, static append => append.Entries is [{ Index: 3 }]));
-        Assert.IsType<Applied>(await first);
+        Assert.IsType<Applied>(await AnswerTo(first));
         Accept(follower, await Next<AppendEntries>(follower, static append => append.Entries is [{ Index: 4 }]));
-        Assert.IsType<Applied>(await patient);
+        Assert.IsType<Applied>(await AnswerTo(patient));
     }
 
     [Fact]
     public async Task A_command_comes_in_when_the_one_that_had_no_room_before_it_gives_up()
     {
         await LeadWith(new IntakeSettings { MaxBytesInFlight = 1000, MaxCommandBytes = 1000 });
-        _ = Ask<object>(this[1], new Apply(new byte[600]));
-        var large = Ask<object>(this[1], new Apply(new byte[900]) { EnqueueTimeout = Short });
-        _ = Ask<object>(this[1], new Apply(new byte[10]) { EnqueueTimeout = Long });
-        Assert.IsType<EnqueueTimedOut>(await large);
+        Send(this[1], string.Empty, new Apply(new byte[600]));
+        var large = Send(this[1], string.Empty, new Apply(new byte[900]) { EnqueueTimeout = Short });
+        Send(this[1], string.Empty, new Apply(new byte[10]) { EnqueueTimeout = Long });
+        Assert.IsType<EnqueueTimedOut>(await AnswerTo(large));
         await Eventually(async () => Assert.Equal(4, (await StatusOf(this[1])).LastLogIndex));
     }
 
@@ -45,19 +45,19 @@ public sealed class AnswerTests(ITestOutputHelper output) : ScenarioTest(output)
     {
         StartCluster(1);
         var leader = await Leader();
-        var node = await Sys.ActorSelection(leader.Supervisor.Path / RaftSupervisor.NodeName)
-            .ResolveOne(TimeSpan.FromSeconds(20));
+        var selection = Sys.ActorSelection(leader.Supervisor.Path / RaftSupervisor.NodeName);
+        var node = (await AskActor<ActorIdentity>(selection, new Identify(null))).Subject;
         var client = CreateTestProbe();
-        await client.WatchAsync(node);
-        leader.Supervisor.Tell(new Apply(Bytes("throw")), client.Ref);
+        client.Watch(node);
+        leader.Supervisor.Tell(new Apply(Bytes("throw")), client);
 
         var failure = await client.ExpectMsgAsync<StateMachineFailed>();
         Assert.Equal((Outcome.Unknown, 3L), (failure.Outcome, failure.Index));
-        await client.ExpectTerminatedAsync(node);
+        await client.ExpectMsgAsync<Terminated>();
     }
 
     /// <summary>n1 leads with the vote of a probe in the place of n2, which has accepted its first entry.</summary>
-    private async Task<TestProbe> LeadWith(IntakeSettings intake)
+    private async Task<Probe> LeadWith(IntakeSettings intake)
     {
         var follower = ProbeAs(2);
         await StartWithLog(Steadfast(SettingsOf(1, 2)) with { Intake = intake }, term: 1, ConfigurationOf(2), 1);

@@ -1,4 +1,3 @@
-using Akka.TestKit;
 using Raft.Actors.Protocol;
 using Raft.Tests.Infrastructure;
 using Xunit;
@@ -95,7 +94,7 @@ public sealed class DurabilityTests(ITestOutputHelper output) : ScenarioTest(out
     /// <summary>
     /// Asks for a pre-vote, which asserts nothing of the disk, and takes its answer: no other answer came before it.
     /// </summary>
-    private async Task NothingButAPreVoteComes(TestProbe probe)
+    private async Task NothingButAPreVoteComes(Probe probe)
     {
         Send(probe, new RequestPreVote(Header(2, 1, term: 99), 0, 0));
         await probe.ExpectMsgAsync<PreVoteResponse>();

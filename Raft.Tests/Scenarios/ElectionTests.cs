@@ -1,4 +1,3 @@
-using Akka.TestKit;
 using Raft.Actors.Model;
 using Raft.Actors.Protocol;
 using Raft.Tests.Infrastructure;
@@ -80,14 +79,14 @@ public sealed class ElectionTests(ITestOutputHelper output) : ScenarioTest(outpu
             server => server.Id == Id(number) ? server with { Suffrage = Suffrage.Nonvoter } : server)]);
 
     private async Task<PreVoteResponse> AskPreVote(
-        TestProbe candidate, int number, long term, long lastIndex = 100, long lastTerm = 100)
+        Probe candidate, int number, long term, long lastIndex = 100, long lastTerm = 100)
     {
         Send(candidate, new RequestPreVote(Header(number, 1, term), lastIndex, lastTerm));
         return await Next<PreVoteResponse>(candidate);
     }
 
     private async Task<VoteResponse> AskVote(
-        TestProbe candidate, int number, long term, long lastIndex = 100, long lastTerm = 100)
+        Probe candidate, int number, long term, long lastIndex = 100, long lastTerm = 100)
     {
         Send(candidate, new RequestVote(Header(number, 1, term), lastIndex, lastTerm, LeadershipTransfer: false));
         return await Next<VoteResponse>(candidate);

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Raft.Actors.Protocol;
 using Raft.Tests.Infrastructure;
 using Xunit;
@@ -19,15 +18,15 @@ public sealed class RestartTests(ITestOutputHelper output) : ScenarioTest(output
         var follower = ProbeAs(2);
         await StartWithLog(Steadfast(SettingsOf(1, 2)), term: 1, ConfigurationOf(2), 1);
         Accept(follower, await Elect(follower));
-        var clock = Stopwatch.StartNew();
-        _ = Ask<object>(this[1], new Apply(Bytes("a")));
+        var started = Now;
+        Send(this[1], "a");
         for (var i = 0; i < 6; i++)
         {
             Reject(follower, await Next<AppendEntries>(follower), lastLogIndex: 0);
         }
 
         // 50, 100, 200, 200 and 200 ms, less up to a fifth of each.
-        Assert.True(clock.Elapsed > TimeSpan.FromMilliseconds(600), $"six rejects within {clock.Elapsed}");
+        Assert.True(Now - started > TimeSpan.FromMilliseconds(600), $"six rejects within {Now - started}");
         Accept(follower, await Next<AppendEntries>(follower));
         await Eventually(() =>
         {

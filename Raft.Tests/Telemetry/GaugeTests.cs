@@ -6,7 +6,7 @@ using Xunit.Abstractions;
 namespace Raft.Tests.Telemetry;
 
 /// <summary>What gauges tell of running servers, without asking them.</summary>
-public sealed class GaugeTests(ITestOutputHelper output) : ClusterTest(output)
+public sealed class GaugeTests(ITestOutputHelper output) : ClusterTest(output, TestTime.Real)
 {
     private const string Group = "gauges";
 

@@ -12,7 +12,7 @@ using Xunit.Abstractions;
 namespace Raft.Tests.Watching;
 
 /// <summary>Watching a real group while its servers come and go.</summary>
-public sealed class WatchClusterTests(ITestOutputHelper output) : ClusterTest(output)
+public sealed class WatchClusterTests(ITestOutputHelper output) : ClusterTest(output, TestTime.Real)
 {
     private readonly ConcurrentDictionary<ServerId, ChangeFeed> _feeds = [];
 
@@ -35,7 +35,7 @@ public sealed class WatchClusterTests(ITestOutputHelper output) : ClusterTest(ou
         {
             while (seen.Count == 0 || Text(seen[^1].Value!.Value) != "last")
             {
-                if (await subscriber.ReceiveOneAsync(Patience) is KeysChanged changed)
+                if (await subscriber.ExpectMsgAsync<object>() is KeysChanged changed)
                 {
                     seen.AddRange(changed.Changes);
                     subscriber.LastSender.Tell(new ContinueWatch());

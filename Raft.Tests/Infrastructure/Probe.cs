@@ -1,0 +1,90 @@
+using System.Collections.Concurrent;
+using Akka.Actor;
+using Akka.Dispatch.SysMsg;
+using Xunit;
+
+namespace Raft.Tests.Infrastructure;
+
+/// <summary>Keeps messages until the test takes them. Unlike Akka's TestProbe it can wait in virtual time.</summary>
+public sealed class Probe : MinimalActorRef
+{
+    private readonly ConcurrentQueue<Envelope> _messages = new();
+    private readonly ITestTime _time;
+    private readonly TimeSpan _patience;
+    private TaskCompletionSource<bool>? _arrival;
+
+    internal Probe(ITestTime time, string name, TimeSpan patience)
+    {
+        (_time, _patience) = (time, patience);
+        Path = Provider.RootPath / "probes" / name;
+    }
+
+    public override ActorPath Path { get; }
+
+    public override IActorRefProvider Provider => ((ExtendedActorSystem)_time.Sys).Provider;
+
+    /// <summary>The messages that the test has not taken.</summary>
+    public IEnumerable<object> Messages => _messages.Select(static envelope => envelope.Message);
+
+    /// <summary>The sender of the message that the test took last.</summary>
+    public IActorRef LastSender { get; private set; } = ActorRefs.Nobody;
+
+    public void Reply(object message) => LastSender.Tell(message, this);
+
+    /// <summary>Takes the next message, which must be of this type.</summary>
+    public async Task<T> ExpectMsgAsync<T>() => Assert.IsAssignableFrom<T>(await Take(_patience));
+
+    /// <summary>Takes the next message that fits, and passes over all others.</summary>
+    public async Task<T> FishForMessageAsync<T>(Func<T, bool> fits)
+    {
+        var clock = _time.Sys.Scheduler;
+        var deadline = clock.MonotonicClock + _patience;
+        for (var left = _patience; left > TimeSpan.Zero; left = deadline - clock.MonotonicClock)
+        {
+            if (await Take(left) is T message && fits(message))
+            {
+                return message;
+            }
+        }
+
+        throw new TimeoutException($"no {typeof(T).Name} that fits came within {_patience}");
+    }
+
+    /// <summary>The probe gets <see cref="Terminated"/> when the actor has ended.</summary>
+    public void Watch(IActorRef actor)
+    {
+        var watched = (IInternalActorRef)actor;
+        watched.SendSystemMessage(new Watch(watched, this));
+    }
+
+    public override void SendSystemMessage(ISystemMessage message)
+    {
+        if (message is DeathWatchNotification death)
+        {
+            TellInternal(new Terminated(death.Actor, death.ExistenceConfirmed, death.AddressTerminated), death.Actor);
+        }
+    }
+
+    protected override void TellInternal(object message, IActorRef sender)
+    {
+        _messages.Enqueue(new Envelope(message, sender));
+        Interlocked.Exchange(ref _arrival, null)?.SetResult(true);
+    }
+
+    private async Task<object> Take(TimeSpan patience)
+    {
+        while (true)
+        {
+            // The signal is in place before the look into the queue, so that no message slips between the two.
+            var arrival = new TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously);
+            Interlocked.Exchange(ref _arrival, arrival);
+            if (_messages.TryDequeue(out var envelope))
+            {
+                LastSender = envelope.Sender;
+                return envelope.Message;
+            }
+
+            await _time.Await(arrival.Task, patience);
+        }
+    }
+}

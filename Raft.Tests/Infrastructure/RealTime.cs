@@ -1,0 +1,26 @@
+using Raft.Actors.Node;
+using Xunit.Abstractions;
+
+namespace Raft.Tests.Infrastructure;
+
+/// <summary>Akka's TestKit drives the group, with the dispatchers and the scheduler of production.</summary>
+internal sealed class RealTime(string plugins, ITestOutputHelper output)
+    : Akka.TestKit.Xunit2.TestKit(plugins + Configuration, "raft-test", output), ITestTime
+{
+    private const string Configuration = """
+        akka {
+          loglevel = INFO
+          stdout-loglevel = OFF
+          log-dead-letters = off
+          scheduler.implementation = "Raft.Actors.Dispatch.DedicatedThreadScheduler, Raft.Actors"
+          persistence.max-concurrent-recoveries = 50
+        }
+        """;
+
+    public RaftEnvironment Adapt(RaftEnvironment environment) => environment with { HasGauges = true };
+
+    public Task<T> Await<T>(Task<T> task, TimeSpan patience) => task.WaitAsync(patience);
+
+    public Task Eventually(Func<Task> assertion, TimeSpan patience, TimeSpan interval) =>
+        AwaitAssertAsync(assertion, patience, interval);
+}

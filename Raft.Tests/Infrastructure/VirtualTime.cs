@@ -1,0 +1,65 @@
+using Akka.Actor;
+using Raft.Actors.Node;
+using Raft.TestKit.World;
+using Xunit.Abstractions;
+
+namespace Raft.Tests.Infrastructure;
+
+/// <summary>
+/// A simulated world drives the group, on the test's thread and from <see cref="TestSeed"/>. The actors run only while the test
+/// waits, and each wait is over when its call returns. So two calls of Ask never overlap: use Send for that.
+/// </summary>
+internal sealed class VirtualTime : ITestTime
+{
+    /// <summary>Akka's circuit breakers go by the real clock, so they must never open.</summary>
+    private const string Configuration = """
+        akka.persistence {
+          journal-plugin-fallback.circuit-breaker { max-failures = 1000000, call-timeout = 1d }
+          snapshot-store-plugin-fallback.circuit-breaker { max-failures = 1000000, call-timeout = 1d }
+        }
+        """;
+
+    private readonly SimulatedWorld _world;
+    private readonly SeededRandom _random;
+
+    public VirtualTime(string plugins, ITestOutputHelper output)
+    {
+        _world = new SimulatedWorld((ulong)TestSeed.Value, new Trace(keepsText: false), config: plugins + Configuration);
+        _world.Logged = (_, line) => output.WriteLine($"{_world.Elapsed} {line.LogLevel()} {line.Message} {line.Cause}");
+        _random = SeededRandom.Stream(_world.Seed, "nodes");
+    }
+
+    public ActorSystem Sys => _world.System;
+
+    public RaftEnvironment Adapt(RaftEnvironment environment) => environment with
+    {
+        Seed = _random.Next(int.MaxValue),
+        NewIdentity = () => new UInt128(_random.NextBits(), _random.NextBits()),
+    };
+
+    public Task<T> Await<T>(Task<T> task, TimeSpan patience)
+    {
+        _world.RunUntil(_world.Elapsed + patience, () => task.IsCompleted);
+        return task.IsCompleted ? task : throw new TimeoutException($"nothing came within {patience} of virtual time");
+    }
+
+    public async Task Eventually(Func<Task> assertion, TimeSpan patience, TimeSpan interval)
+    {
+        var deadline = _world.Elapsed + patience;
+        while (true)
+        {
+            try
+            {
+                await assertion();
+                return;
+            }
+            catch (Exception) when (_world.Elapsed < deadline)
+            {
+                _world.RunUntil(_world.Elapsed + interval);
+            }
+        }
+    }
+
+    /// <summary>A world has no thread to end. Its log must not outlive the test's output.</summary>
+    public void Dispose() => _world.Logged = null;
+}
