@@ -24,7 +24,7 @@ public sealed class RaftSimulation(Func<IStateMachine> factory)
     /// <summary>Types of commands, queries and answers that are not bytes, as in <c>raft.types</c>; none by default.</summary>
     public IReadOnlyList<Type> Types { get; init; } = [];
 
-    /// <summary>What clients ask beside their commands; nothing by default.</summary>
+    /// <summary>The queries of clients beside their commands; none by default.</summary>
     public IReadOnlyList<object> Queries { get; init; } = [];
 
     /// <summary>As <see cref="StateMachineCheck.IgnoredFields"/>.</summary>
@@ -147,7 +147,7 @@ public sealed class RaftSimulation(Func<IStateMachine> factory)
     }
 }
 
-/// <summary>What happened in a simulation.</summary>
+/// <summary>The report of a simulation.</summary>
 /// <param name="Commands">How many commands the group applied.</param>
 /// <param name="Answers">How many commands and queries were answered to clients.</param>
 /// <param name="Faults">How many things befell the group.</param>

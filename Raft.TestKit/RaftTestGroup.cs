@@ -87,7 +87,7 @@ public sealed class RaftTestGroup
     /// default 10 s, of virtual time.
     /// </remarks>
     /// <typeparam name="TCommand">The type of the commands.</typeparam>
-    /// <typeparam name="TResult">What the state machine answers to them.</typeparam>
+    /// <typeparam name="TResult">The type of the state machine's answers to them.</typeparam>
     public IRaftGroup<TCommand, TResult> Client<TCommand, TResult>()
         where TCommand : notnull => new TestClient<TCommand, TResult>(
             (request, patience) => TryAsk(() => _group.Leader, request, patience));
@@ -138,7 +138,7 @@ public sealed class RaftTestGroup
 
     /// <summary>Asks again while the answer is "not done, but worth another try".</summary>
     /// <param name="choose">Whom to ask; null: nobody can be asked now.</param>
-    /// <param name="request">What is asked.</param>
+    /// <param name="request">The request.</param>
     /// <param name="patience">For how long.</param>
     /// <returns>The answer; <see cref="DeadlinePassed"/> if none came in time.</returns>
     private object TryAsk(Func<SimulatedServer?> choose, IRaftRequest request, TimeSpan patience)

@@ -19,7 +19,8 @@ public sealed class ReleaseCheck(string file)
     private const string Title = "# What releases have written. ReleaseCheck adds lines. Change none.";
 
     /// <summary>
-    /// What earlier releases wrote and this one passes over on purpose, such as <c>Shop.Reserve.Colour</c>; nothing by default.
+    /// Names that earlier releases wrote and this one passes over on purpose, such as <c>Shop.Reserve.Colour</c>; none by
+    /// default.
     /// </summary>
     public IReadOnlyCollection<string> Removed { get; init; } = [];
 
@@ -31,7 +32,7 @@ public sealed class ReleaseCheck(string file)
 
     /// <summary>Checks the file with the types of these samples, and adds the samples that are new.</summary>
     /// <param name="samples">
-    /// An object of each type that is sent, stored or answered, with a value in each property. What the file has of other types
+    /// An object of each type that is sent, stored or answered, with a value in each property. The file's record of other types
     /// cannot be read.
     /// </param>
     /// <exception cref="StateMachineCheckException">

@@ -18,7 +18,7 @@ namespace Raft.TestKit;
 /// </code></example>
 public sealed class StateMachineCheck(Func<IStateMachine> factory)
 {
-    /// <summary>What each instance is asked, so that differences of their states show; nothing by default.</summary>
+    /// <summary>The queries for each instance, so that differences of their states show; none by default.</summary>
     public IReadOnlyList<object> Queries { get; init; } = [];
 
     /// <summary>

@@ -7,14 +7,14 @@ using Raft.TestKit.World;
 namespace Raft.Simulation.Clients;
 
 /// <summary>
-/// What a client asks its servers with: it goes to the one that was named to it as the leader, most often, and has each
+/// A client's way to its servers: it goes to the one that was named to it as the leader, most often, and has each
 /// answer traced.
 /// </summary>
 internal sealed class Caller(SimulatedWorld world, SimulatedCluster cluster, History history, string name, SeededRandom random)
 {
     private ServerId _hint;
 
-    /// <summary>Who leads, by what a server answered: who led once need not lead again.</summary>
+    /// <summary>The leader, by a server's answer: a server that led once need not lead again.</summary>
     public static ServerId LeaderBy(object answer, ServerId asked) => answer switch
     {
         NotLeader refused => refused.LeaderId,

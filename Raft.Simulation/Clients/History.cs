@@ -24,7 +24,7 @@ internal sealed class History(RaftRules rules, ReadDeadlines reads)
 
     public long NextId() => ++_ids;
 
-    /// <summary>What was last seen in a register, for a compare-and-set that may succeed.</summary>
+    /// <summary>The value last seen in a register, for a compare-and-set that may succeed.</summary>
     public long LastKnown(int key) => _lastKnown.GetValueOrDefault(key);
 
     /// <summary>A client asks; where no value to write is named, it is the operation's own number.</summary>

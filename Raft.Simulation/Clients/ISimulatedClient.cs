@@ -6,7 +6,7 @@ internal interface ISimulatedClient
     /// <summary>Whether its last operation, which it tried until it was done, is done.</summary>
     bool IsFinished { get; }
 
-    /// <summary>What it waits for, for a report.</summary>
+    /// <summary>The answer that it waits for, for a report.</summary>
     string Waits { get; }
 
     /// <summary>From now on there are no faults: it tries one thing until it is done.</summary>

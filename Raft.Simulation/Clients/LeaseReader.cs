@@ -8,7 +8,7 @@ namespace Raft.Simulation.Clients;
 
 /// <summary>
 /// Reads by lease, again and again, from each server that takes itself for the leader: so that the moments are hit in which
-/// there are two of them, which other clients seldom do. What it reads must be no older than what was acknowledged before it
+/// there are two of them, which other clients seldom do. Its reads must be no older than the writes acknowledged before it
 /// asked.
 /// </summary>
 internal sealed class LeaseReader

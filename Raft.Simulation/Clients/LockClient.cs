@@ -134,7 +134,7 @@ internal sealed class LockClient : ISimulatedClient
                     return false;
                 }
 
-                // All permits of a process end with it. Who speaks HTTP has one at most under each name.
+                // All permits of a process end with it. An HTTP client has one at most under each name.
                 await using var another = !_isPlain && LockTable.PermitsOf(name) > 1 && _random.Chance(0.5)
                     ? await TakeAsync(name, null).ConfigureAwait(false)
                     : null;

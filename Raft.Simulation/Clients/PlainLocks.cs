@@ -8,8 +8,8 @@ namespace Raft.Simulation.Clients;
 
 /// <summary>
 /// Takes locks as those do who speak HTTP. Each lock has an owner of its own, whose claims have no ticket: a grant is known by
-/// its token. Some name themselves, and ask again under that name, also after a restart. Who does not leaves the line with its
-/// request.
+/// its token. Some name themselves, and ask again under that name, also after a restart. A client without a name leaves the line
+/// with its request.
 /// </summary>
 /// <param name="group">The group.</param>
 /// <param name="process">The process that wants locks.</param>

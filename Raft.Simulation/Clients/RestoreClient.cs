@@ -84,7 +84,7 @@ internal sealed class RestoreClient : ISimulatedClient
         _attempts = 0;
         if (_random.Chance(0.02) || _isFinishing)
         {
-            // Walks away. What was never asked to be completed is not.
+            // Walks away. A restore stays incomplete unless somebody asks to complete it.
             End(_mayBeDone ? OperationOutcome.Unknown : OperationOutcome.NotDone);
             return;
         }

@@ -155,7 +155,7 @@ internal sealed class SessionClient : ISimulatedClient
                 _history.Report($"{call} is waited for and was answered by {answer}");
                 break;
             case RaftFailure:
-                // Whatever it says, it says of this copy.
+                // The answer is about this copy alone.
                 After(_random.Around(_load.ThinkTime), () => Retry(call, attempt));
                 break;
         }

@@ -191,7 +191,7 @@ internal sealed class SimulatedCluster
         }
     }
 
-    /// <summary>An operator asks a server for something. What was changed must be committed.</summary>
+    /// <summary>An operator asks a server for something. A reported change must be committed.</summary>
     public void Ask(SimulatedServer server, IRaftRequest request)
     {
         var client = new ClientRef(_world, Network, "operator", answer =>
@@ -252,7 +252,7 @@ internal sealed class SimulatedCluster
         }
     }
 
-    /// <summary>What a server's node looks like now; null while it is down or reads its journal.</summary>
+    /// <summary>The present state of a server's node; null while it is down or reads its journal.</summary>
     public static NodeObservation? Observe(SimulatedServer server) => server.Observe();
 
     /// <summary>The server that a client goes to: mostly the one that was named to it, otherwise any server.</summary>

@@ -6,7 +6,7 @@ using Raft.TestKit.World;
 namespace Raft.Simulation.Cluster;
 
 /// <summary>
-/// What one seed's world is like. Each seed draws its own mix, many of them extreme: a bug that needs slow disks, quick
+/// The traits of one seed's world. Each seed draws its own mix, many of them extreme: a bug that needs slow disks, quick
 /// restarts and no loss is never met where everything is always a little wrong (swarm testing).
 /// </summary>
 internal sealed record Swarm

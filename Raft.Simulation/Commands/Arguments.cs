@@ -3,7 +3,7 @@ using System.Globalization;
 namespace Raft.Simulation.Commands;
 
 /// <summary>
-/// What stands behind a command's name: values, options with a value, and flags. What a command does not know is an error.
+/// The words behind a command's name: values, options with a value, and flags. An unknown word is an error.
 /// </summary>
 internal sealed class Arguments
 {
@@ -11,7 +11,7 @@ internal sealed class Arguments
     private readonly List<string> _values = [];
 
     /// <summary>Takes them apart.</summary>
-    /// <param name="arguments">What was typed.</param>
+    /// <param name="arguments">The typed words.</param>
     /// <param name="names">The options that the command knows; one that ends with <c>!</c> is a flag and has no value.</param>
     public Arguments(IReadOnlyList<string> arguments, params string[] names)
     {

@@ -85,7 +85,7 @@ internal static partial class MutationsCommand
                 return $"{found.Groups["seed"].Value} | {Shorten(found.Groups["violation"].Value)}";
             }
 
-            // What chance seldom brings about may have a file of its own.
+            // A bug that chance seldom shows may have a file of its own.
             var scenario = FailedScenario()
                 .Match(Dotnet(copy, Path.Combine("Raft.Simulation", Output, "Raft.Simulation.dll"), "scenario").Output);
             return scenario.Success ? $"{scenario.Groups["file"].Value} | {Shorten(scenario.Groups["what"].Value)}" : null;

@@ -7,7 +7,7 @@ namespace Raft.Simulation.Faults;
 /// A server is asked to leave it to another to begin a group. One that has state refuses; one that waits to be added keeps
 /// its word, through crashes, and joins all the same.
 /// </summary>
-/// <param name="Server">Who is asked.</param>
+/// <param name="Server">The server that is asked.</param>
 /// <param name="Coordinator">To whom it is to leave it.</param>
 internal sealed record Pledge(ServerId Server, ServerId Coordinator) : Fault
 {

@@ -20,10 +20,10 @@ internal abstract record Fault
     /// <summary>When it strikes, in virtual time.</summary>
     public TimeSpan At { get; init; }
 
-    /// <summary>What it does, for people.</summary>
+    /// <summary>Its description, for people.</summary>
     protected abstract string What { get; }
 
-    /// <summary>Does it. What ends later asks <see cref="Nemesis.Later"/> for it.</summary>
+    /// <summary>Does it. An effect that ends later asks <see cref="Nemesis.Later"/> for it.</summary>
     public abstract void Strike(Nemesis nemesis);
 
     public sealed override string ToString() =>
@@ -32,7 +32,7 @@ internal abstract record Fault
     protected static string Text(TimeSpan time) => string.Create(CultureInfo.InvariantCulture, $"{time.TotalSeconds:0.###} s");
 }
 
-/// <summary>What a fault is drawn from: a random stream of its kind's own, and the world that it is for.</summary>
+/// <summary>The source of a fault: a random stream of its kind's own, and the world that it is for.</summary>
 internal sealed record FaultDraw(SeededRandom Random, Swarm Swarm)
 {
     /// <summary>Any server.</summary>

@@ -5,7 +5,7 @@ using Raft.Actors.Model;
 namespace Raft.Simulation.Faults;
 
 /// <summary>Some links carry nothing, each in one direction.</summary>
-/// <param name="Name">What it is, for people.</param>
+/// <param name="Name">Its description, for people.</param>
 /// <param name="Links">From whom, to whom.</param>
 /// <param name="For">How long.</param>
 internal sealed record Cut(string Name, ImmutableArray<(ServerId From, ServerId To)> Links, TimeSpan For) : Fault

@@ -3,7 +3,7 @@ using Raft.Actors.Protocol;
 
 namespace Raft.Simulation.Faults;
 
-/// <summary>What an operator does with a server.</summary>
+/// <summary>An operator's action on a server.</summary>
 internal enum MembershipAction
 {
     AddVoter,

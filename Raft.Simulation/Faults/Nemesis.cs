@@ -119,7 +119,7 @@ internal sealed class Nemesis
 
             if (SimulatedCluster.Observe(server) is { StoppedAt: > 0 })
             {
-                // What ailed it has gone, or every server has the same. It would try again by itself, some time.
+                // Its trouble has gone, or every server has the same. It would try again by itself, some time.
                 Cluster.Crash(server);
             }
 

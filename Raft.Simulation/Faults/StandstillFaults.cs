@@ -28,11 +28,11 @@ internal sealed record Freeze(ServerId Server, TimeSpan For) : Fault
 }
 
 /// <summary>
-/// Whoever leads stands still, and hears its group late when it goes on: it finds the answers that were on their way to it
+/// The leader stands still, and hears its group late when it goes on: it finds the answers that were on their way to it
 /// when it stopped, and clients who know more than it does.
 /// </summary>
 /// <param name="For">How long it stands still.</param>
-/// <param name="HearsLateBy">What the others said meanwhile comes so long after that; with zero, it comes in at once.</param>
+/// <param name="HearsLateBy">The others' messages come so long after that; with zero, they come in at once.</param>
 /// <param name="AtAnswer">
 /// Whether it stops with an answer to a heartbeat on its way to it, which a clock alone seldom hits.
 /// </param>

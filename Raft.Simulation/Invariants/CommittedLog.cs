@@ -3,7 +3,7 @@ using Raft.TestKit.Journal;
 namespace Raft.Simulation.Invariants;
 
 /// <summary>
-/// What the group has committed, taken from the server that committed each entry first. No server knows all of this.
+/// The entries that the group has committed, taken from the server that committed each entry first. No server knows all of this.
 /// </summary>
 internal sealed class CommittedLog
 {

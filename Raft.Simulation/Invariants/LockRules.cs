@@ -5,7 +5,7 @@ using Raft.Simulation.Registers;
 namespace Raft.Simulation.Invariants;
 
 /// <summary>
-/// What those who want locks are promised: no more processes hold one at the same moment, in true time, than may; tokens only
+/// The promises of locks: no more processes hold one at the same moment, in true time, than may; tokens only
 /// rise; who came first is served first; and who has left gets nothing. Nobody loses a lock or a place in line but by a release,
 /// by the end of its time, or to its own process in a later life.
 /// </summary>
@@ -23,7 +23,7 @@ internal sealed class LockRules(Action<string> report)
     private long _lastToken;
 
     /// <summary>
-    /// A process has got a lock. Whoever had it before must have stopped to count on it, by its own clock. That can only end and
+    /// A process has got a lock. The previous holder must have stopped to count on it, by its own clock. That can only end and
     /// never begins again, so this is the moment to look.
     /// </summary>
     public void CheckTaken(TakenLock held, string process, Func<bool> isRunning)
@@ -101,7 +101,7 @@ internal sealed class LockRules(Action<string> report)
         if (ClaimsOf(before).Except(ClaimsOf(after)).Any(
             claim => asked is Acquire acquire && Succeeds(acquire.Owner, claim.Owner)))
         {
-            // Who takes back what its process had, or would have now, needs no place in line.
+            // A client that takes back what its process had, or would have now, needs no place in line.
             return;
         }
 

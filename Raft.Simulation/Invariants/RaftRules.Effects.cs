@@ -56,7 +56,7 @@ internal sealed partial class RaftRules
     }
 
     /// <summary>
-    /// What is committed may be replaced only where it does not count: a disk that hangs writes in the end what was decided
+    /// A committed entry may be replaced only where it does not count: a disk that hangs writes in the end what was decided
     /// long ago, an entry and what took its place under a later leader, and meanwhile a still later one may have committed
     /// the entry with the help of others (seed 8865039).
     /// </summary>
@@ -117,7 +117,7 @@ internal sealed partial class RaftRules
         }
     }
 
-    /// <summary>What a follower confirms lies on its disk as its leader has it.</summary>
+    /// <summary>An entry that a follower confirms lies on its disk as its leader has it.</summary>
     private void CheckConfirmed(SimulatedServer server, ServerId leader, long matchIndex, long term)
     {
         if (server.Disk.IsAheadOfItsReader)
@@ -207,7 +207,7 @@ internal sealed partial class RaftRules
 
     public bool WasApplied(Operation operation) => _indexOfCommand.ContainsKey(operation.Id);
 
-    /// <summary>What a client is told to be applied is committed, and is its own command.</summary>
+    /// <summary>An entry that a client sees applied is committed, and is its own command.</summary>
     public void CheckAcknowledged(Operation operation, long index, long term)
     {
         if (index > _committed.LastIndex || _committed[index].Term != term)
@@ -247,7 +247,7 @@ internal sealed partial class RaftRules
         }
     }
 
-    /// <summary>What is certainly not done was not applied, and will not be.</summary>
+    /// <summary>A command that is certainly not done was not applied, and will not be.</summary>
     public void CheckNotDone(Operation operation)
     {
         _notDone.Add(operation.Id);

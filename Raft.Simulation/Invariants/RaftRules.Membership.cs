@@ -22,7 +22,7 @@ internal sealed partial class RaftRules
     public long ConfigurationIndex { get; private set; }
 
     /// <summary>
-    /// What an operator is told to be changed is committed. A leader that crashes in the very step in which it commits and
+    /// A change that is reported to an operator is committed. A leader that crashes in the very step in which it commits and
     /// tells it is the only one that knew (seed 1730521742): then a quorum holds the entry, and what is committed there later
     /// is what was told.
     /// </summary>

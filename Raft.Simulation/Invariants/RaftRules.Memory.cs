@@ -10,8 +10,8 @@ internal sealed partial class RaftRules
     // candidate's own requests, a heartbeat, and a confirmation for each of the two writes.
     private const int ActionsPerEvent = 8;
 
-    // What followers commit while the leader's own disk is slow leaves the intake and still waits here: as much as comes in
-    // raft.journal.stall-timeout, behind which the leader steps down (seed 7100122). No simulated client sends so much.
+    // An entry that followers commit while the leader's own disk is slow leaves the intake and still waits here: as much as comes
+    // in raft.journal.stall-timeout, behind which the leader steps down (seed 7100122). No simulated client sends so much.
     private const int EntriesAheadOfDisk = 1000;
 
     // Of an entry in a simulation, with what limits count beside its data.
@@ -22,15 +22,15 @@ internal sealed partial class RaftRules
         var journal = now.Queues.Journal;
         var (intake, replication) = (settings.Intake, settings.Replication);
 
-        // What a leader takes in, or what leaders send before they have to wait for an answer: one leader for each term that
-        // waits.
+        // A leader's intake, or the entries that leaders send before they have to wait for an answer: one leader for each term
+        // that waits.
         var entries = Math.Max(
             intake.MaxCommandsInFlight + 4L,
             (replication.MaxMessagesInFlight + 1L) * replication.MaxEntriesPerMessage) * (journal.Others + 2);
         if (settings.Snapshots.AreOn && now.HasState)
         {
             // Until it has its state, a node that starts keeps all that its journal held, for an older snapshot may have to
-            // serve. After it, it lets go (seed 330003659). What one message brings when there was room, and the entries that
+            // serve. After it, it lets go (seed 330003659). The entries of one message when there was room, and the entries that
             // leaders append unasked; and as much again of what is not committed yet, for only what follows it can commit it.
             CheckBound(
                 server,

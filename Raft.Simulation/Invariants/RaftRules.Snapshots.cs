@@ -138,7 +138,7 @@ internal sealed partial class RaftRules
         CheckState(server, index, restored, digest);
     }
 
-    /// <summary>Who is told that a state was replaced is told the entry that did it.</summary>
+    /// <summary>A client that is told that a state was replaced is told the entry that did it.</summary>
     public void CheckRestoredByHand(long index, long term)
     {
         if (index > _committed.LastIndex || _committed[index].Term != term)

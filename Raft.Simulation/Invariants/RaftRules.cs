@@ -25,7 +25,7 @@ internal sealed partial class RaftRules(SimulatedWorld world, List<SimulatedServ
 
     public List<string> Violations { get; } = [];
 
-    /// <summary>What holds for the locks of clients.</summary>
+    /// <summary>The rules for the locks of clients.</summary>
     public LockRules Locks => field ??= new LockRules(Report);
 
     /// <summary>How many leaders there were.</summary>
@@ -193,7 +193,7 @@ internal sealed partial class RaftRules(SimulatedWorld world, List<SimulatedServ
             return;
         }
 
-        // What is compacted away was looked at when it came.
+        // A compacted entry was looked at when it came.
         var lowest = Math.Max(now.BaseIndex, before?.BaseIndex ?? 0);
         var index = before is null ? lowest : Math.Max(lowest, Math.Min(before.LastIndex, now.LastIndex));
         while (before is not null && index > lowest && !ReferenceEquals(before[index], now[index]))
@@ -219,7 +219,7 @@ internal sealed partial class RaftRules(SimulatedWorld world, List<SimulatedServ
         }
     }
 
-    /// <summary>What a node takes for durable is on its disk.</summary>
+    /// <summary>An entry that a node takes for durable is on its disk.</summary>
     private void CheckDurable(SimulatedServer server, in NodeObservation now)
     {
         var durable = server.Disk.Durable;
@@ -335,7 +335,7 @@ internal sealed partial class RaftRules(SimulatedWorld world, List<SimulatedServ
         }
     }
 
-    /// <summary>What was committed lies on the disks of a majority, whatever happened.</summary>
+    /// <summary>A committed entry lies on the disks of a majority, whatever happened.</summary>
     public void CheckCommittedIsHeld(string after)
     {
         if (_committed.LastIndex > 0)

@@ -33,7 +33,7 @@ internal sealed class ReadDeadlines(SimulatedWorld world, RaftRules rules, RaftS
     /// <summary>A server has said its answer.</summary>
     public void Answered(long id) => _waiting.Remove(id);
 
-    /// <summary>What a follower passes on is the leader's to answer, and may be lost on the way.</summary>
+    /// <summary>A request that a follower passes on is the leader's to answer, and may be lost on the way.</summary>
     private bool HasDeadline(IRaftRequest request) => request switch
     {
         VerifyLeader => true,

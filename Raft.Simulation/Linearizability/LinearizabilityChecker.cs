@@ -16,7 +16,7 @@ namespace Raft.Simulation.Linearizability;
 /// </remarks>
 internal static class LinearizabilityChecker
 {
-    /// <summary>What is wrong with a history; null where nothing is.</summary>
+    /// <summary>The flaw of a history; null if it has none.</summary>
     public static string? Check(IEnumerable<Operation> history)
     {
         foreach (var key in history.GroupBy(static operation => operation.Key).OrderBy(static group => group.Key))
@@ -135,8 +135,8 @@ internal static class LinearizabilityChecker
         }
 
         /// <summary>
-        /// What was answered, fits, and changes nothing has its moment at once. Later would do no better; and a change that comes
-        /// first may turn out wrong only much later, at the return of what it passed.
+        /// An operation that was answered, fits, and changes nothing has its moment at once. Later would do no better; and a
+        /// change that comes first may turn out wrong only much later, at the return of what it passed.
         /// </summary>
         /// <returns>Where to look for what comes next.</returns>
         private Entry? TakeWhatChangesNothing(long register)
@@ -163,8 +163,8 @@ internal static class LinearizabilityChecker
         }
 
         /// <summary>
-        /// Takes back the last choice, and returns where to look for another. What changed nothing was no choice: it was
-        /// rightly given its moment as soon as it fitted, and would do no better later.
+        /// Takes back the last choice, and returns where to look for another. An operation that changed nothing was no choice: it
+        /// was rightly given its moment as soon as it fitted, and would do no better later.
         /// </summary>
         private Entry? Undo(ref long register)
         {

@@ -26,7 +26,7 @@ internal sealed class LockTable(LockObserver observe)
 
     /// <summary>The bytes of a command of the log.</summary>
     /// <param name="id">The command's number, which no other has.</param>
-    /// <param name="command">What the coordinator is to do.</param>
+    /// <param name="command">The command for the coordinator.</param>
     public static byte[] ToBytes(long id, CoordinationCommand command) =>
         [.. new RegisterCommand(id, OperationKind.Coordinate, 0, 0, 0).ToBytes(), .. CoordinationJson.Write(command)];
 

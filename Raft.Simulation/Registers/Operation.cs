@@ -61,7 +61,7 @@ internal sealed class Operation(long id, int client, OperationKind kind, int key
             + $"{(Outcome == OperationOutcome.Done ? $"returned at {End} with {Result}" : Outcome.ToString())}");
 }
 
-/// <summary>What a client knows of its operation.</summary>
+/// <summary>A client's knowledge of its operation.</summary>
 internal enum OperationOutcome
 {
     /// <summary>It may have happened, or may yet happen, or never.</summary>

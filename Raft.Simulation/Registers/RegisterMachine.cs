@@ -6,7 +6,7 @@ using Raft.TestKit.World;
 
 namespace Raft.Simulation.Registers;
 
-/// <summary>What a client may ask of a register.</summary>
+/// <summary>The operations of a register.</summary>
 internal enum OperationKind : byte
 {
     /// <summary>Asks by a linearizable read.</summary>
@@ -93,7 +93,7 @@ internal sealed class RegisterMachine(
     /// <summary>The content of a snapshot that a client makes up.</summary>
     /// <param name="restored">Its own number, from 1 on.</param>
     /// <param name="registers">The registers' values.</param>
-    /// <param name="locks">What a server once had for its locks.</param>
+    /// <param name="locks">An earlier state of a server's locks.</param>
     public static byte[] ContentOf(
         long restored, IReadOnlyDictionary<int, long> registers, IReadOnlyList<ReadOnlyMemory<byte>> locks) =>
         [.. SnapshotFrames.Write([], [], new Snapshot(MadeByHand, restored, [.. registers], locks).Blocks()).SelectMany(

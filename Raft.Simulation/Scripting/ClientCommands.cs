@@ -5,7 +5,7 @@ using Raft.Simulation.Registers;
 namespace Raft.Simulation.Scripting;
 
 /// <summary>
-/// What clients ask. A request may have a name, by which its answer is asked for later: <c>propose 1 x=5 as a</c>.
+/// The requests of clients. A request may have a name, by which its answer is asked for later: <c>propose 1 x=5 as a</c>.
 /// </summary>
 internal static class ClientCommands
 {

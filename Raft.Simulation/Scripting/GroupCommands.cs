@@ -3,7 +3,7 @@ using Raft.Simulation.Cluster;
 
 namespace Raft.Simulation.Scripting;
 
-/// <summary>What the group is at the beginning, time, and elections.</summary>
+/// <summary>The group's first state, time, and elections.</summary>
 internal static class GroupCommands
 {
     private static readonly TimeSpan LongestElection = TimeSpan.FromSeconds(60);

@@ -3,7 +3,7 @@ using Raft.Actors.Protocol;
 
 namespace Raft.Simulation.Scripting;
 
-/// <summary>What befalls links.</summary>
+/// <summary>The faults of links.</summary>
 internal static class NetworkCommands
 {
     public static ScenarioCommand[] All { get; } =

@@ -9,7 +9,7 @@ using Raft.TestKit.World;
 
 namespace Raft.Simulation.Scripting;
 
-/// <summary>What a scenario asked, and what it was told.</summary>
+/// <summary>A scenario's requests and their answers.</summary>
 internal sealed class Asked(string name, string text, IRaftRequest request)
 {
     public string Name => name;
@@ -61,10 +61,10 @@ internal sealed class ScenarioClient(SimulatedWorld world, SimulatedCluster clus
         history.Call(_asked.Count + 1, OperationKind.Read, key, 0));
 
     /// <summary>Asks anything; where no operation stands for it, the answer is shown and enters no history.</summary>
-    /// <param name="server">Who is asked.</param>
-    /// <param name="name">What the answer is asked for by; may be empty.</param>
+    /// <param name="server">The server that is asked.</param>
+    /// <param name="name">The name of the answer; may be empty.</param>
     /// <param name="request">The request.</param>
-    /// <param name="operation">What it is in the history.</param>
+    /// <param name="operation">Its operation in the history.</param>
     /// <param name="times">How often it is sent, by one who takes any number of answers. Once is answered once.</param>
     public void Ask(SimulatedServer server, string name, IRaftRequest request, Operation? operation = null, long times = 1)
     {

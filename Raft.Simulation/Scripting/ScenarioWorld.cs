@@ -55,13 +55,13 @@ internal sealed class ScenarioWorld
 
     private Parts Built => _parts ??= Build();
 
-    /// <summary>What goes before the world begins: a setting of reference.conf, without its <c>raft.</c></summary>
+    /// <summary>Before the world begins, sets a setting of reference.conf, without its <c>raft.</c></summary>
     public void Set(string name, string value) => _settings.Add($"raft.{name} = {value}");
 
-    /// <summary>What goes before the world begins: the terms of a server's log. The first entry is the configuration.</summary>
+    /// <summary>Before the world begins, sets the terms of a server's log. The first entry is the configuration.</summary>
     public void BeginWithLog(int server, long[] terms) => _logs[server] = terms;
 
-    /// <summary>What goes before the world begins: a server's term, if it is above that of its last entry.</summary>
+    /// <summary>Before the world begins, sets a server's term, if it is above that of its last entry.</summary>
     public void BeginInTerm(int server, long term) => _terms[server] = term;
 
     public SimulatedServer Server(int number, ScenarioLine line) =>

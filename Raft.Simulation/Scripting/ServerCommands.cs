@@ -3,7 +3,7 @@ using Raft.TestKit.Servers;
 
 namespace Raft.Simulation.Scripting;
 
-/// <summary>What befalls servers and their disks.</summary>
+/// <summary>The faults of servers and their disks.</summary>
 internal static class ServerCommands
 {
     private static readonly TimeSpan Forever = TimeSpan.FromDays(1000);

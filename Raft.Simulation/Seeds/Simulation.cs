@@ -24,10 +24,10 @@ internal sealed record SimulationOptions
     /// <summary>Whether to keep the trace as text.</summary>
     public bool KeepsText { get; init; }
 
-    /// <summary>What the world is like; null lets the seed decide.</summary>
+    /// <summary>The world's traits; null lets the seed decide.</summary>
     public Swarm? Swarm { get; init; }
 
-    /// <summary>What befalls the group; null lets the seed decide, and stands for nothing in a world that is given.</summary>
+    /// <summary>The group's faults; null lets the seed decide, and stands for nothing in a world that is given.</summary>
     public Schedule? Schedule { get; init; }
 
     /// <summary>How many of the seed's clients there are; null means all.</summary>
@@ -47,7 +47,7 @@ internal sealed record SimulationOptions
     /// </summary>
     public bool DisksForgetVotes { get; init; }
 
-    /// <summary>What a seed's world is like under these options.</summary>
+    /// <summary>The traits of a seed's world under these options.</summary>
     public Swarm SwarmOf(ulong seed)
     {
         var swarm = Swarm ?? Swarm.Draw(seed);
@@ -64,12 +64,12 @@ internal sealed record SimulationOptions
         };
     }
 
-    /// <summary>What befalls a seed's group under these options.</summary>
+    /// <summary>The faults of a seed's group under these options.</summary>
     public Schedule ScheduleOf(ulong seed) =>
         Schedule ?? (Swarm is null ? Schedule.Draw(seed, SwarmOf(seed), Duration) : Schedule.None);
 }
 
-/// <summary>What came of a seed.</summary>
+/// <summary>The result of a seed.</summary>
 internal sealed record SimulationResult(
     ulong Seed,
     ulong Hash,
@@ -189,7 +189,7 @@ internal static class Simulation
             return;
         }
 
-        // A swarm may allow one entry per message. Who is thousands behind is well as long as it goes on (seed 600010190).
+        // A swarm may allow one entry per message. A server thousands behind is well while it goes on (seed 600010190).
         long applied;
         do
         {

@@ -12,7 +12,7 @@ internal sealed record FailingCase(ulong Seed, SimulationOptions Options, Simula
 
 /// <summary>
 /// Makes a failing seed small: fewer faults, fewer clients and keys, an earlier end, while a violation of the same kind
-/// persists. Whatever is taken away shifts all that follows, so each attempt is made with a few different lucks, and with
+/// persists. Each removal shifts all that follows, so each attempt is made with a few different lucks, and with
 /// more of them when nothing else helps.
 /// </summary>
 internal sealed class Shrinker(ulong seed, SimulationOptions options, int maxRuns = 1500)
@@ -133,7 +133,7 @@ internal sealed class Shrinker(ulong seed, SimulationOptions options, int maxRun
     {
         if (result.VirtualTime < End(found))
         {
-            // What would have happened later plays no part: the run that ends there is the same.
+            // Later events play no part: the run that ends there is the same.
             var end = RoundUp(result.VirtualTime);
             found = found with
             {

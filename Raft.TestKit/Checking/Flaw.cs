@@ -1,11 +1,11 @@
 namespace Raft.TestKit.Checking;
 
-/// <summary>What is wrong with a state machine, in words.</summary>
+/// <summary>The flaw of a state machine, in words.</summary>
 /// <param name="Rule">The rule that it breaks; a shorter list of commands must break the same one.</param>
 /// <param name="Place">Where it shows.</param>
-/// <param name="Differences">What is seen there.</param>
-/// <param name="Advice">What it usually means, and what to do.</param>
-/// <param name="Cause">What the state machine threw, if it threw.</param>
+/// <param name="Differences">The differences seen there.</param>
+/// <param name="Advice">The usual cause, and its remedy.</param>
+/// <param name="Cause">The state machine's exception, if it threw.</param>
 internal sealed record Flaw(
     string Rule, string Place, IReadOnlyList<string> Differences, string Advice, Exception? Cause = null)
 {

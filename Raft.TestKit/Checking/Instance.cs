@@ -47,7 +47,7 @@ internal sealed class Instance(Subject subject, IStateMachine machine)
         return Array.ConvertAll(results, ValueText.Of);
     }
 
-    /// <summary>What can be seen of the state now.</summary>
+    /// <summary>The visible part of the state now.</summary>
     /// <param name="index">The last command that was applied.</param>
     public Sight Look(int index)
     {
@@ -156,9 +156,9 @@ internal sealed class Instance(Subject subject, IStateMachine machine)
 }
 
 /// <summary>The state machine threw where it may not.</summary>
-/// <param name="where">What it was doing.</param>
+/// <param name="where">The step that it was in.</param>
 /// <param name="index">The command at which it threw, or the last one before.</param>
-/// <param name="cause">What it threw.</param>
+/// <param name="cause">Its exception.</param>
 internal sealed class ThrownByMachineException(string where, int index, Exception cause)
     : Exception($"{cause.GetType().Name}: {cause.Message}", cause)
 {

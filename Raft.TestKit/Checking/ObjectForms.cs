@@ -38,11 +38,11 @@ internal sealed class ObjectForms
         return (line[..end], JsonSerializer.Deserialize<JsonElement>(line[end..]));
     }
 
-    /// <summary>What two samples of one form have in common: all but the values.</summary>
+    /// <summary>The common part of two samples of one form: all but the values.</summary>
     public static string FormOf(string line) =>
         IsEnumeration(line) ? line : Parse(line) is var (name, json) ? string.Join(' ', Places(name, json).Distinct()) : line;
 
-    /// <summary>What an object had, and no longer has.</summary>
+    /// <summary>The properties that an object had, and no longer has.</summary>
     /// <param name="place">Where the object is.</param>
     /// <param name="before">It, as it was written.</param>
     /// <param name="now">It, as this release writes it after reading it.</param>
@@ -58,7 +58,7 @@ internal sealed class ObjectForms
             _ => JsonElement.DeepEquals(before, kept) || IsSameMoment(before, kept) ? [] : [place],
         };
 
-    /// <summary>What is null in an object, and must not be.</summary>
+    /// <summary>The properties that are null in an object, and must not be.</summary>
     public IEnumerable<string> Nulls(string place, object value)
     {
         if (value is string)

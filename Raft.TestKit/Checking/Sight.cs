@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 
 namespace Raft.TestKit.Checking;
 
-/// <summary>What can be seen of a state machine's state: its answers to queries, its fields, and its snapshot.</summary>
+/// <summary>The visible part of a state machine's state: its answers to queries, its fields, and its snapshot.</summary>
 internal sealed record Sight(IReadOnlyList<(string What, string Text)> Facts, ImmutableArray<byte[]> Snapshot)
 {
     private const int MostDifferences = 6;

@@ -3,9 +3,9 @@ using Raft.Actors.StateMachine;
 
 namespace Raft.TestKit.Checking;
 
-/// <summary>What is checked, and how to look at it.</summary>
+/// <summary>The state machine under test, and how to look at it.</summary>
 /// <param name="Factory">Makes the state machine.</param>
-/// <param name="Queries">What it is asked to see its state.</param>
+/// <param name="Queries">The queries that show its state.</param>
 /// <param name="IgnoredFields">Fields that say nothing about its state.</param>
 /// <param name="Begin">The blocks of the snapshot that it begins with; null: it begins empty.</param>
 /// <param name="Version">The group's version; null: the highest that it supports.</param>

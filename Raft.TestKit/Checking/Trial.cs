@@ -4,7 +4,7 @@ namespace Raft.TestKit.Checking;
 /// Runs a list of commands three times: as they are; on "another server" (a little later, in another thread and culture, in
 /// batches); and through snapshots. All must give the same answers and the same state.
 /// </summary>
-/// <param name="subject">What is checked.</param>
+/// <param name="subject">The state machine under test.</param>
 /// <param name="describe">Puts a command into words.</param>
 internal sealed class Trial(Subject subject, Func<object, string> describe)
 {
@@ -14,7 +14,7 @@ internal sealed class Trial(Subject subject, Func<object, string> describe)
     // Longer than the steps of the clocks that programs read.
     private static readonly TimeSpan ALittleLater = TimeSpan.FromMilliseconds(20);
 
-    /// <summary>What the last list answered, and how it ended.</summary>
+    /// <summary>The answers to the last list, and how it ended.</summary>
     public (string[] Answers, Sight End) Seen { get; private set; } = ([], new Sight([], []));
 
     /// <summary>Runs a list of commands.</summary>

@@ -167,7 +167,7 @@ internal sealed class ValueText
         && (face.GetGenericTypeDefinition() == typeof(IReadOnlyDictionary<,>)
             || face.GetGenericTypeDefinition() == typeof(IReadOnlySet<>)));
 
-    /// <summary>What other libraries keep in their fields is their own business: their loggers, locks and connections.</summary>
+    /// <summary>The fields of other libraries are their own business: their loggers, locks and connections.</summary>
     private static bool IsOfFramework(Type type) => type.Assembly.GetName().Name is { } name
         && (name.StartsWith("System", StringComparison.Ordinal)
             || name.StartsWith("Microsoft.", StringComparison.Ordinal)

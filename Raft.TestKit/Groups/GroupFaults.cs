@@ -8,7 +8,7 @@ using Raft.TestKit.World;
 
 namespace Raft.TestKit.Groups;
 
-/// <summary>What befalls a group, one thing after the other; a seed decides what and when.</summary>
+/// <summary>The faults of a group, one after the other; a seed decides what and when.</summary>
 internal sealed class GroupFaults
 {
     private readonly SimulatedWorld _world;
@@ -24,10 +24,10 @@ internal sealed class GroupFaults
         StrikeLater();
     }
 
-    /// <summary>What has befallen the group so far, for people.</summary>
+    /// <summary>The group's faults so far, for people.</summary>
     public IReadOnlyList<string> Struck => _struck;
 
-    /// <summary>What the group of a seed is like: slow or quick, with small snapshots that are taken all the time.</summary>
+    /// <summary>The plan of a seed's group: slow or quick, with small snapshots that are taken all the time.</summary>
     public static GroupPlan Plan(ulong seed)
     {
         var random = SeededRandom.Stream(seed, "plan");

@@ -11,7 +11,7 @@ using Raft.TestKit.World;
 
 namespace Raft.TestKit.Groups;
 
-/// <summary>What a group of a test is like.</summary>
+/// <summary>The size, snapshots and faults of a test's group.</summary>
 internal sealed record GroupPlan
 {
     public const string SnapshotPlugin = "akka.persistence.snapshot-store.simulated";
@@ -38,7 +38,7 @@ internal sealed class SimulatedGroup
 
     /// <summary>Starts a group.</summary>
     /// <param name="world">Its world.</param>
-    /// <param name="plan">What it is like.</param>
+    /// <param name="plan">Its size, snapshots and faults.</param>
     /// <param name="factory">Makes the state machine of a server.</param>
     public SimulatedGroup(SimulatedWorld world, GroupPlan plan, Func<SimulatedServer, IStateMachine> factory)
     {
@@ -88,7 +88,7 @@ internal sealed class SimulatedGroup
             SeededRandom.Stream(_world.Seed, life.Name).Next(int.MaxValue)));
     }
 
-    /// <summary>A server's process dies at once. What its disk has confirmed is kept.</summary>
+    /// <summary>A server's process dies at once. Its disk keeps the confirmed writes.</summary>
     public void Kill(SimulatedServer server)
     {
         if (server.IsUp)
@@ -118,12 +118,12 @@ internal sealed class SimulatedGroup
 
     /// <summary>A client asks a server.</summary>
     /// <param name="server">The server.</param>
-    /// <param name="request">What it asks.</param>
+    /// <param name="request">The request.</param>
     /// <param name="onAnswer">Takes the answer, which may never come.</param>
     public void Ask(SimulatedServer server, IRaftRequest request, Action<object> onAnswer) => Network.Request(
         server, request, new ClientRef(_world, Network, $"client-{++_requests}", onAnswer), static _ => { });
 
-    /// <summary>What each server does, for people.</summary>
+    /// <summary>The state of each server, for people.</summary>
     public string InWords() => string.Join("; ", Servers.Select(server => server.Observe() is { } state
         ? $"{server.Id} is {state.Role} in term {state.Term}, has applied {state.LastApplied} of {state.Log.LastIndex} entries"
             + (_isolated.Contains(server) ? ", and is isolated" : string.Empty)

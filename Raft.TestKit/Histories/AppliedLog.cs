@@ -4,16 +4,16 @@ using Raft.TestKit.Checking;
 
 namespace Raft.TestKit.Histories;
 
-/// <summary>What the servers of a group have applied. All of them must have answered alike.</summary>
+/// <summary>The commands that the servers of a group have applied. All of them must have answered alike.</summary>
 /// <param name="describe">Puts a command into words.</param>
 internal sealed class AppliedLog(Func<object, string> describe)
 {
     private readonly SortedDictionary<long, AppliedEntry> _entries = [];
 
-    /// <summary>What is wrong; null while nothing is.</summary>
+    /// <summary>The flaw that was found; null while there is none.</summary>
     public Flaw? Flaw { get; private set; }
 
-    /// <summary>What was applied, in the order of the log.</summary>
+    /// <summary>The applied commands, in the order of the log.</summary>
     public IEnumerable<AppliedEntry> Entries => _entries.Values;
 
     /// <summary>How many restores of snapshots there were.</summary>
@@ -94,7 +94,7 @@ internal sealed class AppliedLog(Func<object, string> describe)
 /// <summary>An entry as the first server applied it.</summary>
 /// <param name="Index">Its index.</param>
 /// <param name="Server">That server.</param>
-/// <param name="Text">What it says.</param>
-/// <param name="Answer">What the state machine answered.</param>
+/// <param name="Text">Its text.</param>
+/// <param name="Answer">The state machine's answer.</param>
 /// <param name="Replay">Applies it to another state machine, and returns what that one answers.</param>
 internal sealed record AppliedEntry(long Index, string Server, string Text, string Answer, Func<IStateMachine, string> Replay);

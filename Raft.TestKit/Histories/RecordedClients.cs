@@ -6,7 +6,7 @@ using Raft.TestKit.World;
 
 namespace Raft.TestKit.Histories;
 
-/// <summary>What a client was told.</summary>
+/// <summary>The answer that a client got.</summary>
 /// <param name="Index">The entry that its command became, or up to which the state that answered it had applied the log.</param>
 /// <param name="Text">The command or query.</param>
 /// <param name="Answer">The answer.</param>
@@ -77,7 +77,7 @@ internal sealed class RecordedClients
     }
 
     /// <summary>
-    /// What was called after another call had returned must come after it in the log: so the history is linearizable if the
+    /// A call that began after another one had returned must come after it in the log: so the history is linearizable if the
     /// log's order explains the answers.
     /// </summary>
     private void Hear(object answer, object asked, object? query, long earliest)

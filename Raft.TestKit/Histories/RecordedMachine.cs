@@ -3,7 +3,7 @@ using Raft.Actors.StateMachine;
 
 namespace Raft.TestKit.Histories;
 
-/// <summary>A user's state machine on a server. What it applies is written down.</summary>
+/// <summary>A user's state machine on a server. Each applied command is written down.</summary>
 internal sealed class RecordedMachine(string server, IStateMachine machine, AppliedLog log)
     : IStateMachine, IVersionedStateMachine, ITimedStateMachine, IConfigurationObserver, IRestoreObserver
 {

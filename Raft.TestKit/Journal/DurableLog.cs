@@ -3,7 +3,7 @@ using Raft.Actors.Model;
 namespace Raft.TestKit.Journal;
 
 /// <summary>
-/// What a server's journal says to whoever reads it now: the term, each vote that was ever cast, and the log. What was
+/// The present content of a server's journal: the term, each vote that was ever cast, and the log. An entry that was
 /// compacted away stays here, for it is in a snapshot.
 /// </summary>
 internal sealed class DurableLog

@@ -380,7 +380,7 @@ internal enum CrashPoint
     BeforeItIsAnswered,
 }
 
-/// <summary>What becomes of a write.</summary>
+/// <summary>The fate of a write.</summary>
 internal enum WriteFate
 {
     Succeeds,

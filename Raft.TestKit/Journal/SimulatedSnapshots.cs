@@ -19,7 +19,7 @@ internal sealed class SimulatedSnapshots(SimulatedWorld world, string name)
     /// <summary>Whether a chunk was ever lost or damaged here.</summary>
     public bool WasDamaged { get; private set; }
 
-    /// <summary>What is asked before then is done then.</summary>
+    /// <summary>Requests wait until this time.</summary>
     public long StalledUntil { get; set; }
 
     /// <summary>Whether the store confirms what it does not keep, like a file that was deleted while it is open.</summary>

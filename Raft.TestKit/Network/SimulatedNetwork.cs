@@ -46,10 +46,10 @@ internal sealed class SimulatedNetwork(SimulatedWorld world)
     /// <summary>Set: no other server's campaign is heard.</summary>
     public ServerId OnlyCandidate { get; set; }
 
-    /// <summary>What a server says, as it says it, and the name of the actor that is answered, if one is.</summary>
+    /// <summary>A server's message as it is sent, and the name of the actor that is answered, if one is.</summary>
     public required Action<SimulatedServer, IPeerMessage, string?> Said { get; init; }
 
-    /// <summary>What happens as soon as a message of a kind is on its way, once.</summary>
+    /// <summary>An action that runs as soon as a message of a kind is on its way, once.</summary>
     public (Func<SimulatedServer, IPeerMessage, bool> IsMeant, Action Then)? OnceSent { get; set; }
 
     /// <summary>A server is to die in the middle of a handler.</summary>
@@ -86,10 +86,10 @@ internal sealed class SimulatedNetwork(SimulatedWorld world)
     /// <summary>Some messages of a link are lost.</summary>
     public void Drop(ServerId from, ServerId to, Func<IPeerMessage, bool> isDropped) => _drops.Add((from, to, isDropped));
 
-    /// <summary>What goes over a link takes so much longer.</summary>
+    /// <summary>A message on a link takes so much longer.</summary>
     public void Delay(ServerId from, ServerId to, TimeSpan by) => _delays[(from, to)] = by;
 
-    /// <summary>What goes over a link takes so much longer than now; a negative time takes that back.</summary>
+    /// <summary>A message on a link takes so much longer than now; a negative time takes that back.</summary>
     public void AddDelay(ServerId from, ServerId to, TimeSpan by) =>
         _delays[(from, to)] = _delays.GetValueOrDefault((from, to)) + by;
 
@@ -207,7 +207,7 @@ internal sealed class SimulatedNetwork(SimulatedWorld world)
         receiver.Tell(message, answerTo);
     }
 
-    /// <summary>What comes for a machine that stands still is taken in when it goes on.</summary>
+    /// <summary>A message for a machine that stands still is taken in when it goes on.</summary>
     private bool Waits(Life life, Action arrive)
     {
         if (life.FrozenUntil <= world.Now)
@@ -266,7 +266,7 @@ internal sealed class SimulatedNetwork(SimulatedWorld world)
         return envelope;
     }
 
-    /// <summary>A message on the wire. What is read owns its bytes, so each reader gets its own.</summary>
+    /// <summary>A message on the wire. A decoded message owns its bytes, so each reader gets its own.</summary>
     private sealed record Envelope(SerializerWithStringManifest Serializer, string Manifest, byte[] Bytes)
     {
         public object Read() => Serializer.FromBinary((byte[])Bytes.Clone(), Manifest);
@@ -303,8 +303,8 @@ internal sealed class SimulatedNetwork(SimulatedWorld world)
 /// <param name="world">The world.</param>
 /// <param name="network">The network.</param>
 /// <param name="name">The client's name.</param>
-/// <param name="receive">What the client does with an answer that has come to it.</param>
-/// <param name="said">What happens when a server has said an answer, which may yet be lost.</param>
+/// <param name="receive">Takes an answer that has reached the client.</param>
+/// <param name="said">Runs when a server has said an answer, which may yet be lost.</param>
 internal sealed class ClientRef(
     SimulatedWorld world, SimulatedNetwork network, string name, Action<object> receive, Action? said = null) : MinimalActorRef
 {

@@ -66,7 +66,7 @@ internal sealed class SimulatedServer(ServerId id, double clockRate)
     /// <summary>Starts its process: the actors of its present life.</summary>
     /// <param name="world">The world.</param>
     /// <param name="life">Its new life.</param>
-    /// <param name="environment">What the node is given; what is the same in all worlds is added here.</param>
+    /// <param name="environment">The node's environment; the parts that all worlds share are added here.</param>
     public void Begin(SimulatedWorld world, Life life, RaftEnvironment environment)
     {
         Life = life;
@@ -95,7 +95,7 @@ internal sealed class SimulatedServer(ServerId id, double clockRate)
         Disk.OnCrash();
     }
 
-    /// <summary>What its node looks like now; null while it is down or reads its journal.</summary>
+    /// <summary>The present state of its node; null while it is down or reads its journal.</summary>
     public NodeObservation? Observe() =>
         Life is { IsAlive: true, Node: { } node } && node.Observe() is { Role: not RaftRole.Recovering } observation
             ? observation

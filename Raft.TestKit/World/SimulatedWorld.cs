@@ -8,7 +8,7 @@ using Raft.Actors.Node;
 namespace Raft.TestKit.World;
 
 /// <summary>
-/// An actor system in one thread and in virtual time. Whatever happens next (a timer, a message's arrival, a disk's
+/// An actor system in one thread and in virtual time. The next event (a timer, a message's arrival, a disk's
 /// answer, a mailbox's turn) is picked here, and every choice is drawn from one seed: the same seed gives the same
 /// history to the last step.
 /// </summary>
@@ -84,7 +84,7 @@ internal sealed class SimulatedWorld
     /// <summary>The life whose mailbox or timer runs just now.</summary>
     public Life? Running { get; private set; }
 
-    /// <summary>What belongs to no server: the actor system's own actors, the journal among them.</summary>
+    /// <summary>The life of all that is no server: the actor system's own actors, the journal among them.</summary>
     public Life Outside { get; } = new("outside", 1, TimeSpan.Zero);
 
     /// <summary>Called after each turn of an actor of a life, with the actor's path.</summary>
@@ -95,7 +95,7 @@ internal sealed class SimulatedWorld
 
     public long Steps { get; private set; }
 
-    /// <summary>Lets something happen later. What belongs to a life that has died by then does not happen.</summary>
+    /// <summary>Lets something happen later. An event of a life that has died by then does not happen.</summary>
     public void Schedule(TimeSpan delay, Life? life, Action action, ICancelable? cancelable = null)
     {
         CheckThread();

@@ -4,7 +4,7 @@ using System.Text;
 namespace Raft.TestKit.World;
 
 /// <summary>
-/// What happened in a world: always as a hash, by which two runs are compared; on demand as text, for people.
+/// The history of a world: always as a hash, by which two runs are compared; on demand as text, for people.
 /// </summary>
 internal sealed class Trace(bool keepsText)
 {
