@@ -97,11 +97,12 @@ public sealed partial class ElectionTests(ITestOutputHelper output) : ClusterTes
         StartCluster(3);
         Network.Drop(static message => message is RequestPreVote { Header.From.Value: not "n1" });
         var leader = await LeaderAmong(this[1]);
-        await EveryoneApplied();
+        await Eventually(async () => Assert.All(
+            await Task.WhenAll(Servers.Select(StatusOf)), static status => Assert.Equal(2, status.CommitIndex)));
         var started = Now;
         await Apply(leader, "a");
         await EveryoneApplied("a");
-        Assert.True(Now - started < _heartbeatTimeout / 2);
+        Assert.InRange(Now - started, TimeSpan.Zero, leader.Settings.Replication.ResponseTimeout / 2);
         var index = (await StatusOf(leader)).CommitIndex;
         foreach (var server in Servers)
         {

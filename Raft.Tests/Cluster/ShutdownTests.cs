@@ -41,6 +41,7 @@ public sealed class ShutdownTests(ITestOutputHelper output) : ClusterTest(output
         var shutdown = Send(leader, "shutdown", new Shutdown());
         var late = Send(leader, "late");
         Assert.Equal(Outcome.NotDone, Assert.IsType<ShuttingDown>(await AnswerTo(late)).Outcome);
+        await Pass(leader.Settings.Journal.StallTimeout / 10);
         Assert.Empty(shutdown.Answers);
         leader.Journal.Heal();
         Assert.IsType<ShutdownComplete>(await AnswerTo(shutdown));

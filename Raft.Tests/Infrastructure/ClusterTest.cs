@@ -326,6 +326,14 @@ public abstract class ClusterTest : IDisposable
     protected Task Eventually(Func<Task> assertion) =>
         _time.Eventually(assertion, Patience, TimeSpan.FromMilliseconds(20));
 
+    /// <summary>Lets time pass, to show that something does not happen in it.</summary>
+    protected Task Pass(TimeSpan time)
+    {
+        var alarm = CreateTestProbe();
+        Sys.Scheduler.ScheduleTellOnce(time, alarm, time, ActorRefs.NoSender);
+        return alarm.ExpectMsgAsync<TimeSpan>();
+    }
+
     /// <summary>Waits until every server has applied exactly these commands, in this order.</summary>
     protected Task EveryoneApplied(params string[] commands) => Eventually(() =>
     {
