@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using System.Globalization;
 using System.Reflection;
 using Raft.Actors.Model;
 using Raft.Actors.Storage;
@@ -21,11 +20,6 @@ public sealed class ChildProcess : IDisposable
     /// <summary>The program's entry point.</summary>
     public static int Main(string[] arguments)
     {
-        if (arguments is ["hashes", var from, var count])
-        {
-            return Raft.Simulation.Commands.HashesCommand.Run([from, count]);
-        }
-
         if (arguments is ["member", "--config", var file])
         {
             return Processes.Members.ClusterMember.RunAsync(file).GetAwaiter().GetResult();
@@ -83,14 +77,6 @@ public sealed class ChildProcess : IDisposable
         }
 
         return child;
-    }
-
-    /// <summary>Hashes of simulated worlds, a line per seed, as another process finds them.</summary>
-    public static string SimulationHashes(int from, int count)
-    {
-        using var child = Start(
-            "hashes", from.ToString(CultureInfo.InvariantCulture), count.ToString(CultureInfo.InvariantCulture));
-        return child._process.StandardOutput.ReadToEnd();
     }
 
     /// <summary>kill -9, and waits until it is gone.</summary>

@@ -1,7 +1,5 @@
-using System.Globalization;
 using Raft.Simulation.Commands;
 using Raft.Simulation.Seeds;
-using Raft.Tests.Infrastructure;
 using Xunit;
 using Run = Raft.Simulation.Seeds.Simulation;
 
@@ -11,9 +9,9 @@ namespace Raft.Tests.Simulation;
 [Trait("Category", "Simulation")]
 public sealed class DeterminismTests
 {
-    private const int Seeds = 100;
+    private const int Seeds = 20;
 
-    // Short worlds: what breaks determinism shows soon, and 300 runs are to take seconds.
+    // Short worlds: what breaks determinism shows soon. SimulationTests compares long ones with the record.
     private static readonly SimulationOptions Short = new() { Duration = TimeSpan.FromSeconds(5) };
 
     [Fact]
@@ -25,27 +23,6 @@ public sealed class DeterminismTests
 
         Assert.Equal(alone, together);
         Assert.Equal(Seeds, alone.Distinct().Count());
-    }
-
-    [Fact]
-    public void Another_process_gives_the_same_history()
-    {
-        const int seeds = 10;
-        var here = Enumerable.Range(1, seeds).Select(static seed =>
-            $"{seed.ToString(CultureInfo.InvariantCulture)} {Run.Run((ulong)seed).Hash:x16}");
-
-        var there = ChildProcess.SimulationHashes(1, seeds);
-
-        Assert.Equal(here, there.Split('\n', StringSplitOptions.RemoveEmptyEntries));
-    }
-
-    [Fact]
-    public void The_first_seeds_have_the_recorded_hashes()
-    {
-        var recorded = HashesCommand.ReadRecord(HashesCommand.RecordFile);
-
-        Assert.Equal(200, recorded.Count);
-        Assert.Empty(HashesCommand.Differences(recorded.Take(20), parallel: 2));
     }
 
     [Fact]

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Raft.Simulation.Cluster;
+using Raft.Simulation.Commands;
 using Raft.Simulation.Seeds;
 using Xunit;
 using Xunit.Abstractions;
@@ -16,16 +17,17 @@ public sealed class SimulationTests(ITestOutputHelper output)
 {
     private const int Threads = 2;
 
+    /// <summary>Another process recorded the hashes, seed after seed. So they also show that a seed is deterministic.</summary>
     [Fact]
-    public void Fixed_seeds_break_no_rule()
+    public void Fixed_seeds_break_no_rule_and_have_the_recorded_hashes()
     {
         const int seeds = 160;
         var broken = new ConcurrentQueue<SimulationResult>();
-        var ran = 0;
+        var hashes = new ulong[seeds];
         SeedThreads.Run(Threads, SeedThreads.From(1).Take(seeds).TakeWhile(_ => broken.IsEmpty), seed =>
         {
             var result = Run.Run(seed);
-            Interlocked.Increment(ref ran);
+            hashes[seed - 1] = result.Hash;
             if (result.Violations.Count > 0)
             {
                 broken.Enqueue(result);
@@ -33,7 +35,9 @@ public sealed class SimulationTests(ITestOutputHelper output)
         });
 
         AssertNoViolation([.. broken]);
-        Assert.Equal(seeds, ran);
+        var recorded = HashesCommand.ReadRecord(HashesCommand.RecordFile);
+        Assert.Equal(200, recorded.Count);
+        Assert.DoesNotContain(SeedThreads.From(1).Take(seeds), seed => hashes[seed - 1] != recorded[seed]);
     }
 
     [Theory]
