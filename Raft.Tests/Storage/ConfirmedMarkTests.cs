@@ -46,13 +46,13 @@ public sealed class ConfirmedMarkTests : IDisposable
         {
             byte[] damaged = [.. whole];
             damaged[bit / 8] ^= (byte)(1 << (bit % 8));
-            File.WriteAllBytes(Path, damaged);
+            FileContent.Replace(Path, damaged);
             Assert.Contains(ConfirmedMark.Read(_directory.Path, PersistenceId), (long[])[1234, 5678]);
         }
 
         for (var length = 0; length < whole.Length; length++)
         {
-            File.WriteAllBytes(Path, whole[..length]);
+            FileContent.Replace(Path, whole[..length]);
             Assert.InRange(ConfirmedMark.Read(_directory.Path, PersistenceId), 0, 5678);
         }
     }

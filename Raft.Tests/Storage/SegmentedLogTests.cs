@@ -103,7 +103,7 @@ public sealed class SegmentedLogTests : IDisposable
                     }
                 }
 
-                File.WriteAllBytes(TheFile(), torn);
+                FileContent.Replace(TheFile(), torn);
                 using (var log = Open())
                 {
                     Assert.InRange(log.LastSequenceNr, 2, 3);
@@ -133,7 +133,7 @@ public sealed class SegmentedLogTests : IDisposable
         {
             byte[] damaged = [.. whole];
             damaged[bit / 8] ^= (byte)(1 << (bit % 8));
-            File.WriteAllBytes(TheFile(), damaged);
+            FileContent.Replace(TheFile(), damaged);
             try
             {
                 using var log = Open();
@@ -164,14 +164,14 @@ public sealed class SegmentedLogTests : IDisposable
         foreach (var damaged in (byte[][])[
             zeroed, whole[..(used - 1)], whole[..SegmentHeader.LengthFor(PersistenceId)], whole[..10], []])
         {
-            File.WriteAllBytes(TheFile(), damaged);
+            FileContent.Replace(TheFile(), damaged);
             var refusal = Assert.Throws<InvalidDataException>(() => Open(confirmed: 40).Dispose());
             Assert.Contains("has confirmed event 40", refusal.Message, StringComparison.Ordinal);
             Assert.Equal(damaged, File.ReadAllBytes(TheFile()));
         }
 
         // It says at least so many, and no more.
-        File.WriteAllBytes(TheFile(), zeroed);
+        FileContent.Replace(TheFile(), zeroed);
         using var shorter = Open(confirmed: 10);
         Assert.InRange(shorter.LastSequenceNr, 10, 39);
     }
@@ -218,7 +218,7 @@ public sealed class SegmentedLogTests : IDisposable
         {
             byte[] damaged = [.. whole];
             damaged[bit / 8] ^= (byte)(1 << (bit % 8));
-            File.WriteAllBytes(TheFile(), damaged);
+            FileContent.Replace(TheFile(), damaged);
             Assert.Throws<InvalidDataException>(() => Open().Dispose());
             Assert.Throws<InvalidDataException>(() => SegmentedLog.OpenReadOnly(Files, PersistenceId, 0).Dispose());
             Assert.Equal(damaged, File.ReadAllBytes(TheFile()));
@@ -236,9 +236,9 @@ public sealed class SegmentedLogTests : IDisposable
 
         var file = TheFile();
         var torn = File.ReadAllBytes(file)[..((int)UsedBytes() - 1)];
-        File.WriteAllBytes(file, torn);
+        FileContent.Replace(file, torn);
         var unfinished = Path.Combine(Files, Segment.NameOf(2));
-        File.WriteAllBytes(unfinished, new byte[SegmentHeader.LengthFor(PersistenceId)]);
+        FileContent.Replace(unfinished, new byte[SegmentHeader.LengthFor(PersistenceId)]);
         using (var log = SegmentedLog.OpenReadOnly(Files, PersistenceId, 0))
         {
             Assert.Equal(["one"], Read(log));
@@ -273,7 +273,7 @@ public sealed class SegmentedLogTests : IDisposable
             {
                 byte[] damaged = [.. whole];
                 damaged[at] ^= change;
-                File.WriteAllBytes(TheFile(), damaged);
+                FileContent.Replace(TheFile(), damaged);
                 var error = Assert.Throws<InvalidDataException>(() => Open());
                 Assert.Contains("damaged", error.Message, StringComparison.Ordinal);
                 Assert.Equal(damaged, File.ReadAllBytes(TheFile()));
@@ -301,7 +301,7 @@ public sealed class SegmentedLogTests : IDisposable
             Append(log, "one");
         }
 
-        File.WriteAllBytes(Path.Combine(Files, Segment.NameOf(2)), "RAFT"u8.ToArray());
+        FileContent.Replace(Path.Combine(Files, Segment.NameOf(2)), "RAFT"u8.ToArray());
         using var again = Open();
         Assert.Equal(["one"], Read(again));
         Append(again, "two");

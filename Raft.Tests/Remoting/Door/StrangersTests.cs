@@ -9,6 +9,8 @@ namespace Raft.Tests.Remoting.Door;
 /// <summary>
 /// What passes the door, for the group needs it, and makes no sense or is nobody's right: over the real Akka.Remote.
 /// </summary>
+/// <remarks>They run alone, because one of them counts the allocations of the whole process.</remarks>
+[Collection(Processes.ProcessGroup.Name)]
 public sealed class StrangersTests() : DoorTest(Sizes)
 {
     private const string Sizes = "maximum-frame-size = 9MiB, send-buffer-size = 9MiB, receive-buffer-size = 9MiB";
