@@ -5,7 +5,7 @@ using Xunit.Abstractions;
 namespace Raft.Tests.Processes;
 
 /// <summary>A server's data that were backed up, and put back later (docs/operations.md, "What may I do").</summary>
-[Collection(ProcessGroup.Name)]
+[Collection(ProcessGroup.StartingLane)]
 [Trait("Category", ProcessGroup.Category)]
 public sealed class CopiedDiskTests(ITestOutputHelper output)
 {

@@ -5,7 +5,7 @@ using Xunit.Abstractions;
 namespace Raft.Tests.Processes;
 
 /// <summary>Cut cables between hosts in network namespaces: packets vanish, and nobody is told.</summary>
-[Collection(ProcessGroup.Name)]
+[Collection(ProcessGroup.WaitingLane)]
 [Trait("Category", ProcessGroup.Category)]
 public sealed class CutNetworkTests(ITestOutputHelper output)
 {

@@ -10,7 +10,7 @@ namespace Raft.Tests.Processes;
 /// Hosts that start from hocon/discovery.conf, as those of docker-compose.yml do: they know the seed nodes and who they are
 /// themselves.
 /// </summary>
-[Collection(ProcessGroup.Name)]
+[Collection(ProcessGroup.WaitingLane)]
 [Trait("Category", ProcessGroup.Category)]
 public sealed class DiscoveryTests(ITestOutputHelper output)
 {

@@ -12,8 +12,13 @@ namespace Raft.Tests.Processes;
 /// <summary>A group of hosts n1, n2, … in processes of their own.</summary>
 internal sealed class HostCluster : IDisposable
 {
+    private const int Ports = 12000;
+
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
+
+    // Ports are given in turn, so that no test gets the port of another test's host while that host is down.
+    private static int _lastPort = Random.Shared.Next(Ports);
 
     private readonly ITestOutputHelper _log;
     private readonly TemporaryDirectory _directory = new();
@@ -122,7 +127,7 @@ internal sealed class HostCluster : IDisposable
         var ports = new HashSet<int>();
         while (ports.Count < count)
         {
-            var port = Random.Shared.Next(20000, 32000);
+            var port = 20000 + (Interlocked.Increment(ref _lastPort) % Ports);
             try
             {
                 using var listener = new TcpListener(IPAddress.Loopback, port);

@@ -6,7 +6,7 @@ using Xunit.Abstractions;
 namespace Raft.Tests.Processes;
 
 /// <summary>kill -9, at any moment, of any number of servers.</summary>
-[Collection(ProcessGroup.Name)]
+[Collection(ProcessGroup.StartingLane)]
 [Trait("Category", ProcessGroup.Category)]
 public sealed class KillTests(ITestOutputHelper output)
 {

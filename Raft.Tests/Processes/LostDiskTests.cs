@@ -5,7 +5,7 @@ using Xunit.Abstractions;
 namespace Raft.Tests.Processes;
 
 /// <summary>What operators do by mistake with the disks of real hosts (docs/operations.md, "What may I do").</summary>
-[Collection(ProcessGroup.Name)]
+[Collection(ProcessGroup.StartingLane)]
 [Trait("Category", ProcessGroup.Category)]
 public sealed class LostDiskTests(ITestOutputHelper output)
 {

@@ -4,7 +4,7 @@ using Xunit.Abstractions;
 namespace Raft.Tests.Processes;
 
 /// <summary>A whole group that comes back elsewhere: an orchestrator has given out other ports, or a network has moved.</summary>
-[Collection(ProcessGroup.Name)]
+[Collection(ProcessGroup.StartingLane)]
 [Trait("Category", ProcessGroup.Category)]
 public sealed class MovedGroupTests(ITestOutputHelper output)
 {

@@ -5,7 +5,7 @@ using Xunit.Abstractions;
 namespace Raft.Tests.Processes;
 
 /// <summary>A majority is lost for good: what the last server still has goes on.</summary>
-[Collection(ProcessGroup.Name)]
+[Collection(ProcessGroup.StartingLane)]
 [Trait("Category", ProcessGroup.Category)]
 public sealed class RecoverTests(ITestOutputHelper output)
 {

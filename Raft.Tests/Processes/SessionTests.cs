@@ -6,7 +6,7 @@ using Xunit.Abstractions;
 namespace Raft.Tests.Processes;
 
 /// <summary>Exactly once, over HTTP, whatever befalls the hosts.</summary>
-[Collection(ProcessGroup.Name)]
+[Collection(ProcessGroup.WaitingLane)]
 [Trait("Category", ProcessGroup.Category)]
 public sealed class SessionTests(ITestOutputHelper output)
 {

@@ -4,7 +4,7 @@ using Xunit.Abstractions;
 namespace Raft.Tests.Processes;
 
 /// <summary>A backup of a running group, and what operators do with it.</summary>
-[Collection(ProcessGroup.Name)]
+[Collection(ProcessGroup.StartingLane)]
 [Trait("Category", ProcessGroup.Category)]
 public sealed class SnapshotFileTests(ITestOutputHelper output)
 {

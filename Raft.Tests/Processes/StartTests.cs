@@ -8,7 +8,7 @@ using Xunit.Abstractions;
 namespace Raft.Tests.Processes;
 
 /// <summary>A host that cannot start says why in one line, and ends.</summary>
-[Collection(ProcessGroup.Name)]
+[Collection(ProcessGroup.StartingLane)]
 [Trait("Category", ProcessGroup.Category)]
 public sealed class StartTests(ITestOutputHelper output)
 {

@@ -5,7 +5,7 @@ using Xunit.Abstractions;
 namespace Raft.Tests.Processes;
 
 /// <summary>Pauses and orderly stops.</summary>
-[Collection(ProcessGroup.Name)]
+[Collection(ProcessGroup.WaitingLane)]
 [Trait("Category", ProcessGroup.Category)]
 public sealed class StopTests(ITestOutputHelper output)
 {
