@@ -29,7 +29,6 @@ internal sealed class JournalQueue(int maxEntriesPerEvent, long maxBytesPerEvent
     private int _entriesInFlight;
     private int _othersInFlight;
     private int _eventsInFlight;
-    private bool _isFlushRequested;
 
     // The last entry gathered and the last in flight. A write that was gathered before a truncation says nothing about
     // the entries that replaced its own, so each end remembers how many truncations came before it.
@@ -39,6 +38,12 @@ internal sealed class JournalQueue(int maxEntriesPerEvent, long maxBytesPerEvent
 
     /// <summary>Whether a write is on its way to the journal.</summary>
     public bool IsWriting { get; private set; }
+
+    /// <summary>Whether something has gathered, and no write is in flight.</summary>
+    public bool IsWriteDue => !IsWriting && HasGathered;
+
+    /// <summary>Whether any write has become durable.</summary>
+    public bool HasWritten => _begun > (IsWriting ? 1 : 0);
 
     /// <summary>Whether everything is durable.</summary>
     public bool IsEmpty => !IsWriting && !HasGathered;
@@ -130,19 +135,12 @@ internal sealed class JournalQueue(int maxEntriesPerEvent, long maxBytesPerEvent
         }
     }
 
-    /// <summary>Somebody asks for a flush.</summary>
-    /// <returns>Whether it is the first since the last flush, so that one has to be brought about.</returns>
-    public bool RequestFlush() => !_isFlushRequested && (_isFlushRequested = true);
-
-    /// <summary>The flush that was asked for has come.</summary>
-    public void OnFlush() => _isFlushRequested = false;
-
     /// <summary>Begins the next write, if none is in flight and something has gathered.</summary>
     /// <param name="now">The clock, for <see cref="WriteAge"/>.</param>
     /// <param name="events">The events to be persisted together; empty if there is nothing to begin.</param>
     public bool TryBegin(TimeSpan now, out ImmutableArray<IJournalEvent> events)
     {
-        if (IsWriting || !HasGathered)
+        if (!IsWriteDue)
         {
             events = [];
             return false;

@@ -1,9 +1,9 @@
 using Akka.Actor;
+using Akka.Persistence;
 using Raft.Actors.Applying;
 using Raft.Actors.Model;
-using Raft.Actors.Node.Contracts;
-using Raft.Actors.Node.Questions;
-using Raft.Actors.Node.Snapshotting;
+using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.State;
 using Raft.Actors.Protocol;
 using Raft.Actors.Replication;
 using Raft.Actors.Snapshots;
@@ -11,14 +11,14 @@ using Raft.Actors.Snapshots;
 namespace Raft.Actors.Node;
 
 /// <summary>
-/// Which message goes where: first to the role's own behaviour, then to what all roles share, then to the parts.
+/// The way of a message: first to the role's own behaviour, then to what all roles share, then to the parts.
 /// </summary>
 internal sealed partial class RaftNode
 {
     /// <summary>Takes up a role: its behaviour handles what is its own, the rest is the same for all.</summary>
     private void BecomeRole(RaftRole role, Func<object, bool> behaviour)
     {
-        _role = role;
+        _state.Role = role;
         _campaign.End();
         Become(message => Handle(message, behaviour));
     }
@@ -26,8 +26,8 @@ internal sealed partial class RaftNode
     /// <summary>Has no part in the group any more: this behaviour is all that is left.</summary>
     private void BecomeOutsider(UntypedReceive behaviour)
     {
-        _role = RaftRole.Follower;
-        _leaderSeen.Change(default);
+        _state.Role = RaftRole.Follower;
+        _state.Leader.Change(default);
         Become(behaviour);
     }
 
@@ -40,14 +40,14 @@ internal sealed partial class RaftNode
         }
 
         var peerMessage = message as IPeerMessage;
-        if (peerMessage is not null && _door.Refuses(peerMessage, wasAsked, HasLiveLeader))
+        if (peerMessage is not null && _door.Refuses(peerMessage, wasAsked))
         {
             return;
         }
 
         try
         {
-            // What comes most often is looked for first.
+            // The most frequent messages are looked for first.
             if (!behaviour(message) && !OnCommon(message) && !OnPart(message) && !IsTooLate(message))
             {
                 Unhandled(message);
@@ -70,21 +70,17 @@ internal sealed partial class RaftNode
     private static bool IsTooLate(object message) => message
         is PreVoteResponse or VoteResponse or RequestReadIndex or NodeTick or IFollowerReport or LaterTermSeen or CommandDue;
 
-    /// <summary>What is a part's own in every role.</summary>
+    /// <summary>Messages that belong to one part in every role.</summary>
     private bool OnPart(object message) =>
-        _snapshots.Handle(message) || _founding.Handle(message) || _reading.Handle(message) || _faults.Handle(message);
+        _snapshots.Handle(message) || _founding.Handle(message) || _reading.Handle(message) || _passedOn.Handle(message);
 
-    /// <summary>What every role answers alike.</summary>
+    /// <summary>Messages that every role answers alike.</summary>
     private bool OnCommon(object message)
     {
         switch (message)
         {
             case NodeTick.Flush:
                 OnFlush();
-                return true;
-            case NodeTick.Snapshot:
-                _snapshots.TakeIfDue();
-                _leader?.Transfers.Renew();
                 return true;
             case RequestPreVote request:
                 OnRequestPreVote(request);
@@ -102,28 +98,24 @@ internal sealed partial class RaftNode
                 OnTimeoutNow(timeout);
                 return true;
             case NodeTick.Transfer:
-                OnTransferTimeout();
+                _handOver.OnTimeout();
                 return true;
-            case NodeTick.ShutDown:
-                BecomeStopping();
+            case NodeTick.Retry:
+                _faults.OnRetry();
                 return true;
             case InstallSnapshot install:
                 OnInstallSnapshot(install);
                 return true;
             case AppliedUpTo applied:
-                OnApplied(applied);
+                _machine.Advance(applied);
                 return true;
             case StateMachineFault fault:
-                _faults.OnFault(fault, _lastWords.IsStopping);
+                OnFault(fault);
                 return true;
             case VersionSupported supported:
-                if (_state.LearnVersion(supported.Version))
-                {
-                    CampaignWhenAlone();
-                }
-
+                _machine.LearnVersion(supported.Version);
                 return true;
-            case Terminated terminated when _state.Is(terminated.ActorRef):
+            case Terminated terminated when _machine.Is(terminated.ActorRef):
                 _faults.RestartAtOnce("its state machine's actor was stopped");
                 return true;
             case SettingsChanged changed:
@@ -139,8 +131,23 @@ internal sealed partial class RaftNode
             case ReplacementChecked result:
                 _restores.OnReplacementChecked(result, _leader?.Intake);
                 return true;
+            case SnapshotStored stored when _installation.Awaits(stored.Snapshot):
+                _installation.OnStored(stored.Snapshot);
+                return true;
+            case ReadingEnded ended:
+                _exports.End(ended);
+                return true;
+            case DeleteMessagesSuccess deleted:
+                _compaction.Deleted(deleted);
+                return true;
+            case DeleteMessagesFailure failed:
+                _compaction.NotDeleted(failed);
+                return true;
+            case RestoreFailed failed:
+                _loading.OnLoadFailed(failed);
+                return true;
             case StateRestored restored:
-                OnStateRestored(restored.Snapshot);
+                _machine.OnLoaded(restored.Snapshot);
                 return true;
             default:
                 return false;

@@ -1,33 +1,32 @@
 using Akka.Event;
 using Raft.Actors.Applying;
 using Raft.Actors.Model;
-using Raft.Actors.Node.Contracts;
+using Raft.Actors.Node.Effects;
 using Raft.Actors.Protocol;
 
 namespace Raft.Actors.Node;
 
 /// <summary>
-/// What a node does when it finds the group's safety broken: a leader contradicts what is committed here, or two servers lead one
-/// term. One of the two has lost or changed what it had confirmed, and nobody can tell which. The node takes no part any more,
-/// and no later life of it does, until an operator has decided. Where nothing proves who sent a message it is refused instead:
-/// anybody could exclude a server by one.
+/// The exclusion of a node that finds the group's safety broken: a leader contradicts what is committed here, or two servers lead
+/// one term. One of the two has lost or changed what it had confirmed, and nobody can tell which. The node takes no part any
+/// more, and no later life of it does, until an operator has decided. Where nothing proves who sent a message it is refused
+/// instead: anybody could exclude a server by one.
 /// </summary>
 internal sealed partial class RaftNode
 {
     private void Exclude(string reason)
     {
-        _safety.Break(reason);
+        _state.Safety.Break(reason);
         _logger.Error(
             "{0} takes no part in its group any more, because the group's safety is broken: {1}. "
             + "It stays out until an operator decides (docs/repair.md, Broken safety)",
             PersistenceId, reason);
         _snapshots.Abandon("the server takes no part any more");
         AnswerAllPending();
-        _reading.PassedOn.EndAll();
+        _passedOn.EndAll();
         LeaveLeadership();
 
-        _journal.Add(new SafetyBroken(_commitIndex, reason));
-        RequestFlush();
+        _state.Journal.Add(new SafetyBroken(_state.CommitIndex, reason));
         BecomeExcluded();
     }
 
@@ -38,7 +37,7 @@ internal sealed partial class RaftNode
         _founding.Stop();
 
         // Should the journal fail before the event is in it, the node's next life still has it from the supervisor.
-        Context.Parent.Tell(new NodeExcluded(_safety.Broken!), Self);
+        Context.Parent.Tell(new NodeExcluded(_state.Safety.Broken!), Self);
         BecomeOutsider(Excluded);
     }
 
@@ -51,11 +50,11 @@ internal sealed partial class RaftNode
                 OnFlush();
                 break;
             case AppliedUpTo applied:
-                // What was committed before is applied and answered all the same.
-                _state.Advance(applied);
+                // Entries that were committed before are applied and answered all the same.
+                _machine.Advance(applied);
                 break;
             case StateMachineFault fault:
-                _faults.OnFault(fault, _lastWords.IsStopping);
+                _faults.OnFault(fault);
                 break;
             case Snapshots.ViewTaken view:
                 view.View.Dispose();
@@ -64,10 +63,10 @@ internal sealed partial class RaftNode
                 BecomeStopping();
                 break;
             case GetStatus:
-                Sender.Tell(Status(), Self);
+                _outbox.Reply(Status());
                 break;
             case ForwardedRequest or IRaftRequest:
-                Sender.Tell(new Unavailable(NotServing!), Self);
+                _outbox.Reply(new Unavailable(_state.Safety.NotServing!));
                 break;
         }
     }

@@ -1,7 +1,7 @@
 using Akka.Event;
 using Raft.Actors.Log;
 using Raft.Actors.Model;
-using Raft.Actors.Node.Contracts;
+using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Snapshotting;
 using Raft.Actors.Protocol;
 
@@ -17,12 +17,21 @@ internal sealed partial class RaftNode
     {
         LeaveLeadership();
 
-        _leaderSeen.Change(leader, heardFrom);
-        _campaign.BeginTimer(_settings.HeartbeatTimeout);
+        _state.Leader.Change(leader, heardFrom);
+        _campaign.BeginTimer(_state.Settings.HeartbeatTimeout);
         BecomeRole(RaftRole.Follower, Follower);
         _reading.OnLeaderChanged();
-        _handOver.OnLeadershipMoved();
-        _faults.RebuildIfFree();
+    }
+
+    /// <summary>Becomes a follower that knows no leader, in this term or a later one (figure 3.1, all servers).</summary>
+    private void StepDownTo(long term)
+    {
+        if (term > _state.Term)
+        {
+            _state.EnterTerm(term, votedFor: default);
+        }
+
+        BecomeFollower(default);
     }
 
     private bool Follower(object message)
@@ -37,32 +46,40 @@ internal sealed partial class RaftNode
         }
     }
 
-    /// <summary>
-    /// No leader is heard. Only a voter with a working disk and a state calls for an election: another server could not
-    /// win, or could not serve.
-    /// </summary>
+    /// <summary>Only a server with a working disk and a state stands for election: another could not win, or not serve.</summary>
+    private bool IsFitToLead => _machine.HasState && !_machine.Version.IsExceeded && !_state.IsJournalStalled;
+
+    /// <summary>The only voter has nobody to wait for when it starts.</summary>
+    private void CampaignIfAlone()
+    {
+        if (!_campaign.HasBegun && _state.Leader.HeardAt is null && _state.Configuration.Voters.Length == 1
+            && TakesPart && _state.IsVoter && IsFitToLead && !MayHaveForgottenLeader)
+        {
+            OnLeaderSilent();
+        }
+    }
+
+    /// <summary>No leader is heard: a voter calls for an election.</summary>
     private void OnLeaderSilent()
     {
-        if (!_leaderSeen.Id.IsNone)
+        if (!_state.Leader.Id.IsNone)
         {
-            _logger.Info("{0} hears nothing from leader {1}", PersistenceId, _leaderSeen.Id);
-            _leaderSeen.Change(default);
+            _logger.Info("{0} hears nothing from leader {1}", PersistenceId, _state.Leader.Id);
+            _state.Leader.Change(default);
         }
 
         if (_membership.MustLeave)
         {
             ShutDownRemoved();
         }
-        else if (!_configurations.MayCampaign(OwnId, _identity.Journal)
-            || IsJournalStalled
-            || !_state.HasState
-            || _state.Version.IsExceeded
+        else if (!_state.Configurations.MayCampaign(_state.Self, _state.Identity.Journal)
+            || !IsFitToLead
             || _faults.LeavesElectionToOthers())
         {
             // A campaign that was begun before is over too, whoever still answers it.
             BecomeFollower(default);
         }
-        else if (_settings.PreVote)
+        else if (_state.Settings.PreVote)
         {
             BecomePreCandidate();
         }
@@ -72,55 +89,16 @@ internal sealed partial class RaftNode
         }
     }
 
-    /// <summary>AppendEntries of figure 3.1, the receiver's side.</summary>
     private void OnAppendEntries(AppendEntries append)
     {
-        if (!TryFollow(append.Header))
+        if (TryFollow(append.Header))
         {
-            _confirmations.Deny(append, LogMatch.Mismatch(0, 0));
-            return;
+            _receiver.OnAppendEntries(append);
         }
-
-        Safety.CheckAgainstCommitted(this, append.PrevLogIndex, append.PrevLogTerm, append.Header.From);
-        var match = LogMatching.Check(_log.View, append.PrevLogIndex, append.PrevLogTerm, append.Entries);
-        if (!match.IsMatch)
+        else
         {
-            _confirmations.Deny(append, match);
-            return;
-        }
-
-        if (match.KnownEntries < append.Entries.Length && append.Entries[match.KnownEntries].Index == _log.LastIndex + 1
-            && _confirmations.Room.MustRefuse(append.Entries.AsSpan()[match.KnownEntries..]))
-        {
-            _confirmations.RefuseEntries(append, match.KnownEntries, _journal.DurableIndex);
-            return;
-        }
-
-        AppendFromLeader(append, match.KnownEntries);
-        if (match.MatchIndex >= _commitIndex)
-        {
-            _safety.Trust();
-        }
-
-        _confirmations.Confirm(append, match);
-    }
-
-    private void AppendFromLeader(AppendEntries append, int known)
-    {
-        if (known == append.Entries.Length)
-        {
-            return;
-        }
-
-        var first = append.Entries[known].Index;
-        if (first <= _log.LastIndex)
-        {
-            Truncate(first);
-        }
-
-        for (var i = known; i < append.Entries.Length; i++)
-        {
-            Append(append.Entries[i]);
+            // Rule 1 of figure 3.1: the answer's term tells the sender that its own is over.
+            _receiver.Deny(append, LogMatch.Mismatch(0, 0));
         }
     }
 
@@ -129,23 +107,22 @@ internal sealed partial class RaftNode
     {
         if (!TryFollow(install.Header))
         {
-            _snapshots.Installation.Refuse(install, Sender);
+            _installation.Refuse(install, Sender);
             return;
         }
 
-        Safety.CheckAgainstCommitted(this, install.Content.Index, install.Content.Term, install.Header.From);
-        _snapshots.Installation.OnInstallSnapshot(install);
+        _installation.OnInstallSnapshot(install);
     }
 
     private void OnHeartbeat(Heartbeat heartbeat)
     {
         if (!TryFollow(heartbeat.Header))
         {
-            Sender.Tell(new HeartbeatResponse(HeaderTo(heartbeat.Header.From), heartbeat.Sequence), Self);
+            _outbox.Reply(new HeartbeatResponse(_state.HeaderTo(heartbeat.Header.From), heartbeat.Sequence));
             return;
         }
 
-        _confirmations.Confirm(heartbeat);
+        _receiver.OnHeartbeat(heartbeat);
     }
 
     /// <summary>
@@ -153,31 +130,31 @@ internal sealed partial class RaftNode
     /// </summary>
     private bool TryFollow(PeerHeader leader)
     {
-        if (leader.Term < _hardState.Term)
+        if (leader.Term < _state.Term)
         {
             return false;
         }
 
-        var isLaterTerm = leader.Term > _hardState.Term;
+        var isLaterTerm = leader.Term > _state.Term;
         if (isLaterTerm)
         {
-            AdoptTerm(leader.Term);
+            _state.EnterTerm(leader.Term, votedFor: default);
         }
 
-        _leaderSeen.CheckSole(leader.Term, leader.From);
-        _leaderSeen.Lead(leader.Term, leader.From);
+        _state.Leader.CheckSole(leader.Term, leader.From);
+        _state.Leader.Lead(leader.Term, leader.From);
         // The leader of the term before may be this one's too, and may have come back elsewhere meanwhile (seed 440000809).
-        if (isLaterTerm || _role != RaftRole.Follower || _leaderSeen.Id != leader.From)
+        if (isLaterTerm || _state.Role != RaftRole.Follower || _state.Leader.Id != leader.From)
         {
             _logger.Info("{0} follows {1} in term {2}", PersistenceId, leader.From, leader.Term);
             BecomeFollower(leader.From, Sender.Path.Address is { HasGlobalScope: true } address ? address.ToString() : null);
-            _campaign.Rehearse(leader.From, HeaderTo);
+            _campaign.Rehearse(leader.From);
         }
 
-        _leaderSeen.Hear(Now);
+        _state.Leader.Hear(_state.Now);
         _faults.HearLeader();
         _campaign.ExtendTimer();
-        _identity.Join(leader.Identity?.Group ?? default);
+        _state.Identity.Join(leader.Identity!.Group);
         return true;
     }
 }

@@ -1,60 +1,20 @@
 using Akka.Actor;
 using Akka.Event;
 using Raft.Actors.Model;
-using Raft.Actors.Node.Contracts;
+using Raft.Actors.Node.Effects;
 using Raft.Actors.Protocol;
 
 namespace Raft.Actors.Node;
 
 /// <summary>
-/// How the node writes its journal, and what it does when the journal fails (docs/architecture.md, Durability).
+/// The writes to the journal, and their failures (docs/architecture.md, Durability).
 /// </summary>
 internal sealed partial class RaftNode
 {
-    /// <summary>Whether the write in flight takes so long that the disk must be thought to hang.</summary>
-    private bool IsJournalStalled => _journal.WriteAge(Now) > _settings.Journal.StallTimeout;
-
-    /// <summary>
-    /// This is the term now, and this the vote in it. Both are on their way to the journal before anything is said in the
-    /// term.
-    /// </summary>
-    private void EnterTerm(long term, ServerId votedFor)
-    {
-        _hardState.Enter(term, votedFor);
-        PersistHardState();
-    }
-
-    private void PersistHardState()
-    {
-        var term = _hardState.Term;
-        _journal.Add(new HardStateChanged(term, _hardState.VotedFor));
-        _journal.WhenDurable(() => _hardState.BeDurable(term));
-        RequestFlush();
-    }
-
-    /// <summary>
-    /// Asks for a flush behind the messages that are in the mailbox already, so that what they bring goes into the same
-    /// write and the same AppendEntries. With an idle mailbox that is at once.
-    /// </summary>
-    private void RequestFlush()
-    {
-        if (_journal.RequestFlush())
-        {
-            Self.Tell(NodeTick.Flush);
-        }
-    }
-
-    private void OnFlush()
-    {
-        _journal.OnFlush();
-        BeginWrite();
-        _leader?.OnFlush();
-    }
-
     /// <summary>Begins the next write unless one is in flight: what gathers meanwhile is the write after it.</summary>
     private void BeginWrite()
     {
-        if (!_journal.TryBegin(Now, out var events))
+        if (!_state.Journal.TryBegin(_state.Now, out var events))
         {
             return;
         }
@@ -71,17 +31,15 @@ internal sealed partial class RaftNode
 
     private void OnPersisted(IJournalEvent persisted)
     {
-        _snapshots.Compaction.Add(LastSequenceNr, persisted);
-        if (!_journal.OnPersisted())
+        _compaction.Add(LastSequenceNr, persisted);
+        if (!_state.Journal.OnPersisted())
         {
             return;
         }
 
-        _journal.Complete();
-        _snapshots.OnJournalWritten();
-        _leader?.OnLogDurable(_journal.DurableIndex);
+        _state.Journal.Complete();
+        _leader?.OnLogDurable(_state.Journal.DurableIndex);
         BeginWrite();
-        StopWhenQuiet();
     }
 
     /// <inheritdoc />
@@ -111,27 +69,25 @@ internal sealed partial class RaftNode
     private void JournalFails(string reason)
     {
         var failure = new NodeFailed(reason, _ => new StorageFailed(reason, Outcome.Unknown));
-        _lastWords.Change(failure.OpenOutcome, new StorageFailed(reason, Outcome.NotDone));
-        Context.Parent.Tell(failure);
+        _lastWords.Announce(failure, new StorageFailed(reason, Outcome.NotDone));
     }
 
     /// <inheritdoc />
     protected override void PostStop()
     {
         AnswerAllPending();
-        _reading.PassedOn.EndAll();
+        _passedOn.EndAll();
         base.PostStop();
     }
 
     /// <summary>
-    /// The last word to everybody who waits here: what was in the log may yet be applied, what was not never will be.
-    /// What was committed is the state machine's to answer, and has been by now; what lies unread in its mailbox, or in
-    /// this node's, the supervisor answers.
+    /// The last word to everybody who waits here: a request in the log may yet be applied, any other never.
+    /// The state machine has answered committed commands by now. The supervisor answers messages that lie unread in
+    /// its mailbox or in this node's.
     /// </summary>
     private void AnswerAllPending()
     {
         _snapshots.AnswerAwaiting(_lastWords.NotDone);
-        _restores.RefuseAll(_lastWords.NotDone);
         foreach (var pending in _proposals.TakeUncommitted())
         {
             pending.Client.Tell(_lastWords.OpenOutcome(pending.Index), Self);
@@ -139,13 +95,7 @@ internal sealed partial class RaftNode
 
         _founding.AnswerClient(_lastWords.OpenOutcome(1));
         _handOver.End(new LeadershipTransferFailed("the node stops", Outcome.Unknown));
-        _leader?.FailChange(_lastWords.OpenOutcome);
-        foreach (var client in _proposals.TakeWaiting())
-        {
-            client.Tell(_lastWords.NotDone, Self);
-        }
-
-        _leader?.Reads.RefuseAll(_lastWords.NotDone);
-        _reading.Refuse(_lastWords.NotDone);
+        _leader?.Changes.Fail(_lastWords.OpenOutcome);
+        RefuseWaiting(_lastWords.NotDone);
     }
 }

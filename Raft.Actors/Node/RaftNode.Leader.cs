@@ -1,21 +1,37 @@
-using Raft.Actors.Node.Contracts;
+using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Leading;
 using Raft.Actors.Protocol;
 
 namespace Raft.Actors.Node;
 
-/// <summary>How a leadership begins and ends. What a leader does stands in <see cref="LeaderRole"/>.</summary>
+/// <summary>The beginning and the end of a leadership. A leader's work stands in <see cref="LeaderRole"/>.</summary>
 internal sealed partial class RaftNode
 {
     private void BecomeLeader()
     {
         Timers.Cancel(NodeTick.Election);
-        _leaderSeen.Change(OwnId);
-        _leaderSeen.Lead(_hardState.Term, OwnId);
-        _safety.Trust();
-        _leader = new LeaderRole(this, _proposals, _handOver, _restores, _state, _snapshots, _observing);
+        _state.Leader.Change(_state.Self);
+        _state.Leader.Lead(_state.Term, _state.Self);
+        _state.Safety.Trust();
+        _leader = new LeaderRole(
+            _state, _outbox, _proposals, _handOver, _restores, _machine, _kept, _snapshots, _compaction, _observing,
+            Context.System.Scheduler.Now);
         BecomeRole(RaftRole.Leader, _leader.Handle);
         _leader.Begin(_reading.TakeAll());
+    }
+
+    private void StepDownIfResigned()
+    {
+        if (_leader?.ResignsInto is not { } term)
+        {
+            return;
+        }
+
+        StepDownTo(term);
+        if (_membership.MustLeave)
+        {
+            ShutDownRemoved();
+        }
     }
 
     private void LeaveLeadership()

@@ -1,11 +1,9 @@
 using Akka.Event;
 using Akka.Persistence;
-using Raft.Actors.Model;
-using Raft.Actors.Protocol;
 
 namespace Raft.Actors.Node;
 
-/// <summary>How a node starts: it reads its journal (<see cref="JournalRecovery"/>), and goes on from there.</summary>
+/// <summary>The start of a node: it reads its journal (<see cref="JournalRecovery"/>), and goes on from there.</summary>
 internal sealed partial class RaftNode
 {
     /// <inheritdoc />
@@ -24,64 +22,57 @@ internal sealed partial class RaftNode
     private void OnRecovered()
     {
         _recovery.Check();
-        _journal.Recovered(_log.LastIndex);
-        _snapshots.Begin();
-        _identity.Begin(isNewJournal: LastSequenceNr == 0);
+        _state.Journal.Recovered(_state.Log.LastIndex);
+        _snapshots.Start();
+        if (_state.Identity.Journal.IsNone)
+        {
+            _state.Identity.BeginJournal(_environment.NewIdentity);
+        }
+
         if (StaysExcluded())
         {
             return;
         }
 
         _recovery.LogResult(_founding.IsEmpty);
-        if (NewestSnapshot is { } newest)
+        if (_kept.Newest is { } newest)
         {
-            AdoptCommitted(newest);
-            _snapshots.StateLoading.LoadTrusted(newest);
+            _state.CommitSnapshot(newest);
+            _membership.Learn(newest.Content.Configuration);
+            _loading.LoadTrusted(newest);
         }
 
-        _snapshots.Sweep();
         Context.Parent.Tell(NodeRecovered.Instance, Self);
         BecomeFollower(default);
-        _state.CheckVersion();
-        if (_founding.IsEmpty && _settings.InitialConfiguration.IsVoter(OwnId))
+        if (_founding.IsEmpty && _state.Settings.InitialConfiguration.IsVoter(_state.Self))
         {
-            _founding.Begin(_settings.InitialConfiguration);
+            _founding.Begin(_state.Settings.InitialConfiguration);
         }
 
         _membership.WarnOfBeginningAlone();
-        CampaignWhenAlone();
     }
 
     /// <summary>Whether an earlier life found the group's safety broken, and nobody has decided yet.</summary>
     private bool StaysExcluded()
     {
-        if (_safety.Broken is null && _environment.BrokenSafety is null)
+        if (_state.Safety.Broken is null && _environment.BrokenSafety is null)
         {
             return false;
         }
 
         Context.Parent.Tell(NodeRecovered.Instance, Self);
-        if (_safety.Broken is null)
+        if (_state.Safety.Broken is null)
         {
             // The journal failed before that was in it.
             Exclude(_environment.BrokenSafety!);
         }
         else
         {
-            _logger.Error("{0} stays out of its group, because the group's safety is broken: {1}", PersistenceId, _safety.Broken);
+            _logger.Error(
+                "{0} stays out of its group, because the group's safety is broken: {1}", PersistenceId, _state.Safety.Broken);
             BecomeExcluded();
         }
 
         return true;
-    }
-
-    private void CampaignWhenAlone()
-    {
-        if (_role == RaftRole.Follower && Configuration.Voters is [var onlyVoter] && onlyVoter == OwnId
-            && _identity.IsKnown && !MayHaveForgottenLeader)
-        {
-            // There is nobody to wait for.
-            OnLeaderSilent();
-        }
     }
 }

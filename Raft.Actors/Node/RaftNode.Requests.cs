@@ -1,36 +1,35 @@
-using Raft.Actors.Model;
-using Raft.Actors.Node.Contracts;
-using Raft.Actors.Node.Following;
+using Raft.Actors.Applying;
+using Raft.Actors.Node.Machine;
 using Raft.Actors.Protocol;
 using Raft.Actors.Replication;
 
 namespace Raft.Actors.Node;
 
-/// <summary>What clients ask of a node, and what they are told. Every request gets one answer.</summary>
+/// <summary>The requests of clients. Every request gets one answer.</summary>
 internal sealed partial class RaftNode
 {
-    /// <summary>What any node answers; and, on a node that does not lead, what only a leader could.</summary>
+    /// <summary>Answers the requests that any server can answer. A leader's are passed on or refused.</summary>
     private void OnRequest(IRaftRequest request)
     {
-        if (Carriage.WhyNot(this, request) is { } unfit)
+        if (Carriage.WhyNot(_state, _machine.Codec, request) is { } unfit)
         {
-            Sender.Tell(unfit, Self);
+            _outbox.Reply(unfit);
             return;
         }
 
         switch (request)
         {
             case GetStatus:
-                Sender.Tell(Status(), Self);
+                _outbox.Reply(Status());
                 break;
             case TakeSnapshot:
                 _snapshots.OnTakeSnapshot();
                 break;
             case ReadSnapshot read:
-                _snapshots.Exports.Read(read);
+                _exports.Read(read);
                 break;
             case GetLeader:
-                Sender.Tell(new LeaderInfo(_hardState.Term, _leaderSeen.Id, LeaderAddress), Self);
+                _outbox.Reply(new LeaderInfo(_state.Term, _state.Leader.Id, _state.LeaderAddress));
                 break;
             case Bootstrap bootstrap:
                 _founding.OnBootstrap(bootstrap);
@@ -39,12 +38,12 @@ internal sealed partial class RaftNode
                 _founding.OnPledgeBootstrap(pledge);
                 break;
             case DescribeServer:
-                Sender.Tell(new InvalidRequest("DescribeServer is for /user/raft-{group}-discovery"), Self);
+                _outbox.Reply(new InvalidRequest("DescribeServer is for /user/raft-{group}-discovery"));
                 break;
             case GetConfiguration:
-                Sender.Tell(_reports.ConfigurationInfo(_leader), Self);
+                _outbox.Reply(_reports.ConfigurationInfo(_leader));
                 break;
-            case Read read when FollowerReading.Answers(read.Consistency):
+            case Read read when RequestRules.Of(read).Answerer == Answerer.AnyServer:
                 _reading.OnRead(read);
                 break;
             case ReadChanges { From: 0 }:
@@ -54,12 +53,12 @@ internal sealed partial class RaftNode
                 _door.Refuse(unreadable);
                 break;
             case Shutdown { CameOverTheWire: true }:
-                Sender.Tell(RaftSupervisor.RefusedShutdown, Self);
+                _outbox.Reply(RaftSupervisor.RefusedShutdown);
                 break;
             case Shutdown:
                 OnShutdown();
                 break;
-            case var _ when !_reading.PassedOn.TryPassOn(request):
+            case var _ when !_passedOn.TryPassOn(request):
                 Refuse(request);
                 break;
         }
@@ -68,7 +67,7 @@ internal sealed partial class RaftNode
     /// <summary>Somebody watches what changes from now on, and asks from which index on that is.</summary>
     private void OnWatchFromNow()
     {
-        var read = new PendingRead(null, Sender, Now, Now + _settings.Reads.Timeout) { AsksForNow = true };
+        var read = new PendingRead(null, Sender, _state.Now, _state.Now + _state.Settings.Reads.Timeout) { AsksForNow = true };
         if (_leader is { } leader)
         {
             leader.Reads.Confirm(read);
@@ -81,18 +80,19 @@ internal sealed partial class RaftNode
 
     private void Refuse(IRaftRequest request)
     {
+        var isOutside = !_state.Configuration.IsEmpty && !_state.Configuration.Contains(_state.Self);
         RaftFailure refusal = request switch
         {
             UnreadableRequest unreadable => new InvalidRequest(unreadable.Reason),
-            _ when _leaderSeen.Id.IsNone && !Configuration.IsEmpty && !Configuration.Contains(OwnId) => new Unavailable(
-                $"server {OwnId} is not in the group's configuration of entry {_configurations.LatestIndex}: "
+            _ when _state.Leader.Id.IsNone && isOutside => new Unavailable(
+                $"server {_state.Self} is not in the group's configuration of entry {_state.Configurations.LatestIndex}: "
                 + "it was removed, or is not added yet"),
-            _ => new NotLeader(_leaderSeen.Id, LeaderAddress),
+            _ => new NotLeader(_state.Leader.Id, _state.LeaderAddress),
         };
-        Sender.Tell(refusal, Self);
+        _outbox.Reply(refusal);
     }
 
-    /// <summary>Refuses all that waits here to be taken in, or to be read: the node stays up without a state.</summary>
+    /// <summary>Refuses every request that waits here and is in no log.</summary>
     private void RefuseWaiting(RaftFailure reason)
     {
         _leader?.Reads.RefuseAll(reason);
@@ -100,11 +100,19 @@ internal sealed partial class RaftNode
         _restores.RefuseAll(reason);
         foreach (var client in _proposals.TakeWaiting())
         {
-            client.Tell(reason, Self);
+            _outbox.Tell(client, reason);
         }
-
-        FreeIntake();
     }
 
-    private RaftStatus Status() => _reports.Status(_leader, _journal.DurableIndex, _leaderSeen.HeardAt);
+    /// <summary>A node that stays up without a state lets nobody wait: nobody knows how long this takes.</summary>
+    private void OnFault(StateMachineFault fault)
+    {
+        _faults.OnFault(fault);
+        if (_machine.StoppedInWords is { } stopped)
+        {
+            RefuseWaiting(new Unavailable(stopped));
+        }
+    }
+
+    private RaftStatus Status() => _reports.Status(_leader);
 }

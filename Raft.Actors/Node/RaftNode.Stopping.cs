@@ -1,12 +1,12 @@
 using Akka.Actor;
 using Akka.Event;
 using Raft.Actors.Applying;
-using Raft.Actors.Node.Contracts;
+using Raft.Actors.Node.Effects;
 using Raft.Actors.Protocol;
 
 namespace Raft.Actors.Node;
 
-/// <summary>How a node stops: it hands leadership over first, and answers what it still holds.</summary>
+/// <summary>The stop of a node: it hands leadership over first, and answers what it still holds.</summary>
 internal sealed partial class RaftNode
 {
     /// <summary>
@@ -19,7 +19,7 @@ internal sealed partial class RaftNode
             return;
         }
 
-        var to = !IsJournalStalled && _leader is { } leader ? leader.Succession.Best() : default;
+        var to = !_state.IsJournalStalled && _leader is { } leader ? leader.Succession.Best() : default;
         if (to.IsNone)
         {
             BecomeStopping();
@@ -30,10 +30,9 @@ internal sealed partial class RaftNode
         }
     }
 
-    private void OnTransferTimeout()
+    private void StopIfHandedOver()
     {
-        _handOver.OnTimeout();
-        if (_handOver.ShutsDownNext)
+        if (_handOver.ShutsDownNext && TakesPart && (_leader is null || !_handOver.IsOpen))
         {
             BecomeStopping();
         }
@@ -49,45 +48,42 @@ internal sealed partial class RaftNode
         Timers.Cancel(NodeTick.Election);
         LeaveLeadership();
 
-        Timers.StartSingleTimer(NodeTick.StopDeadline, NodeTick.StopDeadline, _settings.Journal.StallTimeout);
+        Timers.StartSingleTimer(NodeTick.StopDeadline, NodeTick.StopDeadline, _state.Settings.Journal.StallTimeout);
         _lastWords.IsStopping = true;
-        _reading.PassedOn.Stop();
+        _passedOn.Stop();
         BecomeOutsider(Stopping);
-        StopWhenQuiet();
     }
 
     private void Stopping(object message)
     {
-        _reading.PassedOn.Handle(message);
+        _passedOn.Handle(message);
         switch (message)
         {
             case NodeTick.Flush:
                 OnFlush();
                 break;
             case AppliedUpTo applied:
-                OnApplied(applied);
+                _machine.Advance(applied);
                 break;
             case StateMachineFault fault:
-                _faults.OnFault(fault, _lastWords.IsStopping);
-                return;
+                _faults.OnFault(fault);
+                break;
             case Snapshots.ViewTaken view:
                 view.View.Dispose();
                 break;
             case NodeTick.StopDeadline:
                 _logger.Warning("{0} stops without waiting for its journal any longer", PersistenceId);
                 Context.Stop(Self);
-                return;
+                break;
             case ForwardedRequest or (IRaftRequest and not Shutdown):
-                Sender.Tell(new ShuttingDown(Outcome.NotDone), Self);
+                _outbox.Reply(new ShuttingDown(Outcome.NotDone));
                 break;
         }
-
-        StopWhenQuiet();
     }
 
-    private void StopWhenQuiet()
+    private void StopIfQuiet()
     {
-        if (_lastWords.IsStopping && _proposals.InFlight == 0 && _reading.PassedOn.Count == 0 && _journal.IsEmpty)
+        if (_lastWords.IsStopping && _proposals.InFlight == 0 && _passedOn.Count == 0 && _state.Journal.IsEmpty)
         {
             Context.Stop(Self);
         }

@@ -191,7 +191,7 @@ internal sealed class SimulatedCluster
         }
     }
 
-    /// <summary>An operator asks a server for something. What was changed must be committed.</summary>
+    /// <summary>An operator asks a server for something. A reported change must be committed.</summary>
     public void Ask(SimulatedServer server, IRaftRequest request)
     {
         var client = new ClientRef(_world, Network, "operator", answer =>
@@ -252,7 +252,7 @@ internal sealed class SimulatedCluster
         }
     }
 
-    /// <summary>What a server's node looks like now; null while it is down or reads its journal.</summary>
+    /// <summary>The present state of a server's node; null while it is down or reads its journal.</summary>
     public static NodeObservation? Observe(SimulatedServer server) => server.Observe();
 
     /// <summary>The server that a client goes to: mostly the one that was named to it, otherwise any server.</summary>
@@ -365,16 +365,15 @@ internal sealed class SimulatedCluster
     }
 
     /// <summary>
-    /// A server dies and comes back with the data of another group of the same name and servers, with an identity or from
-    /// before there were any.
+    /// A server dies and comes back with the data of another group of the same name and servers.
     /// </summary>
-    public void MountForeignDisk(SimulatedServer server, TimeSpan down, bool isIdentified)
+    public void MountForeignDisk(SimulatedServer server, TimeSpan down)
     {
         var disk = NewDisk(server, server.Disk.Faults, isForeign: true);
         var servers = _configuration.Servers.Select(
-            member => member with { Journal = isIdentified ? new JournalIdentity(0xF000 + (ulong)member.Id.Value[1]) : default });
-        var foreign = new Configuration([.. servers], isIdentified ? new GroupIdentity(0xF0) : default);
-        disk.BeginWith(ForeignGroup.Events(foreign, server.Id, isIdentified));
+            member => member with { Journal = new JournalIdentity(0xF000 + (ulong)member.Id.Value[1]) });
+        var foreign = new Configuration([.. servers], new GroupIdentity(0xF0));
+        disk.BeginWith(ForeignGroup.Events(foreign, server.Id));
         ReplaceDisk(server, down, disk);
     }
 

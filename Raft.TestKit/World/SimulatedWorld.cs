@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Akka.Actor.Setup;
+using Akka.Configuration;
 using Akka.Dispatch;
 using Akka.Event;
 using Raft.Actors.Node;
@@ -7,7 +8,7 @@ using Raft.Actors.Node;
 namespace Raft.TestKit.World;
 
 /// <summary>
-/// An actor system in one thread and in virtual time. Whatever happens next (a timer, a message's arrival, a disk's
+/// An actor system in one thread and in virtual time. The next event (a timer, a message's arrival, a disk's
 /// answer, a mailbox's turn) is picked here, and every choice is drawn from one seed: the same seed gives the same
 /// history to the last step.
 /// </summary>
@@ -36,12 +37,14 @@ internal sealed class SimulatedWorld
     /// <param name="seed">Every choice is drawn from it.</param>
     /// <param name="trace">Takes what happens.</param>
     /// <param name="types">The types of the users' commands, queries and answers, as <c>raft.types</c> lists them.</param>
-    public SimulatedWorld(ulong seed, Trace trace, IEnumerable<Type>? types = null)
+    /// <param name="config">Further settings of the actor system, such as a test's own plugins.</param>
+    public SimulatedWorld(ulong seed, Trace trace, IEnumerable<Type>? types = null, Config? config = null)
     {
         Seed = seed;
         Trace = trace;
         _random = SeededRandom.Stream(seed, "schedule");
-        var bootstrap = BootstrapSetup.Create().WithConfig(WorldConfiguration.With(types ?? []));
+        var common = WorldConfiguration.With(types ?? []);
+        var bootstrap = BootstrapSetup.Create().WithConfig(config?.WithFallback(common) ?? common);
         var outer = _current;
         _current = this;
         try
@@ -81,7 +84,7 @@ internal sealed class SimulatedWorld
     /// <summary>The life whose mailbox or timer runs just now.</summary>
     public Life? Running { get; private set; }
 
-    /// <summary>What belongs to no server: the actor system's own actors, the journal among them.</summary>
+    /// <summary>The life of all that is no server: the actor system's own actors, the journal among them.</summary>
     public Life Outside { get; } = new("outside", 1, TimeSpan.Zero);
 
     /// <summary>Called after each turn of an actor of a life, with the actor's path.</summary>
@@ -92,7 +95,7 @@ internal sealed class SimulatedWorld
 
     public long Steps { get; private set; }
 
-    /// <summary>Lets something happen later. What belongs to a life that has died by then does not happen.</summary>
+    /// <summary>Lets something happen later. An event of a life that has died by then does not happen.</summary>
     public void Schedule(TimeSpan delay, Life? life, Action action, ICancelable? cancelable = null)
     {
         CheckThread();

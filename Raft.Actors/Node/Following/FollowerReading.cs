@@ -1,5 +1,6 @@
-using Raft.Actors.Node.Contracts;
+using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Machine;
+using Raft.Actors.Node.State;
 using Raft.Actors.Protocol;
 using Raft.Actors.Replication;
 
@@ -10,31 +11,17 @@ namespace Raft.Actors.Node.Following;
 /// server has committed that much. A read of bounded staleness is answered at once where this server knows that it is fresh
 /// enough.
 /// </summary>
-/// <param name="node">The node.</param>
-/// <param name="state">Answers queries.</param>
-/// <param name="version">Whether it may.</param>
-/// <param name="faults">Whether it can.</param>
-/// <param name="firstSequence">
-/// Where the numbers of questions begin. Who does not know the number of a question cannot answer it.
-/// </param>
-internal sealed class FollowerReading(
-    INodeContext node, OwnState state, VersionSupport version, MachineFaults faults, long firstSequence)
+internal sealed class FollowerReading(NodeState state, Outbox outbox, MachineState machine, Serving serving, long firstSequence)
 {
+    // The numbers begin at random: a sender that does not know a question's number cannot answer it.
     private readonly FollowerReads<PendingRead> _reads = new(firstSequence);
-
-    /// <summary>What only the leader can answer.</summary>
-    public PassedOnRequests PassedOn { get; } = new(node);
 
     /// <summary>How many reads wait.</summary>
     public int Count => _reads.Count;
 
-    private TimeSpan? Staleness => _reads.FreshAsOf is { } fresh ? node.Now - fresh : null;
+    private TimeSpan? Staleness => _reads.FreshAsOf is { } fresh ? state.Now - fresh : null;
 
-    private bool HasLeader => node.Configuration.Contains(node.LeaderId);
-
-    /// <summary>Whether a server that does not lead answers reads of a kind itself.</summary>
-    public static bool Answers(ReadConsistency consistency) =>
-        consistency is ReadConsistency.Stale or ReadConsistency.Follower or ReadConsistency.Bounded;
+    private bool HasLeader => state.Configuration.Contains(state.Leader.Id);
 
     /// <summary>Handles the leader's answer, and the time to ask again.</summary>
     /// <returns>False where the message is about something else.</returns>
@@ -43,30 +30,30 @@ internal sealed class FollowerReading(
         switch (message)
         {
             case ReadIndexResponse answer:
-                OnReadIndexResponse(answer);
+                _reads.Answer(answer.Sequence, answer.Index);
                 return true;
             case NodeTick.Reads:
                 OnTick();
                 return true;
             default:
-                return PassedOn.Handle(message);
+                return false;
         }
     }
 
     /// <summary>A read that this server answers though it may not lead.</summary>
     public void OnRead(Read read)
     {
-        if (node.NotServing is { } reason)
+        if (serving.WhyNot is { } reason)
         {
             // At once: how long it takes to get the state nobody knows, and another server can answer.
-            node.Tell(node.Sender, new Unavailable(reason));
+            outbox.Reply(new Unavailable(reason));
             return;
         }
 
         switch (read.Consistency)
         {
             case ReadConsistency.Stale:
-                state.Answer(read.Query, node.Sender);
+                machine.Answer(read.Query, outbox.Sender);
                 break;
             case ReadConsistency.Bounded:
                 OnBoundedRead(NewRead(read));
@@ -78,15 +65,15 @@ internal sealed class FollowerReading(
     }
 
     /// <summary>
-    /// Somebody watches what changes from now on, and is told from which index on, as a read would be. What this server has
-    /// applied, or knows to be committed, may be far behind, as right after a start. Old changes would then be told as new,
-    /// or be forgotten by the snapshot that comes.
+    /// Somebody watches what changes from now on, and is told from which index on, as a read would be. The entries that this
+    /// server has applied, or knows to be committed, may be far behind, as right after a start. Old changes would then be told as
+    /// new, or be forgotten by the snapshot that comes.
     /// </summary>
     public void OnWatchFromNow(PendingRead read)
     {
-        if (node.NotServing is { } reason)
+        if (serving.WhyNot is { } reason)
         {
-            node.Tell(read.Client, new Unavailable(reason));
+            outbox.Tell(read.Client, new Unavailable(reason));
         }
         else
         {
@@ -94,18 +81,17 @@ internal sealed class FollowerReading(
         }
     }
 
-    private PendingRead NewRead(Read read) => PendingRead.Of(read, node.Sender, node.Now, node.Settings.Reads);
+    private PendingRead NewRead(Read read) => PendingRead.Of(read, outbox.Sender, state.Now, state.Settings.Reads);
 
     private void OnBoundedRead(PendingRead read)
     {
         var bound = read.MaxStaleness!.Value;
-        if (state.TryAnswerBounded(read, Staleness))
+        if (machine.TryAnswerBounded(read, Staleness))
         {
             if (Staleness > bound / 2)
             {
                 // The next ones need not wait then.
                 _reads.Want();
-                Ask();
             }
         }
         else if (HasLeader)
@@ -114,7 +100,7 @@ internal sealed class FollowerReading(
         }
         else
         {
-            node.Tell(read.Client, new TooStale(Staleness, bound));
+            outbox.Tell(read.Client, new TooStale(Staleness, bound));
         }
     }
 
@@ -126,23 +112,22 @@ internal sealed class FollowerReading(
         }
         else
         {
-            node.Tell(read.Client, new NotLeader(default, null));
+            outbox.Tell(read.Client, new NotLeader(default, null));
         }
     }
 
     private void Add(PendingRead read)
     {
-        if (_reads.Count >= node.Settings.Intake.MaxReadsWaiting)
+        if (_reads.Count >= state.Settings.Intake.MaxReadsWaiting)
         {
-            node.Tell(read.Client, new Overloaded(_reads.Count, PendingRead.RetryAfter));
+            outbox.Tell(read.Client, new Overloaded(_reads.Count, PendingRead.RetryAfter));
             return;
         }
 
         _reads.Add(read);
-        Ask();
-        if (!node.Timers.IsTimerActive(NodeTick.Reads))
+        if (!outbox.Timers.IsTimerActive(NodeTick.Reads))
         {
-            node.Timers.StartPeriodicTimer(NodeTick.Reads, NodeTick.Reads, node.Settings.HeartbeatInterval);
+            outbox.Timers.StartPeriodicTimer(NodeTick.Reads, NodeTick.Reads, state.Settings.HeartbeatInterval);
         }
     }
 
@@ -152,42 +137,37 @@ internal sealed class FollowerReading(
     /// </summary>
     private void Ask()
     {
-        var now = node.Now;
-        if (node.LeaderId != node.Self && _reads.IsDue(now, node.Settings.HeartbeatTimeout / 2) && node.KnownLeader is { } leader)
+        var now = state.Now;
+        if (state.Leader.Id != state.Self && _reads.IsDue(now, state.Settings.HeartbeatTimeout / 2)
+            && state.KnownLeader is { } leader)
         {
-            node.Tell(leader, new RequestReadIndex(node.HeaderTo(leader.Id), _reads.Ask(now)));
+            outbox.Tell(leader, new RequestReadIndex(state.HeaderTo(leader.Id), _reads.Ask(now)));
         }
     }
 
     /// <summary>Another server leads, or none: what was asked will not be answered.</summary>
-    public void OnLeaderChanged()
-    {
-        _reads.Lose();
-        Ask();
-    }
-
-    /// <summary>The leader has answered.</summary>
-    private void OnReadIndexResponse(ReadIndexResponse answer)
-    {
-        _reads.Answer(answer.Sequence, answer.Index);
-        AnswerCommitted();
-    }
+    public void OnLeaderChanged() => _reads.Lose();
 
     /// <summary>
-    /// Answers the reads whose index is committed here. Without its state, or with an entry missing that is committed, a server
-    /// answers nothing.
+    /// Answers the reads whose index is committed here and handed out, and asks the leader for the others. Without its state a
+    /// server lets no read wait.
     /// </summary>
-    public void AnswerCommitted()
+    public void AnswerOrAsk()
     {
-        if (!state.HasState || version.IsExceeded || state.IsHeldBack || faults.StoppedAt is not null)
+        if (_reads.IsIdle)
         {
             return;
         }
 
-        var committed = _reads.Committed(node.CommitIndex);
-        if (committed.Count > 0)
+        if (machine.WhyNoState is { } reason)
         {
-            state.Answer(committed, Staleness);
+            Refuse(new Unavailable(reason));
+            return;
+        }
+
+        if (!machine.IsHeldBack && _reads.Committed(state.CommitIndex) is { Count: > 0 } committed)
+        {
+            machine.Answer(committed, Staleness);
         }
 
         Ask();
@@ -196,19 +176,15 @@ internal sealed class FollowerReading(
     /// <summary>A read may have waited too long, or the leader is to be asked again.</summary>
     private void OnTick()
     {
-        var now = node.Now;
+        var now = state.Now;
         foreach (var read in _reads.TakeWhere(read => read.Deadline <= now))
         {
-            node.Tell(read.Client, new ReadTimedOut(now - read.Since));
+            outbox.Tell(read.Client, new ReadTimedOut(now - read.Since));
         }
 
         if (_reads.Count == 0)
         {
-            node.Timers.Cancel(NodeTick.Reads);
-        }
-        else
-        {
-            Ask();
+            outbox.Timers.Cancel(NodeTick.Reads);
         }
     }
 
@@ -220,7 +196,7 @@ internal sealed class FollowerReading(
     {
         foreach (var read in TakeAll())
         {
-            node.Tell(read.Client, reason);
+            outbox.Tell(read.Client, reason);
         }
     }
 }

@@ -1,8 +1,9 @@
 using Akka.Actor;
 using Raft.Actors.Dispatch;
 using Raft.Actors.Model;
-using Raft.Actors.Node.Contracts;
+using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Leading;
+using Raft.Actors.Node.State;
 using Raft.Actors.Protocol;
 using Raft.Actors.Settings;
 
@@ -10,11 +11,10 @@ namespace Raft.Actors.Node.Following;
 
 /// <summary>
 /// The requests that this server has passed on to the leader and that are not answered. The answers come through here, because
-/// this server hears that the leader is gone and the client does not. What may be done twice is then passed on to the next
+/// this server hears that the leader is gone and the client does not. A repeatable request is then passed on to the next
 /// leader. Of the rest nobody knows whether it was done, and its client is told so at once.
 /// </summary>
-/// <param name="node">The node.</param>
-internal sealed class PassedOnRequests(INodeContext node)
+internal sealed class PassedOnRequests(NodeState state, Outbox outbox)
 {
     // By then nobody waits any more: the request or its answer was lost on its way.
     private static readonly TimeSpan Longest = TimeSpan.FromMinutes(10);
@@ -51,22 +51,18 @@ internal sealed class PassedOnRequests(INodeContext node)
     /// <summary>Passes a request on for its sender, if that is what this server does (<c>raft.apply-on-follower</c>).</summary>
     public bool TryPassOn(IRaftRequest request)
     {
-        if (node.Settings.ApplyOnFollower != ApplyOnFollower.Forward || node.KnownLeader is not { } leader)
+        if (state.Settings.ApplyOnFollower != ApplyOnFollower.Forward || state.KnownLeader is not { } leader)
         {
             return false;
         }
 
-        switch (request)
+        switch (RequestRules.Of(request).Passing)
         {
-            case RestoreRequest:
-                // A client brings it to the leader: it learns who that is, and no snapshot travels twice.
-                return false;
-            case Read or IEntryRequest or MembershipRequest:
+            case Passing.Watched:
                 PassOn(request, leader);
                 return true;
-            case TransferLeadership:
-                // Who is asked to go answers when it is gone.
-                node.Resolve(leader).Tell(new ForwardedRequest(node.HeaderTo(leader.Id), request), node.Sender);
+            case Passing.Unwatched:
+                outbox.Resolve(leader).Tell(new ForwardedRequest(state.HeaderTo(leader.Id), request), outbox.Sender);
                 return true;
             default:
                 return false;
@@ -75,22 +71,22 @@ internal sealed class PassedOnRequests(INodeContext node)
 
     private void PassOn(IRaftRequest request, Server leader)
     {
-        var size = RequestSize.Of(request);
-        var limits = node.Settings.Intake;
+        var size = RequestRules.Of(request).Size;
+        var limits = state.Settings.Intake;
         if (_open.Count >= limits.MaxCommandsInFlight || (_open.Count > 0 && _bytes + size > limits.MaxBytesInFlight))
         {
             // The leader has no room for more either.
-            node.Tell(node.Sender, new Overloaded(_open.Count, RetryAfter));
+            outbox.Reply(new Overloaded(_open.Count, RetryAfter));
             return;
         }
 
         if (_open.Count == 0)
         {
-            (_seen, _looksSoon) = ((node.Term, true), false);
-            node.Timers.StartSingleTimer(NodeTick.PassedOn, NodeTick.PassedOn, LookEvery);
+            (_seen, _looksSoon) = ((state.Term, true), false);
+            outbox.Timers.StartSingleTimer(NodeTick.PassedOn, NodeTick.PassedOn, LookEvery);
         }
 
-        var passed = new PassedOn(++_lastNumber, request, size, node.Sender, node.Now);
+        var passed = new PassedOn(++_lastNumber, request, outbox.Sender, state.Now);
         _open.Add(passed.Number, passed);
         _bytes += size;
         Send(passed, leader);
@@ -100,7 +96,7 @@ internal sealed class PassedOnRequests(INodeContext node)
     {
         // An earlier copy may be in the log all the same. A client that sent one copy takes SessionExpired for "not done".
         var isOpen = answer is RaftFailure { Outcome: Outcome.NotDone } or SessionExpired && passed.Copies > 1
-            && !RetryRule.ChangesNothing(passed.Request);
+            && passed.Rules.Effect != Effect.None;
         if (isOpen)
         {
             End(passed, new LeaderGone(passed.Leader, passed.Term));
@@ -108,24 +104,24 @@ internal sealed class PassedOnRequests(INodeContext node)
         else if (Forget(passed))
         {
             // In the leader's name: a client sees by it whom to ask next.
-            passed.Client.Tell(answer, node.Sender);
+            passed.Client.Tell(answer, outbox.Sender);
         }
     }
 
     /// <summary>To be called after each message: another server may lead now, or none.</summary>
     public void FollowLeader()
     {
-        if (_open.Count == 0 || _seen == (node.Term, !node.LeaderId.IsNone))
+        if (_open.Count == 0 || _seen == (state.Term, !state.Leader.Id.IsNone))
         {
             return;
         }
 
-        _seen = (node.Term, !node.LeaderId.IsNone);
-        if (node.KnownLeader is { } leader)
+        _seen = (state.Term, !state.Leader.Id.IsNone);
+        if (state.KnownLeader is { } leader)
         {
             foreach (var passed in _open.Values)
             {
-                if (passed.Term != node.Term && RetryRule.IsRepeatable(passed.Request, inSession: false))
+                if (passed.Term != state.Term && passed.Rules.IsRepeatable)
                 {
                     Send(passed, leader);
                 }
@@ -141,11 +137,11 @@ internal sealed class PassedOnRequests(INodeContext node)
         if (!_looksSoon && _open.Count > 0)
         {
             _looksSoon = true;
-            node.Timers.StartSingleTimer(NodeTick.PassedOn, NodeTick.PassedOn, node.Settings.HeartbeatTimeout / 2);
+            outbox.Timers.StartSingleTimer(NodeTick.PassedOn, NodeTick.PassedOn, state.Settings.HeartbeatTimeout / 2);
         }
     }
 
-    /// <summary>This server stops. What is answered soon is handed on yet.</summary>
+    /// <summary>This server stops. Answers that come soon are still handed on.</summary>
     public void Stop()
     {
         _isStopping = true;
@@ -163,9 +159,8 @@ internal sealed class PassedOnRequests(INodeContext node)
         _looksSoon = false;
         foreach (var passed in _open.Values.ToArray())
         {
-            var isLeaderGone = node.LeaderId.IsNone || node.Term != passed.Term;
-            if (node.Now - passed.Since > Longest
-                || (isLeaderGone && !RetryRule.IsRepeatable(passed.Request, inSession: false)))
+            var isLeaderGone = state.Leader.Id.IsNone || state.Term != passed.Term;
+            if (state.Now - passed.Since > Longest || (isLeaderGone && !passed.Rules.IsRepeatable))
             {
                 End(passed, new LeaderGone(passed.Leader, passed.Term));
             }
@@ -173,7 +168,7 @@ internal sealed class PassedOnRequests(INodeContext node)
 
         if (_open.Count > 0)
         {
-            node.Timers.StartSingleTimer(NodeTick.PassedOn, NodeTick.PassedOn, LookEvery);
+            outbox.Timers.StartSingleTimer(NodeTick.PassedOn, NodeTick.PassedOn, LookEvery);
         }
     }
 
@@ -189,17 +184,17 @@ internal sealed class PassedOnRequests(INodeContext node)
     private void Send(PassedOn passed, Server leader)
     {
         passed.Answers?.Close();
-        var client = AnswerRef.NameClient(node.Actor, ProposalSender.NameOf(passed.Client));
-        passed.Answers = new AnswerRef(node.Actor, passed, client);
-        (passed.Leader, passed.Term) = (leader.Id, node.Term);
+        var client = AnswerRef.NameClient(outbox.Self, ProposalSender.NameOf(passed.Client));
+        passed.Answers = new AnswerRef(outbox.Self, passed, client);
+        (passed.Leader, passed.Term) = (leader.Id, state.Term);
         passed.Copies++;
-        if (leader.Id == node.Self)
+        if (leader.Id == state.Self)
         {
-            node.Actor.Tell(passed.Request, passed.Answers);
+            outbox.Self.Tell(passed.Request, passed.Answers);
         }
         else
         {
-            node.Resolve(leader).Tell(new ForwardedRequest(node.HeaderTo(leader.Id), passed.Request), passed.Answers);
+            outbox.Resolve(leader).Tell(new ForwardedRequest(state.HeaderTo(leader.Id), passed.Request), passed.Answers);
         }
     }
 
@@ -207,7 +202,7 @@ internal sealed class PassedOnRequests(INodeContext node)
     {
         if (Forget(passed))
         {
-            node.Tell(passed.Client, answer);
+            outbox.Tell(passed.Client, answer);
         }
     }
 
@@ -218,20 +213,20 @@ internal sealed class PassedOnRequests(INodeContext node)
             return false;
         }
 
-        _bytes -= passed.Size;
+        _bytes -= passed.Rules.Size;
         passed.Answers!.Close();
         return true;
     }
 }
 
 /// <summary>A request that was passed on.</summary>
-internal sealed class PassedOn(long number, IRaftRequest request, int size, IActorRef client, TimeSpan since)
+internal sealed class PassedOn(long number, IRaftRequest request, IActorRef client, TimeSpan since)
 {
     public long Number => number;
 
     public IRaftRequest Request => request;
 
-    public int Size => size;
+    public RequestRules Rules => RequestRules.Of(request);
 
     public IActorRef Client => client;
 

@@ -1,6 +1,7 @@
 using Raft.Actors.Membership;
 using Raft.Actors.Model;
-using Raft.Actors.Node.Contracts;
+using Raft.Actors.Node.Machine;
+using Raft.Actors.Node.State;
 using Raft.Actors.Protocol;
 using Raft.Actors.Serialization;
 
@@ -11,13 +12,16 @@ namespace Raft.Actors.Node.Leading;
 /// that a voter is known not to read. So a group that is half upgraded commits nothing at which some of its servers
 /// must stop.
 /// </summary>
-internal sealed class CommandTypes(ILeaderContext node, Followers followers)
+internal sealed class CommandTypes(NodeState state, MachineState machine, Followers followers)
 {
     // A log may have a gigabyte. Comparing this much of it keeps the leader for some hundredths of a second.
     private const long ComparedAtOnce = 16 * 1024 * 1024;
 
+    // After so much the leader turns to its mailbox for a while.
+    private TimeSpan _pausesUntil;
+
     /// <summary>
-    /// Which voter is known not to read a command, with all the objects in it; null where no voter is. One that has not
+    /// Names a voter that is known not to read a command, with all the objects in it; null where no voter is. One that has not
     /// answered in this term has announced nothing: it holds nobody up.
     /// </summary>
     public string? WhyNotRead(Proposal proposal)
@@ -27,15 +31,15 @@ internal sealed class CommandTypes(ILeaderContext node, Followers followers)
             return null;
         }
 
-        var carried = node.Codec.TypesIn(proposal.Data);
-        if (FirstLacking(carried, node.Abilities) is { } unread)
+        var carried = machine.Codec.TypesIn(proposal.Data);
+        if (FirstLacking(carried, machine.Version.Abilities) is { } unread)
         {
-            return $"server {node.Self}, the leader, does not read the type '{unread}'";
+            return $"server {state.Self}, the leader, does not read the type '{unread}'";
         }
 
         foreach (var follower in followers.Present)
         {
-            if (node.Configuration.IsVoter(follower.Server.Id) && follower.Abilities is { } abilities
+            if (state.Configuration.IsVoter(follower.Server.Id) && follower.Abilities is { } abilities
                 && FirstLacking(carried, abilities) is { } name)
             {
                 return $"server {follower.Server.Id} does not read the type '{name}' yet: "
@@ -52,16 +56,22 @@ internal sealed class CommandTypes(ILeaderContext node, Followers followers)
     /// </summary>
     public string? WhyNotAllRead(Abilities abilities, PendingChange change)
     {
-        var log = node.Log.View;
+        var log = state.Log.View;
         var types = change.Types is { } known && known.Digest == abilities.Digest
             ? known
             : new CheckedTypes(abilities.Digest, 0, null);
         var (lacked, index, compared) = (types.Lacked, Math.Max(types.UpTo, log.BaseIndex), 0L);
-        while (lacked is null && index < log.LastIndex && compared < ComparedAtOnce)
+        var most = state.Now < _pausesUntil ? 0 : ComparedAtOnce;
+        while (lacked is null && index < log.LastIndex && compared < most)
         {
             var entry = log[++index];
             compared += entry.Size;
             lacked = LackedIn(entry, abilities);
+        }
+
+        if (compared >= ComparedAtOnce)
+        {
+            _pausesUntil = state.Now + (state.Settings.HeartbeatInterval / 2);
         }
 
         change.Types = new CheckedTypes(abilities.Digest, index, lacked);
@@ -84,5 +94,5 @@ internal sealed class CommandTypes(ILeaderContext node, Followers followers)
     }
 
     private string? LackedIn(LogEntry entry, Abilities abilities) =>
-        entry.Kind == EntryKind.Command ? FirstLacking(node.Codec.TypesIn(entry.Data), abilities) : null;
+        entry.Kind == EntryKind.Command ? FirstLacking(machine.Codec.TypesIn(entry.Data), abilities) : null;
 }

@@ -1,32 +1,45 @@
-using Raft.Actors.Node.Contracts;
+using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Machine;
+using Raft.Actors.Node.State;
 using Raft.Actors.Protocol;
 using Raft.Actors.Replication;
 
 namespace Raft.Actors.Node.Leading;
 
-/// <summary>What clients ask of a leader: what each request becomes, and when it is refused at once.</summary>
+/// <summary>The requests that a leader answers otherwise than a follower: each goes to its part, or is refused at once.</summary>
 internal sealed class LeaderRequests(
-    ILeaderContext node, Leadership leadership, Followers followers, HandOver handOver, Intake intake, LeaderReads reads,
-    RestoreRequests restores, OwnState state)
+    NodeState state, Outbox outbox, MachineState machine, Leadership leadership, HandOver handOver, Intake intake,
+    LeaderReads reads, RestoreRequests restores, SkipRequests skips, ConfigurationChanges changes, Succession succession)
 {
-    private readonly SkipRequests _skips = new(node, leadership, followers, intake, state);
-
-    /// <summary>A request that only a leader answers.</summary>
-    public void On(IRaftRequest request)
+    /// <summary>Handles a request.</summary>
+    /// <returns>False where every role answers it alike.</returns>
+    public bool Handle(IRaftRequest request)
     {
-        if (handOver.IsUnderWay && request is IEntryRequest)
+        var answerer = RequestRules.Of(request).Answerer;
+        var (isEntry, isRead) = (answerer == Answerer.Log, request is Read { Consistency: not ReadConsistency.Stale });
+        if (!isEntry && !isRead && answerer != Answerer.Leader)
         {
-            intake.Refuse(node.Sender, handOver.RefusalOfNewWork());
-            return;
+            return false;
         }
 
-        if (node.StoppedInWords is { } stopped && request is not (SkipEntry or VerifyLeader))
+        if (isEntry && handOver.IsUnderWay)
         {
-            node.Tell(node.Sender, new Unavailable(stopped));
-            return;
+            intake.Refuse(outbox.Sender, handOver.RefusalOfNewWork());
+        }
+        else if ((isEntry || isRead) && machine.StoppedInWords is { } stopped && request is not SkipEntry)
+        {
+            outbox.Reply(new Unavailable(stopped));
+        }
+        else
+        {
+            On(request);
         }
 
+        return true;
+    }
+
+    private void On(IRaftRequest request)
+    {
         switch (request)
         {
             case Apply apply:
@@ -42,29 +55,35 @@ internal sealed class LeaderRequests(
                 restores.Propose(restore, intake, leadership.Commitment.HasCommittedInTerm);
                 break;
             case SkipEntry skip:
-                _skips.On(skip);
+                skips.On(skip);
                 break;
             case VerifyLeader:
-                reads.Confirm(new PendingRead(null, node.Sender, node.Now, node.Now + node.Settings.Reads.Timeout));
+                reads.Confirm(new PendingRead(null, outbox.Sender, state.Now, state.Now + state.Settings.Reads.Timeout));
                 break;
             case Read read:
                 On(read);
                 break;
+            case MembershipRequest change:
+                changes.OnRequest(change);
+                break;
+            case TransferLeadership transfer:
+                succession.OnTransferRequest(transfer);
+                break;
             default:
-                node.Tell(node.Sender, new InvalidRequest($"a leader does nothing with {request.GetType().Name}"));
+                outbox.Reply(new InvalidRequest($"a leader does nothing with {request.GetType().Name}"));
                 break;
         }
     }
 
     private void On(Read read)
     {
-        if (Carriage.WhyNot(node, read) is { } unfit)
+        if (Carriage.WhyNot(state, machine.Codec, read) is { } unfit)
         {
-            node.Tell(node.Sender, unfit);
+            outbox.Reply(unfit);
         }
         else
         {
-            reads.Answer(read, PendingRead.Of(read, node.Sender, node.Now, node.Settings.Reads));
+            reads.Answer(read, PendingRead.Of(read, outbox.Sender, state.Now, state.Settings.Reads));
         }
     }
 }

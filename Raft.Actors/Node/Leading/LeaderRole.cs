@@ -1,9 +1,11 @@
 using Akka.Event;
 using Raft.Actors.Applying;
 using Raft.Actors.Model;
-using Raft.Actors.Node.Contracts;
+using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.Identity;
 using Raft.Actors.Node.Machine;
 using Raft.Actors.Node.Snapshotting;
+using Raft.Actors.Node.State;
 using Raft.Actors.Protocol;
 using Raft.Actors.Replication;
 using Raft.Actors.Snapshots;
@@ -14,48 +16,50 @@ namespace Raft.Actors.Node.Leading;
 /// Leader: appends what clients ask for, has a replicator and a heartbeat for each follower, commits what a majority holds
 /// (figure 3.1, leaders), and steps down when a quorum or its own disk no longer follows. It lives for one term.
 /// </summary>
-internal sealed class LeaderRole : ILeading
+internal sealed class LeaderRole
 {
-    private readonly ILeaderContext _node;
+    private readonly NodeState _state;
+    private readonly Outbox _outbox;
     private readonly ProposalQueue _proposals;
     private readonly HandOver _handOver;
     private readonly Leadership _leadership;
-    private readonly ConfigurationChanges _changes;
     private readonly MemberJournals _journals;
     private readonly CommandVersion _version;
     private readonly LeaderRequests _requests;
-    private readonly FollowerReports _reports;
     private TimeSpan _lastTick;
     private bool _hasExcusedTick;
 
     /// <summary>A server was elected: its next entry is the first of its term.</summary>
     public LeaderRole(
-        ILeaderContext node, ProposalQueue proposals, HandOver handOver, RestoreRequests restores,
-        OwnState state, LocalSnapshots snapshots, Observing observing)
+        NodeState state, Outbox outbox, ProposalQueue proposals, HandOver handOver, RestoreRequests restores,
+        MachineState machine, KeptSnapshots kept, LocalSnapshots snapshots, Compaction compaction, Observing observing,
+        DateTimeOffset wallClock)
     {
-        (_node, _proposals, _handOver) = (node, proposals, handOver);
-        _leadership = new Leadership(node);
-        _lastTick = node.Now;
-        Followers = new Followers(node, _leadership);
-        Reads = new LeaderReads(node, _leadership, Followers, handOver, state);
-        _version = new CommandVersion(node, Followers);
-        var types = new CommandTypes(node, Followers);
-        Intake = new Intake(node, _leadership, proposals, types, _version);
-        _requests = new LeaderRequests(node, _leadership, Followers, handOver, Intake, Reads, restores, state);
-        _changes = new ConfigurationChanges(node, _leadership, Followers, handOver, Intake, types);
-        _journals = new MemberJournals(node, Followers, _changes);
-        Succession = new Succession(node, _leadership, Followers, handOver, proposals);
-        Transfers = new SnapshotTransfers(node, _leadership, Followers, snapshots, observing);
-        _reports = new FollowerReports(node, _leadership, Followers, observing);
+        (_state, _outbox, _proposals, _handOver) = (state, outbox, proposals, handOver);
+        _leadership = new Leadership(state, wallClock);
+        _lastTick = state.Now;
+        Followers = new Followers(state, outbox, _leadership);
+        Reads = new LeaderReads(state, outbox, _leadership, Followers, handOver, machine);
+        _version = new CommandVersion(state, outbox, machine, Followers);
+        var types = new CommandTypes(state, machine, Followers);
+        Intake = new Intake(state, outbox, machine, _leadership, proposals, types, _version);
+        Changes = new ConfigurationChanges(state, outbox, _leadership, Followers, handOver, Intake, types);
+        _journals = new MemberJournals(state, outbox, Followers, Changes);
+        Succession = new Succession(state, outbox, machine, _leadership, Followers, handOver, proposals);
+        var skips = new SkipRequests(state, outbox, machine, _leadership, Followers, Intake);
+        _requests = new LeaderRequests(
+            state, outbox, machine, _leadership, handOver, Intake, Reads, restores, skips, Changes, Succession);
+        Transfers = new SnapshotTransfers(state, outbox, _leadership, Followers, kept, snapshots, compaction, observing);
+        Reports = new FollowerReports(state, machine, _leadership, Followers, observing);
     }
 
     /// <summary>Its followers.</summary>
     public Followers Followers { get; }
 
-    /// <summary>What it takes in.</summary>
+    /// <summary>Its intake.</summary>
     public Intake Intake { get; }
 
-    /// <summary>Who leads next.</summary>
+    /// <summary>Its choice of the next leader.</summary>
     public Succession Succession { get; }
 
     /// <summary>The snapshots that it sends.</summary>
@@ -64,29 +68,26 @@ internal sealed class LeaderRole : ILeading
     /// <summary>The reads that wait for it to be confirmed.</summary>
     public LeaderReads Reads { get; }
 
-    /// <inheritdoc />
-    IEnumerable<long> ILeading.SnapshotsOnTheirWay => Transfers.Numbers;
+    /// <summary>Its changes of the configuration.</summary>
+    public ConfigurationChanges Changes { get; }
 
-    /// <inheritdoc />
-    IEnumerable<long> ILeading.NeededFrom => Followers.Present.Select(static follower => follower.NeedsFrom).OfType<long>();
+    /// <summary>Its reports on the followers.</summary>
+    public FollowerReports Reports { get; }
 
-    /// <inheritdoc />
-    void ILeading.RenewTransfers() => Transfers.Renew();
+    /// <summary>The term in which this server is to be a follower after this message; null while it goes on leading.</summary>
+    public long? ResignsInto { get; private set; }
 
-    /// <inheritdoc />
-    void ILeading.RestartFollowers() => Followers.Restart();
-
-    /// <inheritdoc />
-    void ILeading.AcceptWaiting() => Intake.AcceptWaiting();
+    /// <summary>Whether the followers are to get entries, a commit index or a round of heartbeats.</summary>
+    public bool HasNews => Followers.HasNews || Reads.IsRoundDue;
 
     /// <summary>Begins to lead.</summary>
     /// <param name="readsTakenBefore">Reads that this server took in as a follower.</param>
     public void Begin(IReadOnlyList<PendingRead> readsTakenBefore)
     {
-        _node.Logger.Info("{0} leads term {1} from entry {2} on", _node.Name, _node.Term, _leadership.Commitment.StartIndex);
+        _outbox.Logger.Info("{0} leads term {1} from entry {2} on", _state.Name, _state.Term, _leadership.Commitment.StartIndex);
 
         // Only an entry of its own term tells the leader what is committed (6.4); clients may be slow to bring one.
-        _node.Append(Intake.NewEntry(EntryKind.Noop, EncodedPayload.None));
+        _state.Append(Intake.NewEntry(EntryKind.Noop, EncodedPayload.None));
         Followers.Start();
         Reads.TakeOver(readsTakenBefore);
         StartTimer();
@@ -116,52 +117,39 @@ internal sealed class LeaderRole : ILeading
                 return true;
             case ForwardedRequest forwarded:
                 return Handle(forwarded.Request);
-            case IEntryRequest or VerifyLeader or Read { Consistency: not ReadConsistency.Stale }:
-                _requests.On((IRaftRequest)message);
-                return true;
+            case IRaftRequest request:
+                return _requests.Handle(request);
             case RequestReadIndex asked:
                 Reads.OnRequestReadIndex(asked);
-                return true;
-            case TransferLeadership transfer:
-                Succession.OnTransferRequest(transfer);
-                return true;
-            case MembershipRequest change:
-                _changes.OnRequest(change);
                 return true;
             default:
                 return false;
         }
     }
 
-    /// <summary>What gathered while the mailbox was emptied is on its way to the disk, and goes to the followers too.</summary>
-    public void OnFlush()
+    /// <summary>Sends the followers all that has gathered while the mailbox was emptied.</summary>
+    public void SendNews()
     {
         Followers.Publish();
         Reads.BeginRoundIfDue();
     }
 
-    /// <summary>The leader counts its own log only as far as it is durable.</summary>
-    public void OnLogDurable(long durableIndex) => OnMatch(_node.Self, durableIndex);
+    /// <summary>Commits the entries that a majority holds (figure 3.1, leaders, last rule).</summary>
+    public void CommitIfDue() => _state.CommitUpTo(_leadership.Commitment.CommitIndex);
 
-    /// <summary>Another configuration is in force. Its voters count from here on.</summary>
-    public void OnConfigurationChanged()
+    /// <summary>A leader without a vote leads until that is committed, without counting itself, and no longer (4.2.2).</summary>
+    public void ResignIfRemoved()
     {
-        Followers.OnConfigurationChanged();
-        var commits = _leadership.Commitment.SetVoters(_node.Configuration.Voters);
-        foreach (var follower in Followers.Present)
+        if (_state.Configurations.IsLatestCommitted && !_state.IsVoter)
         {
-            // One that was a nonvoter and is a voter now was heard before it counted.
-            commits |= _leadership.Commitment.Match(follower.Server.Id, Followers.MatchOf(follower));
-        }
-
-        if (commits)
-        {
-            _node.CommitUpTo(_leadership.Commitment.CommitIndex);
+            _outbox.Logger.Info("{0} steps down: it has no vote any more ({1})", _state.Name, _state.Configuration);
+            Succession.TellBest();
+            ResignsInto ??= _state.Term;
         }
     }
 
-    /// <summary>A configuration is committed.</summary>
-    public void OnConfigurationCommitted(long index, Configuration configuration) => _changes.OnCommitted(index, configuration);
+    /// <summary>The leader counts its own log only as far as it is durable.</summary>
+    public void OnLogDurable(long durableIndex) => _leadership.Commitment.Match(_state.Self, durableIndex);
 
     /// <summary>The pace of heartbeats has changed.</summary>
     public void OnSettingsChanged()
@@ -170,43 +158,34 @@ internal sealed class LeaderRole : ILeading
         Followers.SetPace();
     }
 
-    /// <summary>How far each follower is.</summary>
-    public IEnumerable<FollowerStatus> FollowerStatuses() => _reports.Statuses();
-
-    /// <summary>What keeps a server from becoming a voter though it has caught up; null where nothing does.</summary>
-    public string? WhyWaits(ServerId server) => _changes.WhyWaits(server);
-
-    /// <summary>The node ends: what a change of the configuration waits for has an open outcome.</summary>
-    public void FailChange(Func<long, RaftFailure> openOutcome) => _changes.Fail(openOutcome);
-
     /// <summary>
-    /// The end of leadership. What is not committed has an open outcome; what waits to be accepted, and every read, was
-    /// certainly not done. What is committed is answered by the state machine all the same.
+    /// The end of leadership. An uncommitted command has an open outcome; one that waits to be accepted, and every read, was
+    /// certainly not done. The state machine answers committed commands all the same.
     /// </summary>
     public void End()
     {
         var term = _leadership.Term;
-        _node.Timers.Cancel(NodeTick.Leadership);
-        _node.Timers.Cancel(NodeTick.EnqueueDeadline);
+        _outbox.Timers.Cancel(NodeTick.Leadership);
+        _outbox.Timers.Cancel(NodeTick.EnqueueDeadline);
         Followers.StopAll();
         foreach (var pending in _proposals.TakeUncommitted())
         {
-            _node.Tell(pending.Client, new LeadershipLost(pending.Index, term));
+            _outbox.Tell(pending.Client, new LeadershipLost(pending.Index, term));
         }
 
-        _changes.LoseLeadership();
+        Changes.LoseLeadership();
         foreach (var client in _proposals.TakeWaiting())
         {
-            _node.Tell(client, new NotLeader(default, null));
+            _outbox.Tell(client, new NotLeader(default, null));
         }
 
         Reads.RefuseAll(new LeadershipLost(0, term));
     }
 
     private void StartTimer() =>
-        _node.Timers.StartPeriodicTimer(NodeTick.Leadership, NodeTick.Leadership, _node.Settings.HeartbeatInterval);
+        _outbox.Timers.StartPeriodicTimer(NodeTick.Leadership, NodeTick.Leadership, _state.Settings.HeartbeatInterval);
 
-    /// <summary>What the leader's own actors tell it.</summary>
+    /// <summary>A report of the leader's own actors.</summary>
     private void OnReport(IFollowerReport report)
     {
         switch (report)
@@ -233,7 +212,7 @@ internal sealed class LeaderRole : ILeading
                 Transfers.OnEnded(ended);
                 break;
             case ServerProbed probed:
-                _changes.OnServerProbed(probed);
+                Changes.OnServerProbed(probed);
                 break;
         }
     }
@@ -245,105 +224,75 @@ internal sealed class LeaderRole : ILeading
             follower.Progress = progress;
             follower.HasLostEntries |= progress.HasLostEntries;
             Transfers.LetGoOfWhatWasHeldFor(follower);
-            OnMatch(progress.Follower, Followers.MatchOf(follower));
-            _changes.PromoteWhenClose();
-            Succession.TellSuccessor();
+            _leadership.Commitment.Match(progress.Follower, Followers.MatchOf(follower));
         }
     }
 
     private void OnHeartbeatAcknowledged(HeartbeatAcknowledged acknowledged)
     {
         var header = acknowledged.Header;
-        Followers.Find(header.From)?.OnHeartbeatAcknowledged(acknowledged, _node.Now);
-        _node.Metrics.Answered(header.From, acknowledged.SentAt);
-        if (_node.Counts(header))
+        Followers.Find(header.From)?.OnHeartbeatAcknowledged(acknowledged, _state.Now);
+        _state.Metrics.Answered(header.From, acknowledged.SentAt);
+        if (KnownJournals.Counts(_state, _outbox, header))
         {
             _leadership.Lease.Contact(header.From, acknowledged.SentAt);
             Reads.OnRoundAnswered(header.From, acknowledged.Round);
-            Intake.AcceptWaiting();
         }
     }
 
     private void OnLaterTermSeen(LaterTermSeen seen)
     {
         // A server that was removed deposes no leader any more, whatever term it has come to.
-        if (seen.Term > _node.Term && Followers.Find(seen.Follower) is not null)
+        if (seen.Term > _state.Term && Followers.Find(seen.Follower) is not null)
         {
-            _node.Logger.Info("{0} steps down: {1} is in term {2}", _node.Name, seen.Follower, seen.Term);
-            _node.StepDownTo(seen.Term);
-        }
-    }
-
-    private void OnMatch(ServerId server, long matchIndex)
-    {
-        if (_leadership.Commitment.Match(server, matchIndex))
-        {
-            _node.CommitUpTo(_leadership.Commitment.CommitIndex);
-            Reads.AnswerConfirmed();
-            _node.RequestFlush();
-            StepDownWhenRemoved();
-            Succession.TellSuccessor();
+            _outbox.Logger.Info("{0} steps down: {1} is in term {2}", _state.Name, seen.Follower, seen.Term);
+            ResignsInto = seen.Term;
         }
     }
 
     private void OnTick()
     {
-        var now = _node.Now;
+        var now = _state.Now;
 
         // The answers may lie in the mailbox when the look itself is late, as after a pause: the next one finds them. Only one in
         // a row is excused, or a leader on a machine that is always late would never step down.
-        _hasExcusedTick = !_hasExcusedTick && now - _lastTick > 2 * _node.Settings.HeartbeatInterval;
+        _hasExcusedTick = !_hasExcusedTick && now - _lastTick > 2 * _state.Settings.HeartbeatInterval;
         _lastTick = now;
-        if (_node.IsJournalStalled)
+        if (_state.IsJournalStalled)
         {
-            _node.Logger.Error(
+            _outbox.Logger.Error(
                 "{0} steps down: its journal has not answered for more than {1}; look at the disk or the database",
-                _node.Name, _node.Settings.Journal.StallTimeout);
-            _node.StepDown();
+                _state.Name, _state.Settings.Journal.StallTimeout);
+            ResignsInto = _state.Term;
         }
-        else if (!_hasExcusedTick && _leadership.QuorumSilence > _node.Settings.LeaderLeaseTimeout)
+        else if (!_hasExcusedTick && _leadership.QuorumSilence > _state.Settings.LeaderLeaseTimeout)
         {
-            _node.Logger.Warning(
+            _outbox.Logger.Warning(
                 "{0} steps down from term {1}: no quorum has answered for {2}",
-                _node.Name, _node.Term, _node.Settings.LeaderLeaseTimeout);
-            _node.StepDown();
+                _state.Name, _state.Term, _state.Settings.LeaderLeaseTimeout);
+            ResignsInto = _state.Term;
         }
         else
         {
             Reads.GiveUpLate();
             LookAfterMembers();
-            Succession.MakeWayWithoutState();
-            Succession.TellSuccessor();
-            _reports.OnTick();
+            Succession.OnTick();
+            Reports.OnTick();
         }
     }
 
     private void LookAfterMembers()
     {
-        _changes.PromoteWhenClose();
-        if (!_handOver.IsUnderWay && _changes.WhyNotNow is null)
+        if (!_handOver.IsUnderWay && Changes.WhyNotNow is null)
         {
             _journals.OnTick();
         }
 
-        if (!_handOver.IsUnderWay && !_node.Configuration.Identity.IsNone
-            && _changes.WhyNotNow is null && _version.Next() is { } next)
+        if (!_handOver.IsUnderWay && Changes.WhyNotNow is null && _version.Next() is { } next)
         {
-            _changes.Append(next);
+            Changes.Append(next);
         }
 
         Followers.LetGoOfRemoved();
-    }
-
-    /// <summary>A leader without a vote leads until that is committed, without counting itself, and no longer (4.2.2).</summary>
-    private void StepDownWhenRemoved()
-    {
-        if (_node.Configurations.IsLatestCommitted && !_node.Configuration.IsVoter(_node.Self, _node.Journal))
-        {
-            _node.Logger.Info("{0} steps down: it has no vote any more ({1})", _node.Name, _node.Configuration);
-            Succession.TellBest();
-            _node.StepDown();
-            _node.LeaveWhenRemoved();
-        }
     }
 }

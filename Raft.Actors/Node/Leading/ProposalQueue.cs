@@ -17,7 +17,7 @@ internal sealed record Proposal(EntryKind Kind, EncodedPayload Data, ReadOnlyMem
     /// <summary>The version of the group below which the command is not taken.</summary>
     public int MinimumVersion { get; init; }
 
-    /// <summary>What caused it; null: it is not traced.</summary>
+    /// <summary>The trace that caused it; null: it is not traced.</summary>
     public string? TraceParent { get; init; }
 
     public int Size => Data.Length + Extensions.Length + LogEntry.Overhead;
@@ -66,6 +66,12 @@ internal sealed class ProposalQueue(IntakeSettings settings, ServerMetrics? metr
     /// <summary>Commands that wait to be accepted.</summary>
     public int WaitingCount => _inWaiting.Count;
 
+    /// <summary>
+    /// Whether anything has changed for those who wait since <see cref="TryTakeWaiting"/> found nobody. That search may walk
+    /// through thousands of senders.
+    /// </summary>
+    public bool MayHaveTurn { get; private set; }
+
     /// <summary>The earliest time at which a waiting command gives up; null while none waits.</summary>
     public TimeSpan? NextDeadline => _turns.Count == 0
         ? null
@@ -111,6 +117,7 @@ internal sealed class ProposalQueue(IntakeSettings settings, ServerMetrics? metr
         sender.InWaiting.Add(proposal.Size);
         _inWaiting.Add(proposal.Size);
         _isReserved |= IsWithinShare(sender.InFlight);
+        MayHaveTurn |= IsWithinShare(sender.InFlight);
         return true;
     }
 
@@ -148,7 +155,7 @@ internal sealed class ProposalQueue(IntakeSettings settings, ServerMetrics? metr
             }
         }
 
-        proposal = null!;
+        (proposal, MayHaveTurn) = (null!, false);
         return false;
     }
 
@@ -208,6 +215,9 @@ internal sealed class ProposalQueue(IntakeSettings settings, ServerMetrics? metr
         metrics?.Committed(replies.Count, first.Since);
         return replies.DrainToImmutable();
     }
+
+    /// <summary>Whether a committed command up to an index still takes room.</summary>
+    public bool HoldsUpTo(long index) => _applying.TryPeek(out var first) && first.Index <= index;
 
     /// <summary>The state machine has applied (and answered) everything up to an index: makes room.</summary>
     public void Applied(long index, TimeSpan now = default)
@@ -276,6 +286,7 @@ internal sealed class ProposalQueue(IntakeSettings settings, ServerMetrics? metr
     private void Leave(ProposalSender sender, LinkedListNode<WaitingProposal> waiting)
     {
         var size = waiting.Value.Proposal.Size;
+        MayHaveTurn = true;
         sender.Waiting.Remove(waiting);
         sender.InWaiting.Remove(size);
         _inWaiting.Remove(size);
@@ -288,6 +299,7 @@ internal sealed class ProposalQueue(IntakeSettings settings, ServerMetrics? metr
 
     private void Release(Accepted accepted)
     {
+        MayHaveTurn = true;
         accepted.Sender.InFlight.Remove(accepted.Size);
         _inFlight.Remove(accepted.Size);
         Forget(accepted.Sender);

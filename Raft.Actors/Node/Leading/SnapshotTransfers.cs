@@ -2,8 +2,9 @@ using Akka.Actor;
 using Akka.Event;
 using Raft.Actors.Dispatch;
 using Raft.Actors.Model;
-using Raft.Actors.Node.Contracts;
+using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Snapshotting;
+using Raft.Actors.Node.State;
 using Raft.Actors.Protocol;
 using Raft.Actors.Replication;
 using Raft.Actors.Snapshots;
@@ -15,13 +16,9 @@ namespace Raft.Actors.Node.Leading;
 /// a snapshot.
 /// </summary>
 internal sealed class SnapshotTransfers(
-    ILeaderContext node, Leadership leadership, Followers followers, LocalSnapshots snapshots, Observing observing)
+    NodeState state, Outbox outbox, Leadership leadership, Followers followers, KeptSnapshots kept, LocalSnapshots snapshots,
+    Compaction compaction, Observing observing)
 {
-    /// <summary>The numbers of the snapshots that are on their way.</summary>
-    public IEnumerable<long> Numbers => followers.Present
-        .Where(static follower => follower.Transfer is not null)
-        .Select(static follower => follower.Transfer!.Snapshot.Number);
-
     /// <summary>A follower wants a snapshot.</summary>
     public void OnNeeded(SnapshotNeeded needed)
     {
@@ -30,14 +27,14 @@ internal sealed class SnapshotTransfers(
             return;
         }
 
-        if (snapshots.Kept.Newest is not { } snapshot || node.Now < follower.NoTransferBefore)
+        if (kept.Newest is not { } snapshot || state.Now < follower.NoTransferBefore)
         {
-            if (snapshots.Kept.Newest is null)
+            if (kept.Newest is null)
             {
                 snapshots.TakeIfPossible();
             }
 
-            node.Tell(follower.Replicator, SnapshotNotInstalled.Instance);
+            outbox.Tell(follower.Replicator, SnapshotNotInstalled.Instance);
             return;
         }
 
@@ -48,31 +45,19 @@ internal sealed class SnapshotTransfers(
     /// A transfer of which the follower has nothing goes on with the newest snapshot. The older one would only delay
     /// it, and would be kept on disk for as long as the follower is away.
     /// </summary>
-    public void Renew()
+    public void RenewIfOutdated()
     {
-        if (snapshots.Kept.Newest is not { } newest)
+        foreach (var follower in followers.Present)
         {
-            return;
-        }
-
-        var outdated = followers.Present
-            .Where(follower => follower.Transfer is { } transfer
-                && transfer.Snapshot.Index < newest.Index
+            if (follower.Transfer is { } transfer && kept.Newest is { } newest && transfer.Snapshot.Index < newest.Index
                 && HasNothingOf(transfer, follower))
-            .ToArray();
-        foreach (var follower in outdated)
-        {
-            node.Logger.Info(
-                "{0}: {1} has received nothing yet of the snapshot of entry {2}, and gets that of entry {3} instead",
-                node.Name, follower.Server.Id, follower.Transfer!.Snapshot.Index, newest.Index);
-            node.Stop(follower.Transfer.Sender);
-            Begin(follower, newest);
-        }
-
-        if (outdated.Length > 0)
-        {
-            snapshots.Sweep();
-            snapshots.Compaction.Compact();
+            {
+                outbox.Logger.Info(
+                    "{0}: {1} has received nothing yet of the snapshot of entry {2}, and gets that of entry {3} instead",
+                    state.Name, follower.Server.Id, transfer.Snapshot.Index, newest.Index);
+                outbox.Stop(transfer.Sender);
+                Begin(follower, newest);
+            }
         }
     }
 
@@ -83,11 +68,6 @@ internal sealed class SnapshotTransfers(
             && transfer.Snapshot.Index == progress.Transfer.Index)
         {
             follower.Transfer = transfer with { Progress = progress.Transfer };
-            if (progress.Transfer.BytesSent == 0)
-            {
-                // The follower began anew, and has lost what it had.
-                Renew();
-            }
         }
     }
 
@@ -108,8 +88,6 @@ internal sealed class SnapshotTransfers(
         {
             OnFailed(follower, transfer, ended);
         }
-
-        snapshots.Sweep();
     }
 
     /// <summary>
@@ -120,21 +98,17 @@ internal sealed class SnapshotTransfers(
     {
         if (follower.GoesOnFrom is { } installed && Math.Max(installed, follower.Progress?.MatchIndex ?? 0) is var has)
         {
-            follower.GoesOnFrom = has >= snapshots.Compaction.Superfluous ? null : has;
-            if (follower.GoesOnFrom is null)
-            {
-                snapshots.Compaction.Compact();
-            }
+            follower.GoesOnFrom = has >= compaction.Superfluous ? null : has;
         }
     }
 
     private void Begin(FollowerActors follower, StoredSnapshot snapshot)
     {
-        var (store, settings) = (snapshots.Kept.Store, node.Settings);
-        var (link, random) = (followers.LinkTo(follower.Server), new Random(node.Random.Next()));
+        var (store, settings) = (kept.Store, state.Settings);
+        var (link, random) = (followers.LinkTo(follower.Server), new Random(state.Random.Next()));
         var props = Props.Create(() => new SnapshotSender(link, snapshot, store, settings, random));
         follower.Transfer = new Transfer(
-            node.Spawn(props.On(settings.Dispatcher), $"snapshot-{followers.NewName(follower.Server.Id)}"),
+            outbox.Spawn(props.On(settings.Dispatcher), $"snapshot-{followers.NewName(follower.Server.Id)}"),
             snapshot,
             new SnapshotTransfer(snapshot.Index, 0, snapshot.Content.Bytes));
         follower.GoesOnFrom = null;
@@ -147,12 +121,12 @@ internal sealed class SnapshotTransfers(
     private bool HasNothingOf(Transfer transfer, FollowerActors follower) =>
         transfer.Progress.BytesSent == 0
         || leadership.Lease.LastContact(follower.Server.Id) is not { } contact
-        || node.Now - contact > node.Settings.Replication.TransferSilence;
+        || state.Now - contact > state.Settings.Replication.TransferSilence;
 
     private void OnInstalled(FollowerActors follower, StoredSnapshot snapshot)
     {
         follower.GoesOnFrom = snapshot.Index;
-        node.Tell(follower.Replicator, new SnapshotInstalled(snapshot.Index));
+        outbox.Tell(follower.Replicator, new SnapshotInstalled(snapshot.Index));
         var bytes = snapshot.Content.Bytes;
         observing.TellSnapshot(SnapshotActivity.Sent, follower.Server.Id, snapshot.Index, bytes, bytes);
         LetGoOfWhatWasHeldFor(follower);
@@ -163,17 +137,17 @@ internal sealed class SnapshotTransfers(
         var snapshot = ended.Snapshot;
         if (ended.IsUnreadable)
         {
-            node.Logger.Error(
-                "{0}: its snapshot of entry {1} cannot be read any more; it takes another one", node.Name, snapshot.Index);
-            snapshots.Kept.Remove(snapshot);
+            outbox.Logger.Error(
+                "{0}: its snapshot of entry {1} cannot be read any more; it takes another one", state.Name, snapshot.Index);
+            kept.Remove(snapshot);
         }
 
         observing.TellSnapshot(
             SnapshotActivity.Failed, ended.Follower, snapshot.Index, transfer.Progress.BytesSent, snapshot.Content.Bytes);
 
         // A newer one may be what the follower needs.
-        follower.NoTransferBefore = node.Now + node.Settings.Replication.MaxBackoff;
+        follower.NoTransferBefore = state.Now + state.Settings.Replication.MaxBackoff;
         snapshots.TakeIfPossible();
-        node.Tell(follower.Replicator, SnapshotNotInstalled.Instance);
+        outbox.Tell(follower.Replicator, SnapshotNotInstalled.Instance);
     }
 }

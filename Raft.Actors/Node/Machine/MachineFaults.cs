@@ -2,55 +2,40 @@ using System.Collections.Immutable;
 using Akka.Event;
 using Raft.Actors.Applying;
 using Raft.Actors.Dispatch;
-using Raft.Actors.Node.Contracts;
+using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.State;
 using Raft.Actors.Protocol;
 
 namespace Raft.Actors.Node.Machine;
 
 /// <summary>
-/// What a node does when its state machine throws (docs/architecture.md, When a state machine throws). The first time it starts
-/// again with a fresh state machine. Where that one throws at the same entry, the node stays up without a state: it votes,
+/// The node's handling of a state machine that throws (docs/architecture.md, When a state machine throws). The first time it
+/// starts again with a fresh state machine. Where that one throws at the same entry, the node stays up without a state: it votes,
 /// replicates and commits, so that the group can decide to skip the entry. Once a skip is committed, each server whose state was
 /// made with the entry, or stopped at it, builds its state anew without it (<see cref="Log.SkippedEntries"/>).
 /// </summary>
-/// <param name="node">The node.</param>
-/// <param name="state">The state of its state machine.</param>
-/// <param name="failedBefore">Where the state machine threw in an earlier life; null where it did not.</param>
-/// <param name="refuseWaiting">Refuses all that waits here to be taken in, or to be read.</param>
 internal sealed class MachineFaults(
-    INodeContext node, OwnState state, FailedEntries? failedBefore, Action<RaftFailure> refuseWaiting)
+    NodeState state, Outbox outbox, MachineState machine, LastWords lastWords, FailedEntries? failedBefore)
 {
     // Whether an election was left to servers that have a state since a leader was heard last.
     private bool _hasWaitedLonger;
-
-    // Whether the state is to be built anew as soon as this server does not lead.
     private bool _rebuilds;
 
-    /// <summary>The entry at which the state machine threw in two lives in a row; null while it has not.</summary>
-    public StateMachineFault? StoppedAt { get; private set; }
-
-    /// <summary>Why this server does without a state. The same words in every life.</summary>
-    public string? StoppedInWords => StoppedAt is { } fault
-        ? fault.InWords + (fault.IsUnreadable
-            ? ". Start this server with the release before, or with one that reads it (docs/state-machines.md, The next release)"
-            : ". Mend the state machine, or have the group skip the entry "
-                + "(docs/repair.md, A command that no state machine can apply)")
-        : null;
-
-    private bool IsAlone => node.Configuration.Voters is [_];
+    private bool IsAlone => state.Configuration.Voters is [_];
 
     /// <summary>The state machine has thrown. A node that is stopping anyway does not stay.</summary>
-    public void OnFault(StateMachineFault fault, bool isStopping)
+    public void OnFault(StateMachineFault fault)
     {
         var failed = fault.Entries with { Times = failedBefore?.Holds(fault) == true ? failedBefore.Times + 1 : 1 };
-        if (failed.Times > 1 && !isStopping)
+        if (failed.Times > 1 && !lastWords.IsStopping)
         {
             StayWithoutState(fault, failed.Times);
             return;
         }
 
-        node.Logger.Error(fault.Cause, "{0} stops, and starts again with a fresh state machine: {1}", node.Name, fault.InWords);
-        node.Fail(
+        outbox.Logger.Error(
+            fault.Cause, "{0} stops, and starts again with a fresh state machine: {1}", state.Name, fault.InWords);
+        lastWords.Fail(
             new NodeFailed(fault.InWords, index => new StateMachineFailed(index, fault.Cause.Message, Outcome.Unknown))
             {
                 Entries = failed,
@@ -58,52 +43,31 @@ internal sealed class MachineFaults(
             new Unavailable(fault.InWords));
     }
 
-    /// <summary>
-    /// Another life would end in the same way. What waits here is refused at once: nobody knows how long this takes.
-    /// </summary>
+    /// <summary>Another life would end in the same way.</summary>
     private void StayWithoutState(StateMachineFault fault, int times)
     {
-        StoppedAt = fault;
-        node.Logger.Error(fault.Cause, "{0} stays up without a state: {1}", node.Name, StoppedInWords);
-        refuseWaiting(new Unavailable(StoppedInWords!));
-        var shortest = 6 * node.Settings.RestartMaxBackoff;
-        StartRetryTimer(Backoff.Exponential(shortest, 60 * shortest, times - 1, node.Random));
-        RebuildIfSkipped(fault);
+        machine.StopAt(fault);
+        outbox.Logger.Error(fault.Cause, "{0} stays up without a state: {1}", state.Name, machine.StoppedInWords);
+        var shortest = 6 * state.Settings.RestartMaxBackoff;
+        StartRetryTimer(Backoff.Exponential(shortest, 60 * shortest, times - 1, state.Random));
     }
 
-    private void StartRetryTimer(TimeSpan pause) => node.Timers.StartSingleTimer(NodeTick.Retry, NodeTick.Retry, pause);
-
-    /// <summary>Handles the time to try again, and the time to build the state anew.</summary>
-    /// <returns>False where the message is about something else.</returns>
-    public bool Handle(object message)
-    {
-        switch (message)
-        {
-            case NodeTick.Retry:
-                OnRetry();
-                return true;
-            case NodeTick.Rebuild:
-                node.WhenDurable(() => RestartAtOnce("it builds its state anew, without a skipped entry"));
-                return true;
-            default:
-                return false;
-        }
-    }
+    private void StartRetryTimer(TimeSpan pause) => outbox.Timers.StartSingleTimer(NodeTick.Retry, NodeTick.Retry, pause);
 
     /// <summary>
     /// The cause may be gone, as a full disk may. It is tried again at growing pauses, of a minute and more. A leader leaves that
     /// to its followers, and makes way when one of them has come further.
     /// </summary>
-    private void OnRetry()
+    public void OnRetry()
     {
-        if (StoppedAt is not { } fault)
+        if (machine.StoppedAt is not { } fault)
         {
             return;
         }
 
-        if (node.Role == RaftRole.Leader && !IsAlone)
+        if (state.Role == RaftRole.Leader && !IsAlone)
         {
-            StartRetryTimer(node.Settings.RestartMaxBackoff);
+            StartRetryTimer(state.Settings.RestartMaxBackoff);
             return;
         }
 
@@ -115,9 +79,9 @@ internal sealed class MachineFaults(
     /// </summary>
     public void RestartAtOnce(string reason)
     {
-        var failed = StoppedAt?.Entries;
-        node.Logger.Info("{0} starts again: {1}", node.Name, reason);
-        node.Fail(
+        var failed = machine.StoppedAt?.Entries;
+        outbox.Logger.Info("{0} starts again: {1}", state.Name, reason);
+        lastWords.Fail(
             new NodeFailed(reason, index => new StateMachineFailed(index, reason, Outcome.Unknown))
             {
                 Entries = failed is null ? null : failed with { Times = failedBefore!.Times + 1 },
@@ -132,7 +96,7 @@ internal sealed class MachineFaults(
     /// <summary>Whether a server without a state leaves an election to those that have one, this once.</summary>
     public bool LeavesElectionToOthers()
     {
-        _hasWaitedLonger = StoppedAt is not null && !_hasWaitedLonger;
+        _hasWaitedLonger = machine.StoppedAt is not null && !_hasWaitedLonger;
         return _hasWaitedLonger;
     }
 
@@ -141,29 +105,25 @@ internal sealed class MachineFaults(
     /// state was made with an entry that is skipped, this life of the node is over, and nobody is answered from that state.
     /// </summary>
     /// <param name="before">Up to where the log was committed before.</param>
-    /// <param name="replies">Who waits for which entry; those who asked for a skip are taken out.</param>
+    /// <param name="replies">The clients that wait, each with its entry; those who asked for a skip are taken out.</param>
     /// <returns>Whether the state stands.</returns>
     public bool OnSkipsCommitted(long before, ref ImmutableArray<PendingReply> replies)
     {
         var isWrong = false;
-        foreach (var skip in node.Log.Skips.CommittedBetween(before, node.CommitIndex))
+        foreach (var skip in state.Log.Skips.CommittedBetween(before, state.CommitIndex))
         {
-            node.Logger.Warning("{0} skips entry {1} of term {2}, by entry {3}", node.Name, skip.Index, skip.Term, skip.At);
+            outbox.Logger.Warning("{0} skips entry {1} of term {2}, by entry {3}", state.Name, skip.Index, skip.Term, skip.At);
             foreach (var pending in replies.Where(pending => pending.Index == skip.At))
             {
-                node.Tell(pending.Client, new EntrySkipped(skip.Index, skip.Term, skip.At));
+                outbox.Tell(pending.Client, new EntrySkipped(skip.Index, skip.Term, skip.At));
             }
 
             replies = replies.RemoveAll(pending => pending.Index == skip.At);
-            if (StoppedAt is { } fault)
+            if (machine.StoppedAt is null && machine.HandedOut >= skip.Index)
             {
-                RebuildIfSkipped(fault);
-            }
-            else if (state.HandedOut >= skip.Index)
-            {
-                node.Logger.Error(
+                outbox.Logger.Error(
                     "{0} has applied entry {1}, which the group skips: it gives up its state and builds it anew",
-                    node.Name, skip.Index);
+                    state.Name, skip.Index);
                 isWrong = true;
             }
         }
@@ -173,7 +133,7 @@ internal sealed class MachineFaults(
             foreach (var pending in replies)
             {
                 var answer = new StateMachineFailed(pending.Index, "an entry before it is skipped", Outcome.Unknown);
-                node.Tell(pending.Client, answer);
+                outbox.Tell(pending.Client, answer);
             }
 
             RestartAtOnce("its state was made with an entry that is skipped");
@@ -182,22 +142,19 @@ internal sealed class MachineFaults(
         return !isWrong;
     }
 
-    private void RebuildIfSkipped(StateMachineFault fault)
-    {
-        var skips = node.Log.Skips.Committed(node.CommitIndex);
-        _rebuilds |= skips.Any(skip => skip.Index >= fault.Index && skip.Index <= fault.LastIndex);
-        RebuildIfFree();
-    }
-
     /// <summary>
-    /// A leader goes on until another server has a state, so that the others learn from it that the skip is committed.
+    /// Builds the state anew where the entry that stopped it is skipped. A leader goes on until another server has a state, so
+    /// that the others learn from it that the skip is committed.
     /// </summary>
-    public void RebuildIfFree()
+    public void RebuildIfSkipped()
     {
-        if (_rebuilds && (node.Role != RaftRole.Leader || IsAlone))
+        if (machine.StoppedAt is { } fault && !_rebuilds && (state.Role != RaftRole.Leader || IsAlone) && IsSkipped(fault))
         {
-            _rebuilds = false;
-            node.TellSelf(NodeTick.Rebuild);
+            _rebuilds = true;
+            state.Journal.WhenDurable(() => RestartAtOnce("it builds its state anew, without a skipped entry"));
         }
     }
+
+    private bool IsSkipped(StateMachineFault fault) =>
+        state.Log.Skips.Committed(state.CommitIndex).Any(skip => skip.Index >= fault.Index && skip.Index <= fault.LastIndex);
 }

@@ -1,8 +1,10 @@
 using Akka.Actor;
 using Akka.Event;
 using Raft.Actors.Model;
-using Raft.Actors.Node.Contracts;
+using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.Identity;
 using Raft.Actors.Node.Machine;
+using Raft.Actors.Node.State;
 using Raft.Actors.Protocol;
 using Raft.Actors.Replication;
 using Raft.Actors.Snapshots;
@@ -16,18 +18,23 @@ namespace Raft.Actors.Node.Snapshotting;
 /// cref="OnInstalled"/>). Before that event everything is as it was.
 /// </summary>
 internal sealed class Installation(
-    INodeContext node, LocalSnapshots snapshots, OwnState state, MachineFaults faults, Observing observing)
+    NodeState state, Outbox outbox, MachineState machine, MachineFaults faults, KeptSnapshots kept, LocalSnapshots snapshots,
+    OwnMembership membership, Observing observing)
 {
+    // The latest piece of the snapshot that is being received. The last answer goes to its sender.
+    private (InstallSnapshot Piece, IActorRef Sender, TimeSpan At) _latest;
+
     /// <summary>A piece of a snapshot, of the leader that this server follows.</summary>
     public void OnInstallSnapshot(InstallSnapshot install)
     {
+        state.CheckAgainstCommitted(install.Content.Index, install.Content.Term, install.Header.From);
         if (Holds(install.Content))
         {
-            ConfirmInstalled(install, node.Sender);
+            ConfirmInstalled(install, outbox.Sender);
         }
         else if (WhyNot(install.Content) is not null)
         {
-            Refuse(install, node.Sender);
+            Refuse(install, outbox.Sender);
         }
         else if (snapshots.UnderWay is { First: { } first } receiving
             && (first.Header.From, first.Header.Term) == (install.Header.From, install.Header.Term)
@@ -35,14 +42,14 @@ internal sealed class Installation(
         {
             Receive(receiving, install);
         }
-        else if (snapshots.UnderWay is { Stored: not null } || snapshots.IsPausing)
+        else if (snapshots.UnderWay is { IsStored: true } || snapshots.IsPausing)
         {
             // The one that has just been stored is on its way to the journal, or the store has failed: it is sent again.
             return;
         }
         else if (install.Offset > 0)
         {
-            Answer(node.Sender, install, InstallStatus.Receiving, 0);
+            Answer(outbox.Sender, install, InstallStatus.Receiving, 0);
         }
         else
         {
@@ -52,25 +59,25 @@ internal sealed class Installation(
 
     /// <summary>Whether this server has, or is about to have, all that is in a snapshot, without being sent it.</summary>
     private bool Holds(SnapshotDescriptor content) =>
-        state.IsOnItsWay && (content.Index <= node.CommitIndex || node.Log.TermAt(content.Index) == content.Term);
+        machine.IsOnItsWay && (content.Index <= state.CommitIndex || state.Log.TermAt(content.Index) == content.Term);
 
     private string? WhyNot(SnapshotDescriptor content) =>
-        !node.Settings.Snapshots.AreOn ? "this server has no snapshot store"
+        !state.Settings.Snapshots.AreOn ? "this server has no snapshot store"
         : content.Configuration.Voters.IsEmpty || content.ConfigurationIndex > content.Index ? "its configuration cannot be"
         : content.Index is < 1 or > EntryRules.HighestIndex ? $"entry {content.Index} cannot be"
-        : content.Term < 1 || content.Term > node.Term
-            ? $"its last entry is of term {content.Term}, and the leader's term is {node.Term}"
-        : content.Index < node.Log.BaseIndex ? "it is older than the log, which could not go on behind it"
+        : content.Term < 1 || content.Term > state.Term
+            ? $"its last entry is of term {content.Term}, and the leader's term is {state.Term}"
+        : content.Index < state.Log.BaseIndex ? "it is older than the log, which could not go on behind it"
         : null;
 
     /// <summary>This server does not take the snapshot; says so in the log where that is worth a line.</summary>
     public void Refuse(InstallSnapshot install, IActorRef leader)
     {
-        if (WhyNot(install.Content) is { } reason && node.ShouldLog(install.Header.From, reason))
+        if (WhyNot(install.Content) is { } reason && outbox.ShouldLog(install.Header.From, reason))
         {
-            node.Logger.Warning(
+            outbox.Logger.Warning(
                 "{0} refused the snapshot of entry {1} of {2}: {3}",
-                node.Name, install.Content.Index, install.Header.From, reason);
+                state.Name, install.Content.Index, install.Header.From, reason);
         }
 
         Answer(leader, install, InstallStatus.Refused, 0);
@@ -81,13 +88,13 @@ internal sealed class Installation(
     /// </summary>
     private void ConfirmInstalled(InstallSnapshot install, IActorRef leader)
     {
-        node.WhenDurable(
+        state.Journal.WhenDurable(
             () =>
             {
-                if (node.Term == install.Header.Term)
+                if (state.Term == install.Header.Term)
                 {
                     Answer(leader, install, InstallStatus.Installed, install.Content.Bytes);
-                    node.CommitUpTo(install.Content.Index);
+                    state.CommitUpTo(install.Content.Index);
                 }
             },
             key: nameof(InstallSnapshot));
@@ -96,53 +103,66 @@ internal sealed class Installation(
     private void BeginReceiving(InstallSnapshot install)
     {
         snapshots.Abandon("a snapshot of the leader is being received");
-        node.Logger.Info(
+        outbox.Logger.Info(
             "{0} receives a snapshot of entry {1} ({2} bytes) from {3}",
-            node.Name, install.Content.Index, install.Content.Bytes, install.Header.From);
+            state.Name, install.Content.Index, install.Content.Bytes, install.Header.From);
+        _latest = (install, outbox.Sender, state.Now);
         var number = snapshots.Begin(install);
         observing.TellSnapshot(SnapshotActivity.Receiving, install.Header.From, install.Content.Index, 0, install.Content.Bytes);
-        var sender = node.Sender;
-        node.WhenDurable(() =>
+        var sender = outbox.Sender;
+        state.Journal.WhenDurable(() =>
         {
             if (snapshots.UnderWay?.Number == number)
             {
-                node.Tell(snapshots.Kept.Keeper, new BeginReceive(number, install, sender));
+                outbox.Tell(kept.Keeper, new BeginReceive(number, install, sender));
             }
         });
     }
 
     private void Receive(SnapshotUnderWay receiving, InstallSnapshot install)
     {
-        snapshots.Receive(install);
-        if (receiving.Stored is null)
+        _latest = (install, outbox.Sender, state.Now);
+        if (!receiving.IsStored)
         {
-            node.Tell(snapshots.Kept.Keeper, new ReceivePiece(receiving.Number, install, node.Sender));
+            outbox.Tell(kept.Keeper, new ReceivePiece(receiving.Number, install, outbox.Sender));
         }
     }
 
-    /// <summary>A new term has begun, whoever began it. The leader that was sending a snapshot sends no more of it.</summary>
-    public void AbandonReceived()
+    /// <summary>Gives a snapshot up of which its leader sends no more.</summary>
+    public void AbandonIfLeft()
     {
-        if (snapshots.UnderWay is { IsReceived: true })
+        if (snapshots.UnderWay is not { First: { } first })
+        {
+            return;
+        }
+
+        if (first.Header.Term != state.Term)
         {
             snapshots.Abandon("a new term has begun");
         }
+        else if (state.Now - _latest.At > state.Settings.Replication.TransferSilence)
+        {
+            snapshots.Abandon("its leader has fallen silent");
+        }
     }
+
+    /// <summary>Whether a snapshot is the one that is being received.</summary>
+    public bool Awaits(StoredSnapshot snapshot) =>
+        snapshots.UnderWay is { IsReceived: true, IsStored: false } underWay && underWay.Number == snapshot.Number;
 
     /// <summary>
     /// All of the snapshot is in the store. Where the log has its last entry, the log goes on as it is; otherwise all of the log
     /// goes (rules 6 to 8).
     /// </summary>
-    public void OnStored(SnapshotUnderWay underWay, StoredSnapshot snapshot)
+    public void OnStored(StoredSnapshot snapshot)
     {
         var content = snapshot.Content;
-        var (message, leader) = underWay.Latest!.Value;
+        var (message, leader, _) = _latest;
         var isSuperfluous = Holds(content);
         if (isSuperfluous || WhyNot(content) is not null)
         {
             // It came too late to be of use. The leader is told so at once, and need not ask.
             snapshots.Discard();
-            snapshots.Sweep();
             if (isSuperfluous)
             {
                 ConfirmInstalled(message, leader);
@@ -155,31 +175,32 @@ internal sealed class Installation(
             return;
         }
 
-        snapshots.Complete(snapshot, discardsLog: node.Log.TermAt(content.Index) != content.Term);
+        snapshots.Complete(snapshot, discardsLog: state.Log.TermAt(content.Index) != content.Term, whenDurable: OnInstalled);
     }
 
     /// <summary>It is this server's snapshot from now on. The leader is told; the state machine is to have its state.</summary>
-    public void OnInstalled(StoredSnapshot snapshot, SnapshotUnderWay underWay)
+    private void OnInstalled(StoredSnapshot snapshot)
     {
         var (index, bytes) = (snapshot.Index, snapshot.Content.Bytes);
-        node.Logger.Info("{0} has installed a snapshot of entry {1} ({2} bytes)", node.Name, index, bytes);
-        var (message, leader) = underWay.Latest!.Value;
-        if (node.Term == message.Header.Term)
+        outbox.Logger.Info("{0} has installed a snapshot of entry {1} ({2} bytes)", state.Name, index, bytes);
+        var (message, leader, _) = _latest;
+        if (state.Term == message.Header.Term)
         {
             Answer(leader, message, InstallStatus.Installed, bytes);
         }
 
         observing.TellSnapshot(SnapshotActivity.Installed, message.Header.From, index, bytes, bytes);
-        node.AdoptSnapshot(snapshot);
-        if (faults.StoppedAt is { } fault)
+        state.CommitSnapshot(snapshot);
+        membership.Learn(snapshot.Content.Configuration);
+        if (machine.StoppedAt is { } fault)
         {
             faults.RestartAtOnce($"the leader's snapshot of entry {index} goes beyond {fault.Place}");
             return;
         }
 
-        state.Load(snapshot, libraryOnly: false);
+        machine.Load(snapshot, libraryOnly: false);
     }
 
     private void Answer(IActorRef leader, InstallSnapshot install, InstallStatus status, long offset) =>
-        node.Tell(leader, new InstallSnapshotResponse(node.HeaderTo(install.Header.From), install.Sequence, status, offset));
+        outbox.Tell(leader, new InstallSnapshotResponse(state.HeaderTo(install.Header.From), install.Sequence, status, offset));
 }

@@ -1,0 +1,265 @@
+using System.Collections.Immutable;
+using Akka.Actor;
+using Akka.Event;
+using Raft.Actors.Applying;
+using Raft.Actors.Dispatch;
+using Raft.Actors.Model;
+using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.State;
+using Raft.Actors.Protocol;
+using Raft.Actors.Replication;
+using Raft.Actors.Serialization;
+using Raft.Actors.Snapshots;
+
+namespace Raft.Actors.Node.Machine;
+
+/// <summary>
+/// The state that this server's state machine has: up to where it was given the log, how far it has come, and the snapshot that
+/// it reads a state from. A server without a state has its log and its votes, but can serve nobody.
+/// </summary>
+internal sealed class MachineState(NodeState state, Outbox outbox, VersionSupport version, PayloadCodec codec)
+{
+    private IActorRef _actor = ActorRefs.Nobody;
+    private bool _hasAskedVersion;
+
+    // The snapshot whose state the state machine does not support.
+    private (StoredSnapshot Snapshot, bool LibraryOnly)? _withheld;
+
+    /// <summary>The version of the commands that it supports.</summary>
+    public VersionSupport Version => version;
+
+    /// <summary>Reads and writes its commands and queries.</summary>
+    public PayloadCodec Codec => codec;
+
+    /// <summary>False while the state machine is to have the state of a snapshot and does not have it yet.</summary>
+    public bool HasState { get; private set; } = true;
+
+    /// <summary>The snapshot that the state machine is reading; null where it reads none.</summary>
+    public StoredSnapshot? Loading { get; private set; }
+
+    /// <summary>The last entry that the state machine has applied.</summary>
+    public long LastApplied { get; private set; }
+
+    /// <summary>The restore by hand that is under way where the state machine is; null where none is.</summary>
+    public RestoreStatus? RestoreByHand { get; private set; }
+
+    /// <summary>Up to where the state machine was given the log, whether it has come so far or not.</summary>
+    public long HandedOut { get; private set; }
+
+    /// <summary>The entry at which the state machine threw in two lives in a row; null while it has not.</summary>
+    public StateMachineFault? StoppedAt { get; private set; }
+
+    /// <summary>Why this server does without a state. The same words in every life.</summary>
+    public string? StoppedInWords => StoppedAt is { } fault
+        ? fault.InWords + (fault.IsUnreadable
+            ? ". Start this server with the release before, or with one that reads it (docs/state-machines.md, The next release)"
+            : ". Mend the state machine, or have the group skip the entry "
+                + "(docs/repair.md, A command that no state machine can apply)")
+        : null;
+
+    /// <summary>Up to where clients are answered. A state machine that has stopped tells them so, and applies nothing.</summary>
+    public long Answered => StoppedAt is null ? LastApplied : state.CommitIndex;
+
+    /// <summary>Whether committed entries are not applied, because it is not known yet whether one of them is skipped.</summary>
+    public bool IsHeldBack => state.Log.Skips.Limit(state.CommitIndex) < state.CommitIndex;
+
+    /// <summary>Whether the state will be as far as the log without a snapshot of the leader.</summary>
+    public bool IsOnItsWay => HasState || Loading is not null || version.IsExceeded;
+
+    /// <summary>Why the state is missing or stands still, for nobody knows how long; null where it follows the log.</summary>
+    public string? WhyNoState =>
+        version.IsExceeded ? version.ExceededInWords
+        : StoppedInWords is { } stopped ? stopped
+        : HasState ? null
+        : Loading is { } snapshot ? $"it still reads its state from the snapshot of entry {snapshot.Index}"
+        : "it has no state, for its snapshot cannot be read or holds what the group skips; it waits for a snapshot of the leader";
+
+    /// <summary>The node has started its state machine's actor.</summary>
+    public void Start(IActorRef actor) => _actor = actor;
+
+    /// <summary>Whether an actor is the state machine's.</summary>
+    public bool Is(IActorRef actor) => actor.Equals(_actor);
+
+    /// <summary>Tells the state machine something.</summary>
+    public void Tell(object message) => outbox.Tell(_actor, message);
+
+    /// <summary>Has a query answered, once all that was handed out is applied.</summary>
+    public void Answer(object query, IActorRef client) => Tell(RunQueries.One(query, client));
+
+    /// <summary>
+    /// Has a read of bounded staleness answered. False, and nothing happens, where this server is too far behind or does not
+    /// know.
+    /// </summary>
+    public bool TryAnswerBounded(PendingRead read, TimeSpan? staleness)
+    {
+        if (staleness is not { } known || known > read.MaxStaleness)
+        {
+            return false;
+        }
+
+        Tell(RunQueries.One(read.Query!, read.Client, known));
+        return true;
+    }
+
+    /// <summary>
+    /// Answers reads that the group's leader has confirmed, and whose entries were handed out: the queries among them by one
+    /// message to the state machine.
+    /// </summary>
+    /// <param name="confirmed">The reads.</param>
+    /// <param name="staleness">How old this server's knowledge of the log may be; null where it does not know.</param>
+    public void Answer(IReadOnlyList<PendingRead> confirmed, TimeSpan? staleness)
+    {
+        var queries = ImmutableArray.CreateBuilder<ClientQuery>();
+        foreach (var read in confirmed)
+        {
+            switch (read)
+            {
+                case { Asked: { } asked }:
+                    outbox.Tell(
+                        read.Client, new ReadIndexResponse(state.HeaderTo(asked.Header.From), asked.Sequence, state.CommitIndex));
+                    break;
+                case { AsksForNow: true }:
+                    outbox.Tell(read.Client, new ChangesRead(state.CommitIndex + 1, []));
+                    break;
+                case { Query: null }:
+                    outbox.Tell(read.Client, new LeaderVerified(state.Term, state.CommitIndex));
+                    break;
+                case { MaxStaleness: null, Query: { } query }:
+                    queries.Add(new ClientQuery(query, read.Client));
+                    break;
+                case { MaxStaleness: { } bound }:
+                    if (!TryAnswerBounded(read, staleness))
+                    {
+                        outbox.Tell(read.Client, new TooStale(staleness, bound));
+                    }
+
+                    break;
+            }
+        }
+
+        if (queries.Count > 0)
+        {
+            Tell(new RunQueries(queries.DrainToImmutable()));
+        }
+    }
+
+    /// <summary>The state machine has come further.</summary>
+    public void Advance(AppliedUpTo applied)
+    {
+        (LastApplied, RestoreByHand) = (applied.Index, applied.Restore);
+        state.Metrics.LastApplied = applied.Index;
+        state.Configurations.Forget(applied.Index);
+    }
+
+    /// <summary>
+    /// Hands the state machine what is committed, as far as it is known what of it is to be applied, and supported.
+    /// </summary>
+    /// <param name="replies">The clients that wait, each with its entry.</param>
+    public void HandOut(ImmutableArray<PendingReply> replies)
+    {
+        if (HasState || Loading is not null)
+        {
+            var skips = state.Log.Skips;
+            var limit = version.LimitOf(skips.Limit(state.CommitIndex));
+            HandedOut = Math.Max(HandedOut, limit);
+            Tell(new ApplyCommitted(state.Log.View, limit, replies) { Skips = skips.Committed(state.CommitIndex) });
+        }
+    }
+
+    /// <summary>The state machine gets the state of a snapshot.</summary>
+    /// <param name="snapshot">The snapshot.</param>
+    /// <param name="libraryOnly">
+    /// Whether only the library's own part of it is read, as the state machine keeps its state itself.
+    /// </param>
+    public void Load(StoredSnapshot snapshot, bool libraryOnly)
+    {
+        HasState = false;
+        Loading = snapshot;
+        if (version.Supports(snapshot))
+        {
+            Tell(new RestoreState(snapshot, libraryOnly));
+        }
+        else
+        {
+            (Loading, _withheld) = (null, (snapshot, libraryOnly));
+        }
+    }
+
+    /// <summary>The state machine has the state of a snapshot. Only the one that it was told to read last counts.</summary>
+    public void OnLoaded(StoredSnapshot snapshot)
+    {
+        if (Loading != snapshot)
+        {
+            return;
+        }
+
+        outbox.Logger.Info("{0} has the state of the snapshot of entry {1}", state.Name, snapshot.Index);
+        (Loading, HasState, HandedOut) = (null, true, Math.Max(HandedOut, snapshot.Index));
+        Advance(new AppliedUpTo(Math.Max(LastApplied, snapshot.Index), RestoreByHand));
+
+        // Entries were committed meanwhile. Where the leader's snapshot is taking the log's place, they come with that.
+        if (snapshot.Index >= state.Log.BaseIndex)
+        {
+            HandOut([]);
+        }
+    }
+
+    /// <summary>
+    /// The state machine could not read a snapshot. False where that is not the one that it was told to read last.
+    /// </summary>
+    public bool TryFailLoad(StoredSnapshot snapshot)
+    {
+        if (Loading != snapshot)
+        {
+            return false;
+        }
+
+        Loading = null;
+        return true;
+    }
+
+    /// <summary>The state machine applies nothing more in this life.</summary>
+    public void StopAt(StateMachineFault fault) => StoppedAt = fault;
+
+    /// <summary>There is nothing to make a state from.</summary>
+    public void Lack() => HasState = false;
+
+    /// <summary>Asks the state machine once, where it is not known to support the version in force.</summary>
+    public void AskVersionIfExceeded()
+    {
+        if (version.IsExceeded && !_hasAskedVersion)
+        {
+            Tell(TellVersion.Instance);
+        }
+
+        _hasAskedVersion = version.IsExceeded;
+    }
+
+    /// <summary>The state machine says which version it supports. It was made later than the journal was read.</summary>
+    public void LearnVersion(int supported)
+    {
+        var wasExceeded = version.IsExceeded;
+        version.Learn(supported);
+        if (version.IsExceeded)
+        {
+            outbox.Logger.Error("{0} applies nothing and serves nobody: {1}", state.Name, version.ExceededInWords);
+            return;
+        }
+
+        if (!wasExceeded)
+        {
+            return;
+        }
+
+        _hasAskedVersion = false;
+        if (_withheld is var (snapshot, libraryOnly))
+        {
+            _withheld = null;
+            Load(snapshot, libraryOnly);
+        }
+        else
+        {
+            HandOut([]);
+        }
+    }
+}

@@ -1,0 +1,103 @@
+using System.Reflection;
+using System.Runtime.CompilerServices;
+using Raft.Actors.Node;
+using Xunit;
+
+namespace Raft.Tests.Architecture;
+
+/// <summary>
+/// The node is an actor with many parts. It stays readable as long as it only puts them together: what it decides is theirs.
+/// </summary>
+public sealed class NodeShapeTests
+{
+    private const int MaxFilesThatAssign = 2;
+
+    /// <summary>The fields that still are assigned in more files. Whoever gives one an owner takes it off.</summary>
+    private static readonly string[] Scattered = [];
+
+    private static IReadOnlyList<(string Path, string[] Lines)> Files { get; } =
+    [
+        .. SourceFiles.Of("Raft.Actors").Where(static file =>
+            file.Path == "Node/RaftNode.cs" || file.Path.StartsWith("Node/RaftNode.", StringComparison.Ordinal)),
+    ];
+
+    private static IReadOnlyList<string> Fields { get; } =
+    [
+        .. typeof(RaftNode)
+            .GetFields(
+                BindingFlags.Instance | BindingFlags.Static | BindingFlags.Public | BindingFlags.NonPublic
+                | BindingFlags.DeclaredOnly)
+            .Where(static field => !field.IsLiteral && !field.IsDefined(typeof(CompilerGeneratedAttribute)))
+            .Select(static field => field.Name)
+            .Order(StringComparer.Ordinal),
+    ];
+
+    [Fact]
+    public void The_state_holds_nothing_of_Akka() => Assert.DoesNotContain(
+        FieldsOf("Raft.Actors.Node.State"), static field => $"{field.FieldType}".Contains("Akka", StringComparison.Ordinal));
+
+    /// <summary>A part that holds the node or a callback can call back into its caller. That is for the node's Settle.</summary>
+    [Fact]
+    public void No_part_holds_the_node_or_a_callback() => Assert.DoesNotContain(
+        FieldsOf("Raft.Actors.Node"),
+        static field => field.DeclaringType != typeof(RaftEnvironment)
+            && (field.FieldType == typeof(RaftNode) || field.FieldType.Name.StartsWith("Action", StringComparison.Ordinal)));
+
+    [Fact]
+    public void A_field_is_assigned_in_two_of_its_files_at_most()
+    {
+        var places = Files
+            .SelectMany(static file => FieldAssignments.In(file.Lines).Select(name => (name, file.Path)))
+            .Where(static place => Fields.Contains(place.name))
+            .ToLookup(static place => place.name, static place => place.Path);
+
+        var scattered = places.Where(static field => field.Count() > MaxFilesThatAssign).ToArray();
+
+        Assert.NotEmpty(places);
+        Assert.True(
+            scattered.Select(static field => field.Key).Order(StringComparer.Ordinal).SequenceEqual(Scattered),
+            $"""
+            Other fields of RaftNode are assigned in more than {MaxFilesThatAssign} of its files than those that are listed in
+            {nameof(NodeShapeTests)}.
+            Found:
+            {string.Join('\n', scattered.Select(static field => $"{field.Key}: {string.Join(", ", field)}"))}
+            Listed:
+            {string.Join('\n', Scattered)}
+            Let a part of the node own a new one; take one that is assigned in fewer now off the list.
+            """);
+    }
+
+    [Theory]
+    [InlineData("        _value = 1;", "_value")]
+    [InlineData("    private int _value = 1;", "_value")]
+    [InlineData("        _value ??= 1;", "_value")]
+    [InlineData("        _value <<= 1;", "_value")]
+    [InlineData("        _value += 1;", "_value")]
+    [InlineData("        _value++;", "_value")]
+    [InlineData("        --_value;", "_value")]
+    [InlineData("        Read(out _value);", "_value")]
+    [InlineData("        Change(ref _value);", "_value")]
+    [InlineData("        (_value, _other) = (1, 2);", "_other", "_value")]
+    [InlineData("        (_value,\n            var other) = (1, 2);", "_value")]
+    [InlineData("        _other = _value = 1;", "_other", "_value")]
+    [InlineData("        if (_value == 1)")]
+    [InlineData("        if (_value <= 1 || _value >= 2 || _value != 3)")]
+    [InlineData("        Take(_value => 1);")]
+    [InlineData("        _value.Term = 1;")]
+    [InlineData("        other._value = 1;")]
+    [InlineData("        // _value = 1;")]
+    [InlineData("    /// _value = 1;")]
+    [InlineData("        Take(_value); // _value = 1;")]
+    public void Each_way_to_assign_a_field_is_seen_and_nothing_else(string code, params string[] names) =>
+        Assert.Equal(names, FieldAssignments.In(code.Split('\n')));
+
+    private static FieldInfo[] FieldsOf(string folder)
+    {
+        var fields = typeof(RaftNode).Assembly.GetTypes()
+            .Where(type => !type.IsNested && type.FullName!.StartsWith($"{folder}.", StringComparison.Ordinal))
+            .SelectMany(static type => type.GetTypeInfo().DeclaredFields)
+            .ToArray();
+        Assert.NotEmpty(fields);
+        return fields;
+    }
+}
