@@ -69,9 +69,7 @@ internal sealed class JournalAudit
     {
         if (_term > TermLimits.Highest)
         {
-            IsRefused(
-                $"its term is {_term}, which cannot be: a hostile message brought it, and an earlier version believed it. "
-                + "Stop the group, and recover one server");
+            IsRefused($"its term is {_term}, which cannot be. Stop the group, and recover one server");
         }
 
         if (!_snapshots.IsEmpty

@@ -51,7 +51,7 @@ public sealed record JournalReport
     /// <summary>Its vote in that term; none if it has not voted.</summary>
     public required ServerId VotedFor { get; init; }
 
-    /// <summary>The journal's identity; none in one of a version that knows none.</summary>
+    /// <summary>The journal's identity; none if no event names it.</summary>
     public JournalIdentity Journal { get; init; }
 
     /// <summary>The identity of the group that it belongs to; none if the server does not know it.</summary>

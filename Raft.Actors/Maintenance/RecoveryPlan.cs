@@ -113,7 +113,7 @@ public sealed record RecoveryPlan
         JournalIdentity JournalOf(ServerId known) => known == server ? journal : before.Find(known)?.Journal ?? default;
     }
 
-    /// <summary>A term that a hostile message brought, and that earlier versions believed, is not used.</summary>
+    /// <summary>A term that cannot be is not used.</summary>
     private static long LastPossibleTerm(JournalReport journal) =>
         journal.Term <= TermLimits.Highest ? Math.Max(journal.Term, journal.LastTerm) : journal.LastTerm;
 

@@ -251,7 +251,7 @@ public sealed record RaftStatus(
     /// <summary>Why this node serves no client, in words; null if it serves.</summary>
     public string? NotServing { get; init; }
 
-    /// <summary>The version of the library that this node runs; null from a version that does not say.</summary>
+    /// <summary>The version of the library that this node runs; null if it does not say.</summary>
     public string? Software { get; init; }
 
     /// <summary>

@@ -65,8 +65,7 @@ public sealed record GetConfiguration : IRaftRequest;
 public sealed record ConfigurationInfo(long Index, Configuration Configuration, bool IsCommitted) : IRaftReply
 {
     /// <summary>
-    /// The node's view of the members: of itself, and of the others if it leads. Empty from a version that says nothing of
-    /// them.
+    /// The node's view of the members: of itself, and of the others if it leads.
     /// </summary>
     public ImmutableArray<MemberStatus> Members { get; init; } = [];
 }

@@ -14,10 +14,10 @@ namespace Raft.Actors.Protocol;
 /// <param name="Term">The sender's term (in a pre-vote: the term it would campaign in).</param>
 internal sealed record PeerHeader(byte Version, string Group, ServerId From, ServerId To, long Term)
 {
-    /// <summary>Which group and which journals are meant; null from a server of a version that knows no identities.</summary>
+    /// <summary>Which group and which journals are meant; null if the message names none.</summary>
     public PeerIdentity? Identity { get; init; }
 
-    /// <summary>The journal of the sender; none from a version that knows no identities.</summary>
+    /// <summary>The journal of the sender; none if the message names none.</summary>
     public JournalIdentity Journal => Identity?.Sender ?? default;
 }
 
@@ -161,7 +161,7 @@ internal sealed record AppendEntriesResponse(
 internal sealed record Heartbeat(PeerHeader Header, long Sequence) : IPeerMessage
 {
     /// <summary>
-    /// The digest of the abilities that the leader knows of this follower; 0: none. Null from a version that does not ask.
+    /// The digest of the abilities that the leader knows of this follower; 0: none. Null: the leader does not ask.
     /// </summary>
     public ulong? KnownAbilities { get; init; }
 
@@ -175,7 +175,7 @@ internal sealed record Heartbeat(PeerHeader Header, long Sequence) : IPeerMessag
 internal sealed record HeartbeatResponse(PeerHeader Header, long Sequence) : IPeerAnswer
 {
     /// <summary>
-    /// The digest of what the follower can read; null from a version that announces nothing, or to one that does not ask.
+    /// The digest of what the follower can read; null if the leader has not asked.
     /// </summary>
     public ulong? AbilitiesDigest { get; init; }
 
@@ -185,7 +185,7 @@ internal sealed record HeartbeatResponse(PeerHeader Header, long Sequence) : IPe
     /// <summary>Why the follower serves no client (for example, its state machine has no state); null if it serves.</summary>
     public string? NotServing { get; init; }
 
-    /// <summary>How far the follower's state machine is; null from a version that does not say.</summary>
+    /// <summary>How far the follower's state machine is; null if it does not say.</summary>
     public StateReport? State { get; init; }
 
     /// <inheritdoc />

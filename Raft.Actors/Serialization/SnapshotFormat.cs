@@ -11,9 +11,8 @@ internal static class SnapshotFormat
 {
     private const byte Version = 1;
 
-    // The event of a completed snapshot: the first without identities, and still written where the journal has none.
-    private const byte CompletedVersion = 1;
-    private const byte CompletedWithIdentitiesVersion = 2;
+    // The event of a completed snapshot. Its format says whether a configuration in it has a version of the state machine.
+    private const byte CompletedVersion = 2;
     private const byte CompletedWithStateMachineVersion = 3;
 
     // Index, term, configuration's index, bytes, checksum, number of servers, number, chunks, length of a chunk.
@@ -55,8 +54,7 @@ internal static class SnapshotFormat
 
     public static void Write(ref WireWriter writer, SnapshotCompleted message)
     {
-        var version = VersionOf(message);
-        writer.Byte(version);
+        writer.Byte(VersionOf(message));
         writer.Index(message.Snapshots.Length);
         foreach (var snapshot in message.Snapshots)
         {
@@ -69,19 +67,15 @@ internal static class SnapshotFormat
         writer.Bool(message.DiscardsLog);
         writer.Index(message.Term);
         writer.Server(message.VotedFor);
-        if (version != CompletedVersion)
-        {
-            writer.Journal(message.Journal);
-            writer.Group(message.Group);
-        }
-
+        writer.Journal(message.Journal);
+        writer.Group(message.Group);
         writer.Checksum();
     }
 
     public static SnapshotCompleted ReadCompleted(ref WireReader reader)
     {
         var version = reader.Byte();
-        if (version is not (CompletedVersion or CompletedWithIdentitiesVersion))
+        if (version != CompletedVersion)
         {
             JournalFormat.CheckVersion(version, CompletedWithStateMachineVersion, "a journal event");
         }
@@ -94,12 +88,11 @@ internal static class SnapshotFormat
         }
 
         var message = new SnapshotCompleted(
-            ImmutableCollectionsMarshal.AsImmutableArray(snapshots), body.Bool(), body.Index(), body.Server());
-        if (version != CompletedVersion)
+            ImmutableCollectionsMarshal.AsImmutableArray(snapshots), body.Bool(), body.Index(), body.Server())
         {
-            message = message with { Journal = body.Journal(), Group = body.Group() };
-        }
-
+            Journal = body.Journal(),
+            Group = body.Group(),
+        };
         body.End();
         return message.Snapshots.IsEmpty
             ? throw new MalformedMessageException("a completed snapshot without a snapshot")
@@ -109,8 +102,7 @@ internal static class SnapshotFormat
     private static byte VersionOf(SnapshotCompleted message) =>
         message.Snapshots.Any(static snapshot => snapshot.Content.Configuration.StateMachineVersion > 0)
             ? CompletedWithStateMachineVersion
-        : message.Journal.IsNone ? CompletedVersion
-        : CompletedWithIdentitiesVersion;
+            : CompletedVersion;
 
     public static void Write(ref WireWriter writer, InstallSnapshot message)
     {

@@ -68,6 +68,13 @@ public sealed class VersionTests
     }
 
     [Fact]
+    public void A_completed_snapshot_from_before_the_first_release_is_refused_with_the_way_out()
+    {
+        var failure = Assert.Throws<MalformedMessageException>(() => Serializer.Read(new byte[] { 1, 1, 1 }, "j.sc"));
+        Assert.Contains("If a build before 0.1.0 wrote it, export a snapshot", failure.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void A_journal_event_with_more_than_is_known_is_refused()
     {
         byte[] bytes = [.. Serializer.ToBinary(new HardStateChanged(1, new ServerId("a"))), 0];
