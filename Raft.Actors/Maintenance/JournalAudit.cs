@@ -70,7 +70,7 @@ internal sealed class JournalAudit
         if (_term > TermLimits.Highest)
         {
             IsRefused(
-                $"its term is {_term}, which cannot be: a hostile message brought it, and an earlier version believed it. "
+                $"its term is {_term}, which cannot be. "
                 + "Stop the group, and recover one server");
         }
 

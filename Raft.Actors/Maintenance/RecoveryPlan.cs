@@ -103,17 +103,15 @@ public sealed record RecoveryPlan
     private static Configuration WithIdentities(
         Configuration next, Configuration before, ServerId server, JournalIdentity journal)
     {
-        return before.Identity.IsNone
-            ? next
-            : new Configuration(
-                [.. next.Servers.Select(known => known with { Journal = JournalOf(known.Id) })],
-                before.Identity,
-                before.StateMachineVersion);
+        return new Configuration(
+            [.. next.Servers.Select(known => known with { Journal = JournalOf(known.Id) })],
+            before.Identity,
+            before.StateMachineVersion);
 
         JournalIdentity JournalOf(ServerId known) => known == server ? journal : before.Find(known)?.Journal ?? default;
     }
 
-    /// <summary>A term that a hostile message brought, and that earlier versions believed, is not used.</summary>
+    /// <summary>A term that no election can reach is not used.</summary>
     private static long LastPossibleTerm(JournalReport journal) =>
         journal.Term <= TermLimits.Highest ? Math.Max(journal.Term, journal.LastTerm) : journal.LastTerm;
 

@@ -46,7 +46,7 @@ public sealed class Configuration : IEquatable<Configuration>
         Voters = [.. servers.Where(static server => server.Suffrage == Suffrage.Voter).Select(static server => server.Id)];
     }
 
-    /// <summary>The identity of the group; none in a group that began before there were identities.</summary>
+    /// <summary>The identity of the group; none in a group that is only planned.</summary>
     public GroupIdentity Identity { get; }
 
     /// <summary>

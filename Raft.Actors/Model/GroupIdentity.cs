@@ -6,7 +6,7 @@ namespace Raft.Actors.Model;
 /// Which group of a name this is. It is made once, by the server that begins the group, and stands in the group's first
 /// configuration, in every message between servers, in journals, in snapshots and in exported files. Two groups of one
 /// name begin with the same index and term, so that nothing but this tells their logs apart. The default value is none:
-/// of a group that began before there were identities, or of a server that does not know its group yet.
+/// of a group that is only planned, or of a server that does not know its group yet.
 /// </summary>
 /// <param name="Value">The number: made of the first voters' journals (<see cref="Of"/>), or drawn for a group of before.</param>
 public readonly record struct GroupIdentity(UInt128 Value)

@@ -14,7 +14,7 @@ internal sealed record HardStateChanged(long Term, ServerId VotedFor) : IJournal
 
 /// <summary>
 /// Which journal this is, and which group it belongs to. The first event of every journal that a version with identities makes;
-/// again when the server comes to know its group. In a journal of an older version it stands where its group got an identity.
+/// again when the server comes to know its group.
 /// </summary>
 /// <param name="Journal">The journal's identity, which never changes.</param>
 /// <param name="Group">The group's; none before it is known, and never another afterwards.</param>

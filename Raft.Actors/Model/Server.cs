@@ -20,7 +20,7 @@ public enum Suffrage : byte
 public sealed record Server(ServerId Id, string Address, Suffrage Suffrage = Suffrage.Voter)
 {
     /// <summary>
-    /// The journal that the server's vote belongs to; none in a group without an identity, and of a server that has not voted
+    /// The journal that the server's vote belongs to; none in a group that is only planned, and of a server that has not voted
     /// with its present journal.
     /// </summary>
     public JournalIdentity Journal { get; init; }

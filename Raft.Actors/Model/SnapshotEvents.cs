@@ -21,7 +21,7 @@ internal sealed record SnapshotBegun(long Number) : IJournalEvent;
 internal sealed record SnapshotCompleted(ImmutableArray<StoredSnapshot> Snapshots, bool DiscardsLog, long Term, ServerId VotedFor)
     : IJournalEvent
 {
-    /// <summary>The journal's identity; none in a journal that has none yet (<see cref="JournalIdentified"/>).</summary>
+    /// <summary>The journal's identity (<see cref="JournalIdentified"/>).</summary>
     public JournalIdentity Journal { get; init; }
 
     /// <summary>The group's identity as far as this server knows it.</summary>

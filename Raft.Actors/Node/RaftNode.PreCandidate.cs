@@ -23,7 +23,8 @@ internal sealed partial class RaftNode
 
         _logger.Debug("{0} asks whether it could win term {1}", PersistenceId, _state.Term + 1);
         _campaign.Ask(
-            "pre-votes", to => new RequestPreVote(_state.HeaderTo(to, _state.Term + 1), _state.Log.LastIndex, _state.Log.LastTerm));
+            "pre-votes",
+            to => new RequestPreVote(_state.HeaderTo(to, _state.Term + 1), _state.Log.LastIndex, _state.Log.LastTerm));
     }
 
     private bool PreCandidate(object message)

@@ -14,10 +14,10 @@ namespace Raft.Actors.Protocol;
 /// <param name="Term">The sender's term (in a pre-vote: the term it would campaign in).</param>
 internal sealed record PeerHeader(byte Version, string Group, ServerId From, ServerId To, long Term)
 {
-    /// <summary>Which group and which journals are meant; null from a server of a version that knows no identities.</summary>
+    /// <summary>The group and the journals that are meant. Only answers count without them.</summary>
     public PeerIdentity? Identity { get; init; }
 
-    /// <summary>The journal of the sender; none from a version that knows no identities.</summary>
+    /// <summary>The journal of the sender; none where the message names none.</summary>
     public JournalIdentity Journal => Identity?.Sender ?? default;
 }
 

@@ -32,7 +32,7 @@ internal sealed class FollowerActors(Server server, IActorRef replicator, IActor
     public TimeSpan NoTransferBefore { get; set; }
 
     /// <summary>
-    /// The journal that it answered its last heartbeat with; none before it did, or from a version that knows no identities.
+    /// The journal that it answered its last heartbeat with; none before it did.
     /// </summary>
     public JournalIdentity Journal { get; private set; }
 

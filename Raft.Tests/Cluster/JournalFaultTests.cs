@@ -76,7 +76,7 @@ public sealed class JournalFaultTests(ITestOutputHelper output) : ClusterTest(ou
         var voter = CreateTestProbe();
         TellNode(
             server,
-            new RequestVote(new PeerHeader(ProtocolVersion.Current, "test", Id(2), Id(1), 50), 1, 1, LeadershipTransfer: false),
+            new RequestVote(Header(2, 1, 50), 1, 1, LeadershipTransfer: false),
             voter);
 
         // The write of the vote is on its way; when it has been there for too long, the server knows.
@@ -85,7 +85,7 @@ public sealed class JournalFaultTests(ITestOutputHelper output) : ClusterTest(ou
         {
             TellNode(
                 server,
-                new RequestPreVote(new PeerHeader(ProtocolVersion.Current, "test", Id(2), Id(1), 1000), 1, 1),
+                new RequestPreVote(Header(2, 1, 1000), 1, 1),
                 preVotes);
             Assert.False((await preVotes.ExpectMsgAsync<PreVoteResponse>()).Granted);
         });

@@ -18,15 +18,12 @@ public sealed class RefusalTests(ITestOutputHelper output) : ClusterTest(output)
     {
         ["another group"] = (new PeerHeader(ProtocolVersion.Current, "other", Id(2), Id(1), 99), "belongs to group 'other'"),
         ["another version"] = (new PeerHeader(200, "test", Id(2), Id(1), 99), "version 200 is not supported"),
-        ["a server that is no member"] =
-            (new PeerHeader(ProtocolVersion.Current, "test", new ServerId("stranger"), Id(1), 99), "is not a member"),
-        ["meant for another"] = (new PeerHeader(ProtocolVersion.Current, "test", Id(2), Id(3), 99), "meant for server n3"),
-        ["from itself"] = (new PeerHeader(ProtocolVersion.Current, "test", Id(1), Id(1), 99), "from this server itself"),
-        ["a term beyond all"] =
-            (new PeerHeader(ProtocolVersion.Current, "test", Id(2), Id(1), long.MaxValue), "is beyond what can be"),
-        ["a term far beyond"] =
-            (new PeerHeader(ProtocolVersion.Current, "test", Id(2), Id(1), 1L << 40), "is too far beyond this server's"),
-        ["a negative term"] = (new PeerHeader(ProtocolVersion.Current, "test", Id(2), Id(1), -1), "is negative"),
+        ["a server that is no member"] = (Header(9, 1, 99), "is not a member"),
+        ["meant for another"] = (Header(2, 3, 99), "meant for server n3"),
+        ["from itself"] = (Header(1, 1, 99), "from this server itself"),
+        ["a term beyond all"] = (Header(2, 1, long.MaxValue), "is beyond what can be"),
+        ["a term far beyond"] = (Header(2, 1, 1L << 40), "is too far beyond this server's"),
+        ["a negative term"] = (Header(2, 1, -1), "is negative"),
     };
 
     protected override RaftSettings SettingsOf(int number, int size) =>
@@ -43,7 +40,7 @@ public sealed class RefusalTests(ITestOutputHelper output) : ClusterTest(output)
         await Eventually(async () => Assert.Equal(2, (await Ask<object>(node, new GetStatus()) as RaftStatus)?.DurableIndex + 1));
 
         // It has a leader: without one it would hear a server that may have been added without its knowledge.
-        TellNode(node, new Heartbeat(new PeerHeader(ProtocolVersion.Current, "test", Id(2), Id(1), 1), 1), CreateTestProbe());
+        TellNode(node, new Heartbeat(Header(2, 1, 1), 1), CreateTestProbe());
         await Eventually(async () => Assert.Equal(Id(2), (await StatusOf(node)).LeaderId));
         var before = await StatusOf(node);
         var writes = node.Journal.Writes;
@@ -189,8 +186,8 @@ public sealed class RefusalTests(ITestOutputHelper output) : ClusterTest(output)
         // Each hears from the other as the leader, of terms that only the test knows.
         await Eventually(async () =>
         {
-            TellNode(this[1], new Heartbeat(new PeerHeader(ProtocolVersion.Current, "test", Id(2), Id(1), 5), 1), TestActor);
-            TellNode(this[2], new Heartbeat(new PeerHeader(ProtocolVersion.Current, "test", Id(1), Id(2), 6), 1), TestActor);
+            TellNode(this[1], new Heartbeat(Header(2, 1, 5), 1), TestActor);
+            TellNode(this[2], new Heartbeat(Header(1, 2, 6), 1), TestActor);
             Assert.Equal(Id(2), Assert.IsType<LeaderInfo>(await Ask<object>(this[1], new GetLeader())).LeaderId);
             Assert.Equal(Id(1), Assert.IsType<LeaderInfo>(await Ask<object>(this[2], new GetLeader())).LeaderId);
         });

@@ -41,7 +41,7 @@ public sealed partial class NamedFilesTests
     [InlineData("Raft.Benchmarks")]
     public void The_source_map_has_a_line_for_every_folder(string project)
     {
-        var named = Markdown.Code(RepositoryFiles.Lines("docs/architecture.md")).Select(static code => code.Text).ToHashSet();
+        var named = Markdown.Code(RepositoryFiles.Lines("docs/folders.md")).Select(static code => code.Text).ToHashSet();
         var folders = RepositoryFiles.Folders
             .Where(folder => folder.StartsWith(project + "/", StringComparison.Ordinal))
             .ToArray();
@@ -49,7 +49,7 @@ public sealed partial class NamedFilesTests
         Assert.NotEmpty(folders);
         Assert.All(folders, folder => Assert.True(
             named.Contains(folder + "/") || named.Contains(folder[(project.Length + 1)..] + "/"),
-            $"docs/architecture.md, Source map: add a line for {folder}/"));
+            $"docs/folders.md: add a line for {folder}/"));
     }
 
     [Theory]

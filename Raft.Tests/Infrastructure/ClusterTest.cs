@@ -141,6 +141,16 @@ public abstract class ClusterTest : IDisposable
         return server;
     }
 
+    /// <summary>The group of all journals that <see cref="SeedJournal"/> writes.</summary>
+    private protected static GroupIdentity SeededGroup => new(1);
+
+    /// <summary>The header of a message between two servers of that group.</summary>
+    private protected static PeerHeader Header(int from, int to, long term) =>
+        new(ProtocolVersion.Current, "test", Id(from), Id(to), term)
+        {
+            Identity = new PeerIdentity(SeededGroup, new JournalIdentity((ulong)from), default),
+        };
+
     /// <summary>Writes a server's journal: its term, its vote and its log.</summary>
     private protected async Task SeedJournal(int number, long term, ServerId votedFor, ImmutableArray<LogEntry> entries)
     {
@@ -148,6 +158,7 @@ public abstract class ClusterTest : IDisposable
         var events = entries.Chunk(512)
             .Select(IJournalEvent (chunk) => new EntriesAppended([.. chunk]))
             .Prepend(new HardStateChanged(term, votedFor))
+            .Prepend(new JournalIdentified(new JournalIdentity((ulong)number), SeededGroup))
             .ToImmutableArray();
         var seed = Sys.ActorOf(Props.Create(() => new JournalSeed(settings.PersistenceId, settings.Journal.Plugin)));
         await AskActor<JournalSeed.Done>(seed, events);

@@ -104,9 +104,6 @@ public abstract class ScenarioTest(ITestOutputHelper output) : ClusterTest(outpu
     private protected void Send(Probe probe, IPeerMessage message) =>
         Network.ResolverOf(message.Header.From).Resolve(new Server(message.Header.To, string.Empty)).Tell(message, probe);
 
-    private protected static PeerHeader Header(int from, int to, long term) =>
-        new(ProtocolVersion.Current, "test", Id(from), Id(to), term);
-
     /// <summary>Waits for the next message of a kind that fits, and passes over all others.</summary>
     protected static Task<T> Next<T>(Probe probe, Func<T, bool>? fits = null) =>
         probe.FishForMessageAsync(fits ?? (static _ => true));

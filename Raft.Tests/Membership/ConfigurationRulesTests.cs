@@ -144,7 +144,7 @@ public sealed class ConfigurationRulesTests
         Assert.True(Identified.IsVoter(Id(2), JournalOf(2)));
         Assert.False(Identified.IsVoter(Id(2), JournalOf(9)));
         Assert.False(Identified.IsVoter(Id(2), default));
-        Assert.True(new Configuration([Voter(1)]).IsVoter(Id(1), JournalOf(9)), "a group without an identity knows no journals");
+        Assert.True(new Configuration([Voter(1)]).IsVoter(Id(1), JournalOf(9)), "a planned group knows no journals");
     }
 
     /// <summary>

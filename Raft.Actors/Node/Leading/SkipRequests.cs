@@ -71,7 +71,7 @@ internal sealed class SkipRequests(
     {
         var id = follower.Server.Id;
         return follower.Abilities is not { } abilities || follower.State is not { } report
-                ? $"server {id} has not announced what it can read: is it down, or of an older version?"
+                ? $"server {id} has not announced what it can read: is it down?"
             : abilities.HighestEntryKind < (byte)EntryKind.SkipEntry
                 ? $"server {id} (version {abilities.Software}) cannot read a skip: upgrade it first"
             : report.LastApplied >= request.Index

@@ -94,6 +94,7 @@ public sealed class SnapshottingTests
     [Fact]
     public void Entries_are_held_for_a_follower_and_go_with_the_leadership()
     {
+        _bench.TakeSnapshotAt(3);
         _bench.TakeSnapshotAt(9);
         var follower = new FollowerActors(Bench.Three.Servers[1], ActorRefs.Nobody, ActorRefs.Nobody) { GoesOnFrom = 4 };
         _bench.Compaction.CompactIfDue([follower]);
