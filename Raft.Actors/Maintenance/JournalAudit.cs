@@ -69,7 +69,9 @@ internal sealed class JournalAudit
     {
         if (_term > TermLimits.Highest)
         {
-            IsRefused($"its term is {_term}, which cannot be. Stop the group, and recover one server");
+            IsRefused(
+                $"its term is {_term}, which cannot be. "
+                + "Stop the group, and recover one server");
         }
 
         if (!_snapshots.IsEmpty
