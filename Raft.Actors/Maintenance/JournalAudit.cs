@@ -69,9 +69,7 @@ internal sealed class JournalAudit
     {
         if (_term > TermLimits.Highest)
         {
-            IsRefused(
-                $"its term is {_term}, which cannot be. "
-                + "Stop the group, and recover one server");
+            IsRefused($"its term is {_term}, which cannot be. Stop the group, and recover one server");
         }
 
         if (!_snapshots.IsEmpty
@@ -178,11 +176,7 @@ internal sealed class JournalAudit
     private void Take(long sequenceNr, SnapshotCompleted completed)
     {
         Take(sequenceNr, new HardStateChanged(completed.Term, completed.VotedFor));
-        if (!completed.Journal.IsNone)
-        {
-            Take(sequenceNr, new JournalIdentified(completed.Journal, completed.Group));
-        }
-
+        Take(sequenceNr, new JournalIdentified(completed.Journal, completed.Group));
         var content = completed.Newest.Content;
         _snapshots = completed.Snapshots;
         if (completed.DiscardsLog || content.Index > LastIndex)
