@@ -1,4 +1,3 @@
-using Microsoft.Data.Sqlite;
 using Raft.Actors.Model;
 using Raft.Actors.Settings;
 using Raft.Actors.Storage;
@@ -96,9 +95,6 @@ public sealed class DataOriginTests : IDisposable
         Assert.Null(FileBirth.Of(path + ".missing"));
     }
 
-    private void Start(string name, JournalKind journal)
-    {
+    private void Start(string name, JournalKind journal) =>
         RaftStorage.Open(new RaftStorageSettings { Directory = _directory[name], Journal = journal }, N1, "kv").Dispose();
-        SqliteConnection.ClearAllPools();
-    }
 }
