@@ -2,6 +2,8 @@ using System.Collections.Concurrent;
 using Raft.Simulation.Cluster;
 using Raft.Simulation.Commands;
 using Raft.Simulation.Seeds;
+using Raft.Tests.Infrastructure;
+using Raft.Tests.Processes;
 using Xunit;
 using Xunit.Abstractions;
 using Run = Raft.Simulation.Seeds.Simulation;
@@ -17,28 +19,8 @@ public sealed class SimulationTests(ITestOutputHelper output)
 {
     private const int Threads = 2;
 
-    /// <summary>Another process recorded the hashes, seed after seed. So they also show that a seed is deterministic.</summary>
     [Fact]
-    public void Fixed_seeds_break_no_rule_and_have_the_recorded_hashes()
-    {
-        const int seeds = 160;
-        var broken = new ConcurrentQueue<SimulationResult>();
-        var hashes = new ulong[seeds];
-        SeedThreads.Run(Threads, SeedThreads.From(1).Take(seeds).TakeWhile(_ => broken.IsEmpty), seed =>
-        {
-            var result = Run.Run(seed);
-            hashes[seed - 1] = result.Hash;
-            if (result.Violations.Count > 0)
-            {
-                broken.Enqueue(result);
-            }
-        });
-
-        AssertNoViolation([.. broken]);
-        var recorded = HashesCommand.ReadRecord(HashesCommand.RecordFile);
-        Assert.Equal(200, recorded.Count);
-        Assert.DoesNotContain(SeedThreads.From(1).Take(seeds), seed => hashes[seed - 1] != recorded[seed]);
-    }
+    public void Fixed_seeds_break_no_rule_and_have_the_recorded_hashes() => CheckSeeds(1, 40);
 
     [Theory]
     [InlineData(1)]
@@ -55,6 +37,28 @@ public sealed class SimulationTests(ITestOutputHelper output)
         Assert.InRange(result.OperationsDone, 100, int.MaxValue);
     }
 
+    /// <summary>Another process recorded the hashes, seed after seed. So they also show that a seed is deterministic.</summary>
+    private void CheckSeeds(ulong first, int count)
+    {
+        var broken = new ConcurrentQueue<SimulationResult>();
+        var hashes = new ConcurrentDictionary<ulong, ulong>();
+        var seeds = SeedThreads.From(first).Take(count).ToArray();
+        SeedThreads.Run(Threads, seeds.TakeWhile(_ => broken.IsEmpty), seed =>
+        {
+            var result = Run.Run(seed);
+            hashes[seed] = result.Hash;
+            if (result.Violations.Count > 0)
+            {
+                broken.Enqueue(result);
+            }
+        });
+
+        AssertNoViolation([.. broken]);
+        var recorded = HashesCommand.ReadRecord(HashesCommand.RecordFile);
+        Assert.Equal(200, recorded.Count);
+        Assert.DoesNotContain(seeds, seed => hashes[seed] != recorded[seed]);
+    }
+
     private void AssertNoViolation(params IReadOnlyList<SimulationResult> results)
     {
         foreach (var result in results.Where(static result => result.Violations.Count > 0))
@@ -63,5 +67,15 @@ public sealed class SimulationTests(ITestOutputHelper output)
             output.WriteLine($"dotnet run -c Release --project Raft.Simulation -- shrink {result.Seed}");
             Assert.Fail($"seed {result.Seed}: {string.Join(Environment.NewLine, result.Violations)}");
         }
+    }
+
+    /// <summary>These keep two cores busy for most of a minute, so no process test runs beside them.</summary>
+    [Collection(ProcessGroup.Name)]
+    [Trait("Category", SlowTest.Category)]
+    public sealed class Slow(ITestOutputHelper output)
+    {
+        [Fact]
+        public void More_fixed_seeds_break_no_rule_and_have_the_recorded_hashes() =>
+            new SimulationTests(output).CheckSeeds(41, 120);
     }
 }
