@@ -1,6 +1,6 @@
 using Raft.Actors.Model;
 using Raft.Actors.Protocol;
-using Raft.Simulation.Cluster;
+using Raft.Simulation.Groups;
 using Raft.TestKit.Network;
 using Raft.TestKit.World;
 
@@ -10,7 +10,7 @@ namespace Raft.Simulation.Clients;
 /// A client's way to its servers: it goes to the one that was named to it as the leader, most often, and has each
 /// answer traced.
 /// </summary>
-internal sealed class Caller(SimulatedWorld world, SimulatedCluster cluster, History history, string name, SeededRandom random)
+internal sealed class Caller(SimulatedWorld world, CheckedGroup group, History history, string name, SeededRandom random)
 {
     private ServerId _hint;
 
@@ -26,12 +26,12 @@ internal sealed class Caller(SimulatedWorld world, SimulatedCluster cluster, His
     public void Ask(IRaftRequest request, double followsHintRate, Action<object> onAnswer)
     {
         var id = history.NextId();
-        var server = cluster.ServerFor(_hint, followsHintRate, random);
+        var server = group.ServerFor(_hint, followsHintRate, random);
         Note($"asks {server.Id} {MessageText.Of(request)}");
-        cluster.Network.Request(
+        group.Network.Request(
             server,
             request,
-            new ClientRef(world, cluster.Network, $"{name}-{id}", Receive, () => history.Said(id)),
+            new ClientRef(world, group.Network, $"{name}-{id}", Receive, () => history.Said(id)),
             life => history.Arrived(id, life, request));
 
         void Receive(object answer)

@@ -1,6 +1,6 @@
 using Raft.Actors.Model;
 using Raft.Actors.Protocol;
-using Raft.Simulation.Cluster;
+using Raft.Simulation.Groups;
 using Raft.Simulation.Registers;
 using Raft.TestKit.Network;
 using Raft.TestKit.World;
@@ -14,7 +14,7 @@ namespace Raft.Simulation.Clients;
 internal sealed class Client : ISimulatedClient
 {
     private readonly SimulatedWorld _world;
-    private readonly SimulatedCluster _cluster;
+    private readonly CheckedGroup _group;
     private readonly ClientLoad _load;
     private readonly History _history;
     private readonly SeededRandom _random;
@@ -24,10 +24,10 @@ internal sealed class Client : ISimulatedClient
     private long _waitingFor;
     private bool _isFinishing;
 
-    public Client(SimulatedWorld world, SimulatedCluster cluster, ClientLoad load, History history, int number)
+    public Client(SimulatedWorld world, CheckedGroup group, ClientLoad load, History history, int number)
     {
         _world = world;
-        _cluster = cluster;
+        _group = group;
         _load = load;
         _history = history;
         _number = number;
@@ -133,8 +133,8 @@ internal sealed class Client : ISimulatedClient
     {
         var isForAny = request is Read { Consistency: ReadConsistency.Follower or ReadConsistency.Bounded };
         var server = isForAny
-            ? _cluster.ServerFor(default, 0, _reads)
-            : _cluster.ServerFor(_hint, _load.FollowsHintRate, _random);
+            ? _group.ServerFor(default, 0, _reads)
+            : _group.ServerFor(_hint, _load.FollowsHintRate, _random);
         _waitingFor = id;
         var answers = 0;
         var arrival = default(Arrival);
@@ -144,7 +144,7 @@ internal sealed class Client : ISimulatedClient
             _world.Trace.Line(_world.Now, Name, $"asks {server.Id} {_history.Text(id)}{text}");
         }
 
-        var address = new ClientRef(_world, _cluster.Network, $"{_number}-{id}", answer =>
+        var address = new ClientRef(_world, _group.Network, $"{_number}-{id}", answer =>
         {
             if (_world.Trace.KeepsText)
             {
@@ -166,7 +166,7 @@ internal sealed class Client : ISimulatedClient
 
             GoOnFrom(id);
         }, () => _history.Said(id));
-        _cluster.Network.Request(server, request, address, life =>
+        _group.Network.Request(server, request, address, life =>
         {
             arrival = new Arrival(_world.Now, life.ClockRate);
             _history.Arrived(id, life, request);

@@ -1,6 +1,6 @@
 using Raft.Actors.Model;
 using Raft.Actors.Protocol;
-using Raft.Simulation.Cluster;
+using Raft.Simulation.Groups;
 using Raft.TestKit.Network;
 using Raft.TestKit.World;
 
@@ -13,26 +13,26 @@ namespace Raft.Simulation.Clients;
 internal sealed class Founder
 {
     private readonly SimulatedWorld _world;
-    private readonly SimulatedCluster _cluster;
+    private readonly CheckedGroup _group;
     private readonly SeededRandom _random;
     private readonly HashSet<ServerId> _pledged = [];
 
-    public Founder(SimulatedWorld world, SimulatedCluster cluster)
+    public Founder(SimulatedWorld world, CheckedGroup group)
     {
         _world = world;
-        _cluster = cluster;
+        _group = group;
         _random = SeededRandom.Stream(world.Seed, "founder");
         Act();
     }
 
-    private Configuration Configuration => _cluster.Configuration;
+    private Configuration Configuration => _group.Configuration;
 
     private ServerId Coordinator => Configuration.Servers[0].Id;
 
     private void Act()
     {
         // Not as soon as it is refused for having begun: it may lose what it has not written yet.
-        if (_cluster.Rules.Committed > 0)
+        if (_group.Rules.Committed > 0)
         {
             return;
         }
@@ -52,8 +52,8 @@ internal sealed class Founder
         _world.Schedule(_random.Between(TimeSpan.FromMilliseconds(50), TimeSpan.FromSeconds(1)), null, Act);
     }
 
-    private void Ask(ServerId server, IRaftRequest request) => _cluster.Network.Request(
-        _cluster.Server(server), request, new ClientRef(_world, _cluster.Network, $"founder-{server}", Receive), static _ => { });
+    private void Ask(ServerId server, IRaftRequest request) => _group.Network.Request(
+        _group.Server(server), request, new ClientRef(_world, _group.Network, $"founder-{server}", Receive), static _ => { });
 
     private void Receive(object answer)
     {

@@ -1,5 +1,5 @@
 using Raft.Actors.Protocol;
-using Raft.Simulation.Cluster;
+using Raft.Simulation.Groups;
 using Raft.TestKit.Network;
 using Raft.TestKit.Servers;
 using Raft.TestKit.World;
@@ -16,15 +16,15 @@ internal sealed class LeaseReader
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(15);
 
     private readonly SimulatedWorld _world;
-    private readonly SimulatedCluster _cluster;
+    private readonly CheckedGroup _group;
     private readonly History _history;
     private readonly SeededRandom _random;
     private bool _isFinished;
 
-    public LeaseReader(SimulatedWorld world, SimulatedCluster cluster, History history)
+    public LeaseReader(SimulatedWorld world, CheckedGroup group, History history)
     {
         _world = world;
-        _cluster = cluster;
+        _group = group;
         _history = history;
         _random = SeededRandom.Stream(world.Seed, "lease reader");
         Act();
@@ -39,8 +39,8 @@ internal sealed class LeaseReader
             return;
         }
 
-        foreach (var server in _cluster.Servers.Where(
-            static server => SimulatedCluster.Observe(server) is { Role: RaftRole.Leader }))
+        foreach (var server in _group.Servers.Where(
+            static server => CheckedGroup.Observe(server) is { Role: RaftRole.Leader }))
         {
             Ask(server);
         }
@@ -53,7 +53,7 @@ internal sealed class LeaseReader
         var id = _history.NextId();
         var acknowledged = _history.LastAcknowledged;
         var read = new Read((ReadOnlyMemory<byte>)BitConverter.GetBytes(0), ReadConsistency.Lease);
-        var address = new ClientRef(_world, _cluster.Network, $"lease-{id}", answer =>
+        var address = new ClientRef(_world, _group.Network, $"lease-{id}", answer =>
         {
             _history.Answered(id);
             if (answer is ReadResult result && result.Index < acknowledged)
@@ -63,6 +63,6 @@ internal sealed class LeaseReader
                         + $"acknowledged before it was called");
             }
         }, () => _history.Said(id));
-        _cluster.Network.Request(server, read, address, life => _history.Arrived(id, life, read));
+        _group.Network.Request(server, read, address, life => _history.Arrived(id, life, read));
     }
 }

@@ -1,6 +1,6 @@
 using Raft.Actors.Client;
 using Raft.Coordination.Client;
-using Raft.Simulation.Cluster;
+using Raft.Simulation.Groups;
 using Raft.Simulation.Registers;
 using Raft.TestKit.World;
 
@@ -13,7 +13,7 @@ namespace Raft.Simulation.Clients;
 internal sealed class LockClient : ISimulatedClient
 {
     private readonly SimulatedWorld _world;
-    private readonly SimulatedCluster _cluster;
+    private readonly CheckedGroup _group;
     private readonly Swarm _swarm;
     private readonly History _history;
     private readonly SeededRandom _random;
@@ -22,14 +22,14 @@ internal sealed class LockClient : ISimulatedClient
     private readonly string? _address;
     private readonly bool _isPlain;
     private ClientProcess _process;
-    private LockGroup _group;
+    private LockGroup _lockGroup;
     private int _lives;
     private bool _isFinishing;
 
-    public LockClient(SimulatedWorld world, SimulatedCluster cluster, Swarm swarm, History history, int number)
+    public LockClient(SimulatedWorld world, CheckedGroup group, Swarm swarm, History history, int number)
     {
         _world = world;
-        _cluster = cluster;
+        _group = group;
         _swarm = swarm;
         _history = history;
         _name = $"l{number}";
@@ -37,7 +37,7 @@ internal sealed class LockClient : ISimulatedClient
         _clockRate = 1 + ((_random.Fraction() - 0.5) * 2 * swarm.ClockDrift);
         _address = _random.Chance(0.5) ? _name : null;
         _isPlain = _random.Chance(0.4);
-        (_process, _group) = Start();
+        (_process, _lockGroup) = Start();
         Disturb();
     }
 
@@ -48,7 +48,7 @@ internal sealed class LockClient : ISimulatedClient
     public void Finish()
     {
         _isFinishing = true;
-        _group.IsCut = false;
+        _lockGroup.IsCut = false;
         StartAgain();
     }
 
@@ -56,8 +56,8 @@ internal sealed class LockClient : ISimulatedClient
     {
         var life = $"{_name}-{++_lives}";
         var process = new ClientProcess(_world, _clockRate);
-        var group = new LockGroup(
-            _world, process, new Caller(_world, _cluster, _history, life, _random), _history, _swarm, _random);
+        var lockGroup = new LockGroup(
+            _world, process, new Caller(_world, _group, _history, life, _random), _history, _swarm, _random);
         var settings = new CoordinationSettings
         {
             TimeToLive = _swarm.Load.LockTimeToLive,
@@ -66,10 +66,10 @@ internal sealed class LockClient : ISimulatedClient
             Address = _address,
         };
         var owners = 0;
-        var client = new CoordinationClient(group, settings, process, () => $"{life}-{++owners}");
-        var plain = new PlainLocks(group, process, _random, settings, _name, life);
+        var client = new CoordinationClient(lockGroup, settings, process, () => $"{life}-{++owners}");
+        var plain = new PlainLocks(lockGroup, process, _random, settings, _name, life);
         process.Run(() => _ = LiveAsync(client, _isPlain ? plain.AcquireAsync : TakeAsync, process, life));
-        return (process, group);
+        return (process, lockGroup);
 
         async Task<TakenLock?> TakeAsync(string name, TimeSpan? patience, CancellationToken cancellation)
         {
@@ -117,7 +117,7 @@ internal sealed class LockClient : ISimulatedClient
             if (taken is not null)
             {
                 _world.Note(_world.Outside, $"{life} has '{name}' with token {taken.Token}");
-                _cluster.Rules.Locks.CheckTaken(taken, life, () => process.IsRunning);
+                _group.Rules.Locks.CheckTaken(taken, life, () => process.IsRunning);
             }
 
             return taken;
@@ -181,7 +181,7 @@ internal sealed class LockClient : ISimulatedClient
                 _process.StandStill(time);
                 break;
             case 1:
-                CutOff(_group, _random.Between(TimeSpan.Zero, timeToLive / 4), timeToLive + time);
+                CutOff(_lockGroup, _random.Between(TimeSpan.Zero, timeToLive / 4), timeToLive + time);
                 break;
             default:
                 _process.Kill();
@@ -193,19 +193,19 @@ internal sealed class LockClient : ISimulatedClient
     });
 
     /// <summary>Its answers take long, and then none comes for a while.</summary>
-    private void CutOff(LockGroup group, TimeSpan answersTake, TimeSpan time)
+    private void CutOff(LockGroup lockGroup, TimeSpan answersTake, TimeSpan time)
     {
         var timeToLive = _swarm.Load.LockTimeToLive;
-        group.AnswersTake = answersTake;
-        _world.Schedule(timeToLive, null, () => (group.AnswersTake, group.IsCut) = (TimeSpan.Zero, !_isFinishing));
-        _world.Schedule(timeToLive + time, null, () => group.IsCut = false);
+        lockGroup.AnswersTake = answersTake;
+        _world.Schedule(timeToLive, null, () => (lockGroup.AnswersTake, lockGroup.IsCut) = (TimeSpan.Zero, !_isFinishing));
+        _world.Schedule(timeToLive + time, null, () => lockGroup.IsCut = false);
     }
 
     private void StartAgain()
     {
         if (!_process.IsRunning)
         {
-            (_process, _group) = Start();
+            (_process, _lockGroup) = Start();
         }
     }
 }

@@ -2,7 +2,7 @@ using Raft.Actors.Client;
 using Raft.Actors.Protocol;
 using Raft.Coordination.Client;
 using Raft.Coordination.Messages;
-using Raft.Simulation.Cluster;
+using Raft.Simulation.Groups;
 using Raft.Simulation.Registers;
 using Raft.TestKit.World;
 

@@ -1,5 +1,5 @@
 using Raft.Actors.Protocol;
-using Raft.Simulation.Cluster;
+using Raft.Simulation.Groups;
 using Raft.TestKit.Network;
 using Raft.TestKit.Servers;
 using Raft.TestKit.World;
@@ -15,25 +15,25 @@ internal sealed class Operator
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(500);
 
     private readonly SimulatedWorld _world;
-    private readonly SimulatedCluster _cluster;
+    private readonly CheckedGroup _group;
     private readonly SeededRandom _random;
     private long _asked;
 
-    public Operator(SimulatedWorld world, SimulatedCluster cluster)
+    public Operator(SimulatedWorld world, CheckedGroup group)
     {
         _world = world;
-        _cluster = cluster;
+        _group = group;
         _random = SeededRandom.Stream(world.Seed, "operator");
         Act();
     }
 
-    public void Ask(SimulatedServer server, IRaftRequest request) => _cluster.Network.Request(
-        server, request, new ClientRef(_world, _cluster.Network, $"operator-{++_asked}", Receive), static _ => { });
+    public void Ask(SimulatedServer server, IRaftRequest request) => _group.Network.Request(
+        server, request, new ClientRef(_world, _group.Network, $"operator-{++_asked}", Receive), static _ => { });
 
     private void Act()
     {
-        if (_cluster.Leader is { } leader
-            && SimulatedCluster.Observe(leader) is { StoppedAt: > 0 } stopped
+        if (_group.Leader is { } leader
+            && CheckedGroup.Observe(leader) is { StoppedAt: > 0 } stopped
             && stopped.Log.TermAt(stopped.StoppedAt) is { } term)
         {
             Ask(leader, new SkipEntry(stopped.StoppedAt, term));

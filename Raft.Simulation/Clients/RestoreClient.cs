@@ -1,6 +1,6 @@
 using Raft.Actors.Protocol;
 using Raft.Actors.Serialization;
-using Raft.Simulation.Cluster;
+using Raft.Simulation.Groups;
 using Raft.Simulation.Registers;
 using Raft.TestKit.World;
 
@@ -19,7 +19,7 @@ internal sealed class RestoreClient : ISimulatedClient
     private readonly ClientLoad _load;
     private readonly History _history;
     private readonly SeededRandom _random;
-    private readonly SimulatedCluster _cluster;
+    private readonly CheckedGroup _group;
     private IReadOnlyList<ReadOnlyMemory<byte>> _locks = [];
     private readonly Caller _caller;
     private readonly int _number;
@@ -34,15 +34,15 @@ internal sealed class RestoreClient : ISimulatedClient
     private bool _isBusy;
     private bool _isFinishing;
 
-    public RestoreClient(SimulatedWorld world, SimulatedCluster cluster, ClientLoad load, History history, int number)
+    public RestoreClient(SimulatedWorld world, CheckedGroup group, ClientLoad load, History history, int number)
     {
         _world = world;
-        _cluster = cluster;
+        _group = group;
         _load = load;
         _history = history;
         _number = number;
         _random = SeededRandom.Stream(world.Seed, $"restore client {number}");
-        _caller = new Caller(world, cluster, history, $"r{number}", _random);
+        _caller = new Caller(world, group, history, $"r{number}", _random);
         After(_random.Between(TimeSpan.Zero, TimeSpan.FromSeconds(10)), Begin);
     }
 
@@ -71,7 +71,7 @@ internal sealed class RestoreClient : ISimulatedClient
             ++_restores,
             _operations.ToDictionary(static operation => operation.Key, static operation => operation.Value),
             _locks);
-        _locks = (_cluster.Leader?.StateMachine as RegisterMachine)?.Locks?.TakeSnapshot() ?? [];
+        _locks = (_group.Leader?.StateMachine as RegisterMachine)?.Locks?.TakeSnapshot() ?? [];
         _checksum = Crc32C.Of(_content) ^ (_random.Chance(0.1) ? 1u : 0);
         _mayBeDone = false;
         GoOn(new BeginRestore(_content.Length, _checksum));

@@ -1,6 +1,6 @@
 using Raft.Actors.Model;
 using Raft.Actors.Protocol;
-using Raft.Simulation.Cluster;
+using Raft.Simulation.Groups;
 using Raft.Simulation.Registers;
 using Raft.TestKit.World;
 
@@ -28,7 +28,7 @@ internal sealed class SessionClient : ISimulatedClient
     private bool _isFinishing;
 
     public SessionClient(
-        SimulatedWorld world, SimulatedCluster cluster, ClientLoad load, History history, int number, double clockDrift)
+        SimulatedWorld world, CheckedGroup group, ClientLoad load, History history, int number, double clockDrift)
     {
         _world = world;
         _load = load;
@@ -36,7 +36,7 @@ internal sealed class SessionClient : ISimulatedClient
         _number = number;
         _clockDrift = clockDrift;
         _random = SeededRandom.Stream(world.Seed, $"session client {number}");
-        _caller = new Caller(world, cluster, history, $"s{number}", _random);
+        _caller = new Caller(world, group, history, $"s{number}", _random);
         After(_random.Around(load.ThinkTime), Register);
     }
 

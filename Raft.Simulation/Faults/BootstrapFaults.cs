@@ -15,7 +15,7 @@ internal sealed record Pledge(ServerId Server, ServerId Coordinator) : Fault
 
     public override void Strike(Nemesis nemesis)
     {
-        var servers = new[] { Server, Coordinator }.Distinct().Select(id => new Server(id, nemesis.Cluster.Server(id).Address));
-        nemesis.Cluster.Ask(nemesis.Cluster.Server(Server), new PledgeBootstrap(Coordinator, new Configuration([.. servers])));
+        var servers = new[] { Server, Coordinator }.Distinct().Select(id => new Server(id, nemesis.Group.Server(id).Address));
+        nemesis.Group.Ask(nemesis.Group.Server(Server), new PledgeBootstrap(Coordinator, new Configuration([.. servers])));
     }
 }

@@ -12,10 +12,10 @@ internal sealed record DiskLoss(ServerId Server, TimeSpan Down) : Fault
 
     public override void Strike(Nemesis nemesis)
     {
-        var server = nemesis.Cluster.Server(Server);
-        if (nemesis.Cluster.MayLoseDisk(server))
+        var server = nemesis.Group.Server(Server);
+        if (nemesis.Group.MayLoseDisk(server))
         {
-            nemesis.Cluster.LoseDisk(server, Down);
+            nemesis.Group.LoseDisk(server, Down);
         }
     }
 }
@@ -27,10 +27,10 @@ internal sealed record DiskReturn(ServerId Server, TimeSpan Down) : Fault
 
     public override void Strike(Nemesis nemesis)
     {
-        var server = nemesis.Cluster.Server(Server);
-        if (nemesis.Cluster.MayLoseDisk(server) && server.EarlierDisk is { IsForeign: false })
+        var server = nemesis.Group.Server(Server);
+        if (nemesis.Group.MayLoseDisk(server) && server.EarlierDisk is { IsForeign: false })
         {
-            nemesis.Cluster.ReturnDisk(server, Down);
+            nemesis.Group.ReturnDisk(server, Down);
         }
     }
 }
@@ -46,13 +46,13 @@ internal sealed record ForeignDisk(ServerId Server, TimeSpan Down, TimeSpan For)
 
     public override void Strike(Nemesis nemesis)
     {
-        var server = nemesis.Cluster.Server(Server);
-        if (nemesis.Cluster.Servers.Exists(static other => other.Disk.IsForeign) || nemesis.Cluster.Rules.Configuration.IsEmpty)
+        var server = nemesis.Group.Server(Server);
+        if (nemesis.Group.Servers.Exists(static other => other.Disk.IsForeign) || nemesis.Group.Rules.Configuration.IsEmpty)
         {
             return;
         }
 
-        nemesis.Cluster.MountForeignDisk(server, Down);
-        nemesis.Later(Down + For, () => nemesis.Cluster.ReturnDisk(server, Down));
+        nemesis.Group.MountForeignDisk(server, Down);
+        nemesis.Later(Down + For, () => nemesis.Group.ReturnDisk(server, Down));
     }
 }

@@ -1,6 +1,6 @@
 using System.Globalization;
 using Raft.Actors.Model;
-using Raft.Simulation.Cluster;
+using Raft.Simulation.Groups;
 using Raft.TestKit.World;
 
 namespace Raft.Simulation.Faults;
@@ -36,10 +36,10 @@ internal abstract record Fault
 internal sealed record FaultDraw(SeededRandom Random, Swarm Swarm)
 {
     /// <summary>Any server.</summary>
-    public ServerId Victim() => SimulatedCluster.IdOf(1 + Random.Next(Swarm.AllServers));
+    public ServerId Victim() => CheckedGroup.IdOf(1 + Random.Next(Swarm.AllServers));
 
     /// <summary>Every server.</summary>
-    public IEnumerable<ServerId> Servers => Enumerable.Range(1, Swarm.AllServers).Select(SimulatedCluster.IdOf);
+    public IEnumerable<ServerId> Servers => Enumerable.Range(1, Swarm.AllServers).Select(CheckedGroup.IdOf);
 
     public TimeSpan Seconds(double low, double high) => Random.Between(TimeSpan.FromSeconds(low), TimeSpan.FromSeconds(high));
 

@@ -10,7 +10,7 @@ internal sealed record DiskStall(ServerId Server, TimeSpan For) : Fault
 
     public override void Strike(Nemesis nemesis)
     {
-        var server = nemesis.Cluster.Server(Server);
+        var server = nemesis.Group.Server(Server);
         server.Disk.Stall(nemesis.World.Now + For.Ticks);
         nemesis.World.Note(server.Life!, "has a disk that stalls");
     }
@@ -23,7 +23,7 @@ internal sealed record DiskFailure(ServerId Server, TimeSpan For) : Fault
 
     public override void Strike(Nemesis nemesis)
     {
-        var server = nemesis.Cluster.Server(Server);
+        var server = nemesis.Group.Server(Server);
         server.Disk.FailingUntil = nemesis.World.Now + For.Ticks;
         nemesis.World.Note(server.Life!, "has a disk that fails");
     }
@@ -40,7 +40,7 @@ internal sealed record DiskNoise(
 
     public override void Strike(Nemesis nemesis)
     {
-        foreach (var disk in nemesis.Cluster.Servers.Select(static server => server.Disk))
+        foreach (var disk in nemesis.Group.Servers.Select(static server => server.Disk))
         {
             var calm = disk.Faults with { SlowWriteRate = 0, FailRate = 0, RejectRate = 0, CrashRate = 0 };
             var noise = calm with

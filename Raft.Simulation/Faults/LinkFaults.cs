@@ -30,13 +30,13 @@ internal sealed record LeaderCutOff(ImmutableArray<ServerId> StillHeardByLeader,
 
     public override void Strike(Nemesis nemesis)
     {
-        if (nemesis.Cluster.Leader is not { } leader)
+        if (nemesis.Group.Leader is not { } leader)
         {
             return;
         }
 
         nemesis.World.Note(leader.Life!, "is cut off as the leader");
-        var others = nemesis.Cluster.Servers.Where(server => server != leader).Select(static server => server.Id).ToArray();
+        var others = nemesis.Group.Servers.Where(server => server != leader).Select(static server => server.Id).ToArray();
         nemesis.Cut(
             [
                 .. others.Select(other => (leader.Id, other)),
@@ -57,7 +57,7 @@ internal sealed record NetworkNoise(
 
     public override void Strike(Nemesis nemesis)
     {
-        var network = nemesis.Cluster.Network;
+        var network = nemesis.Group.Network;
         var calm = network.Faults with { LossRate = 0, DuplicationRate = 0, LongDelayRate = 0 };
         var noise = calm with
         {

@@ -24,19 +24,19 @@ internal sealed record MembershipChange(MembershipAction Action, ServerId Server
 
     public override void Strike(Nemesis nemesis)
     {
-        if (nemesis.Cluster.Leader is not { } leader || nemesis.Cluster.Misplaced is not null)
+        if (nemesis.Group.Leader is not { } leader || nemesis.Group.Misplaced is not null)
         {
             return;
         }
 
-        if (nemesis.Cluster.Servers.Exists(server => nemesis.World.Now - server.MountedAt <= UnseenFor.Ticks))
+        if (nemesis.Group.Servers.Exists(server => nemesis.World.Now - server.MountedAt <= UnseenFor.Ticks))
         {
             // Its leader cannot know yet that a voter's disk is lost (seed 317): it may take another vote, and leave no majority.
             return;
         }
 
-        var address = nemesis.Cluster.Server(Server).Address;
-        nemesis.Cluster.Ask(leader, Action switch
+        var address = nemesis.Group.Server(Server).Address;
+        nemesis.Group.Ask(leader, Action switch
         {
             MembershipAction.AddVoter => new AddVoter(Server, address) { CatchUpTimeout = TimeSpan.FromSeconds(10) },
             MembershipAction.AddNonvoter => new AddNonvoter(Server, address),
@@ -55,9 +55,9 @@ internal sealed record Transfer(ServerId To) : Fault
 
     public override void Strike(Nemesis nemesis)
     {
-        if (nemesis.Cluster.Leader is { } leader)
+        if (nemesis.Group.Leader is { } leader)
         {
-            nemesis.Cluster.Ask(leader, new TransferLeadership(To));
+            nemesis.Group.Ask(leader, new TransferLeadership(To));
         }
     }
 }
@@ -74,10 +74,10 @@ internal sealed record Move(ServerId Server, TimeSpan Down) : Fault
 
     public override void Strike(Nemesis nemesis)
     {
-        var server = nemesis.Cluster.Server(Server);
-        if (nemesis.Cluster.MayMove && !nemesis.Cluster.HasLostDisk)
+        var server = nemesis.Group.Server(Server);
+        if (nemesis.Group.MayMove && !nemesis.Group.HasLostDisk)
         {
-            nemesis.Cluster.Crash(server, Down);
+            nemesis.Group.Crash(server, Down);
             server.Moves++;
         }
     }

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using Raft.Actors.Model;
 using Raft.Simulation.Clients;
-using Raft.Simulation.Cluster;
+using Raft.Simulation.Groups;
 using Raft.TestKit.Journal;
 using Raft.TestKit.Network;
 using Raft.TestKit.World;
@@ -15,10 +15,10 @@ internal sealed class Nemesis
     private Operator? _operator;
     private bool _isOver;
 
-    public Nemesis(SimulatedWorld world, SimulatedCluster cluster, Schedule schedule)
+    public Nemesis(SimulatedWorld world, CheckedGroup group, Schedule schedule)
     {
         World = world;
-        Cluster = cluster;
+        Group = group;
         foreach (var fault in schedule.Faults)
         {
             Later(fault.At - world.Elapsed, () => Strike(fault));
@@ -27,10 +27,10 @@ internal sealed class Nemesis
 
     public SimulatedWorld World { get; }
 
-    public SimulatedCluster Cluster { get; }
+    public CheckedGroup Group { get; }
 
     /// <summary>Has the group skip what its state machines cannot apply. There is one from when it is first needed.</summary>
-    public Operator Operator => _operator ??= new Operator(World, Cluster);
+    public Operator Operator => _operator ??= new Operator(World, Group);
 
     /// <summary>How many commands were sent that no state machine can apply.</summary>
     public int Poisons { get; set; }
@@ -58,14 +58,14 @@ internal sealed class Nemesis
         Partitions++;
         foreach (var (from, to) in links)
         {
-            Cluster.Network.Cut(from, to);
+            Group.Network.Cut(from, to);
         }
 
         Later(length, () =>
         {
             foreach (var (from, to) in links)
             {
-                Cluster.Network.Mend(from, to);
+                Group.Network.Mend(from, to);
             }
 
             World.Note(World.Outside, "a cut is mended");
@@ -77,14 +77,14 @@ internal sealed class Nemesis
     {
         foreach (var (from, to) in links)
         {
-            Cluster.Network.AddDelay(from, to, by);
+            Group.Network.AddDelay(from, to, by);
         }
 
         Later(length, () =>
         {
             foreach (var (from, to) in links)
             {
-                Cluster.Network.AddDelay(from, to, -by);
+                Group.Network.AddDelay(from, to, -by);
             }
         });
     }
@@ -96,15 +96,15 @@ internal sealed class Nemesis
     public void Stop()
     {
         _isOver = true;
-        Cluster.StateMachineFaultRate = 0;
-        Cluster.LongestDowntime = TimeSpan.FromSeconds(1);
-        Cluster.Network.MendAll();
-        Cluster.Network.Faults = new NetworkFaults();
-        foreach (var server in Cluster.Servers)
+        Group.StateMachineFaultRate = 0;
+        Group.LongestDowntime = TimeSpan.FromSeconds(1);
+        Group.Network.MendAll();
+        Group.Network.Faults = new NetworkFaults();
+        foreach (var server in Group.Servers)
         {
             if (server.Disk.IsForeign)
             {
-                Cluster.ReturnDisk(server, TimeSpan.Zero);
+                Group.ReturnDisk(server, TimeSpan.Zero);
             }
 
             server.Disk.Stall(0);
@@ -117,14 +117,14 @@ internal sealed class Nemesis
                 life.SendsUntilCrash = 0;
             }
 
-            if (SimulatedCluster.Observe(server) is { StoppedAt: > 0 })
+            if (CheckedGroup.Observe(server) is { StoppedAt: > 0 })
             {
                 // Its trouble has gone, or every server has the same. It would try again by itself, some time.
-                Cluster.Crash(server);
+                Group.Crash(server);
             }
 
             server.DownUntil = 0;
-            Cluster.Start(server);
+            Group.Start(server);
         }
     }
 

@@ -18,7 +18,7 @@ internal sealed record Poison : Fault
 
     public override void Strike(Nemesis nemesis)
     {
-        if (nemesis.Poisons < Most && nemesis.Cluster.Leader is { } leader)
+        if (nemesis.Poisons < Most && nemesis.Group.Leader is { } leader)
         {
             nemesis.Poisons++;
             var command = new RegisterCommand(0, OperationKind.Poison, 0, 0, 0);

@@ -1,4 +1,4 @@
-using Raft.Simulation.Cluster;
+using Raft.Simulation.Groups;
 using Raft.TestKit.World;
 
 namespace Raft.Simulation.Faults;

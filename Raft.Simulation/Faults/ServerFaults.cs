@@ -8,7 +8,7 @@ internal sealed record ServerCrash(ServerId Server, TimeSpan Down) : Fault
 {
     protected override string What => $"crash {Server}, start it after {Text(Down)}";
 
-    public override void Strike(Nemesis nemesis) => nemesis.Cluster.Crash(nemesis.Cluster.Server(Server), Down);
+    public override void Strike(Nemesis nemesis) => nemesis.Group.Crash(nemesis.Group.Server(Server), Down);
 }
 
 /// <summary>A server dies in the middle of a handler, after some of what it had to say was sent.</summary>
@@ -18,7 +18,7 @@ internal sealed record CrashWhileSending(ServerId Server, int Sends) : Fault
 
     public override void Strike(Nemesis nemesis)
     {
-        if (nemesis.Cluster.Server(Server).Life is { IsAlive: true } life)
+        if (nemesis.Group.Server(Server).Life is { IsAlive: true } life)
         {
             life.SendsUntilCrash = Sends;
         }
@@ -43,7 +43,7 @@ internal sealed record CrashLoop(ServerId Server, ImmutableArray<(TimeSpan Down,
             return;
         }
 
-        nemesis.Cluster.Crash(nemesis.Cluster.Server(Server), Rounds[round].Down);
+        nemesis.Group.Crash(nemesis.Group.Server(Server), Rounds[round].Down);
         nemesis.Later(Rounds[round].Down + Rounds[round].Up, () => Strike(nemesis, round + 1));
     }
 }
@@ -56,9 +56,9 @@ internal sealed record PowerFailure(ImmutableArray<TimeSpan> Downs) : Fault
 
     public override void Strike(Nemesis nemesis)
     {
-        for (var i = 0; i < Downs.Length && i < nemesis.Cluster.Servers.Count; i++)
+        for (var i = 0; i < Downs.Length && i < nemesis.Group.Servers.Count; i++)
         {
-            nemesis.Cluster.Crash(nemesis.Cluster.Servers[i], Downs[i]);
+            nemesis.Group.Crash(nemesis.Group.Servers[i], Downs[i]);
         }
     }
 }
@@ -70,9 +70,9 @@ internal sealed record LeaderCrash(TimeSpan Down) : Fault
 
     public override void Strike(Nemesis nemesis)
     {
-        if (nemesis.Cluster.Leader is { } leader)
+        if (nemesis.Group.Leader is { } leader)
         {
-            nemesis.Cluster.Crash(leader, Down);
+            nemesis.Group.Crash(leader, Down);
         }
     }
 }
@@ -82,7 +82,7 @@ internal sealed record ShutDown(ServerId Server, TimeSpan Down) : Fault
 {
     protected override string What => $"shut {Server} down, start it after {Text(Down)}";
 
-    public override void Strike(Nemesis nemesis) => nemesis.Cluster.ShutDown(nemesis.Cluster.Server(Server), Down);
+    public override void Strike(Nemesis nemesis) => nemesis.Group.ShutDown(nemesis.Group.Server(Server), Down);
 }
 
 /// <summary>A server is stopped and goes on later, with all that came in the meantime.</summary>
@@ -92,7 +92,7 @@ internal sealed record Pause(ServerId Server, TimeSpan For) : Fault
 
     public override void Strike(Nemesis nemesis)
     {
-        if (nemesis.Cluster.Server(Server).Life is { IsAlive: true } life)
+        if (nemesis.Group.Server(Server).Life is { IsAlive: true } life)
         {
             life.PausedUntil = nemesis.World.Now + For.Ticks;
             nemesis.World.Note(life, "pauses");
@@ -105,7 +105,7 @@ internal sealed record ClockJump(ServerId Server, TimeSpan By) : Fault
 {
     protected override string What => $"the clock of {Server} jumps by {Text(By)}";
 
-    public override void Strike(Nemesis nemesis) => nemesis.Cluster.Server(Server).StepClock(By);
+    public override void Strike(Nemesis nemesis) => nemesis.Group.Server(Server).StepClock(By);
 }
 
 /// <summary>State machines throw.</summary>
@@ -117,7 +117,7 @@ internal sealed record StateMachineFaults(double Rate, TimeSpan For) : Fault
 
     public override void Strike(Nemesis nemesis)
     {
-        nemesis.Cluster.StateMachineFaultRate = Rate;
-        nemesis.Later(For, () => nemesis.Cluster.StateMachineFaultRate = 0);
+        nemesis.Group.StateMachineFaultRate = Rate;
+        nemesis.Later(For, () => nemesis.Group.StateMachineFaultRate = 0);
     }
 }

@@ -7,7 +7,7 @@ internal sealed record AskForSnapshot(ServerId Server) : Fault
 {
     protected override string What => $"ask {Server} for a snapshot";
 
-    public override void Strike(Nemesis nemesis) => nemesis.Cluster.TakeSnapshot(nemesis.Cluster.Server(Server));
+    public override void Strike(Nemesis nemesis) => nemesis.Group.TakeSnapshot(nemesis.Group.Server(Server));
 }
 
 /// <summary>
@@ -24,9 +24,9 @@ internal sealed record SnapshotDamage(ServerId Server, double Where, bool IsLost
 
     public override void Strike(Nemesis nemesis)
     {
-        if (!nemesis.Cluster.HasLostDisk)
+        if (!nemesis.Group.HasLostDisk)
         {
-            nemesis.Cluster.Server(Server).Disk.Snapshots.Damage(Where, IsLost);
+            nemesis.Group.Server(Server).Disk.Snapshots.Damage(Where, IsLost);
         }
     }
 }

@@ -13,7 +13,7 @@ internal sealed record Freeze(ServerId Server, TimeSpan For) : Fault
 {
     protected override string What => $"freeze {Server} for {Text(For)}";
 
-    public override void Strike(Nemesis nemesis) => Begin(nemesis, nemesis.Cluster.Server(Server), For);
+    public override void Strike(Nemesis nemesis) => Begin(nemesis, nemesis.Group.Server(Server), For);
 
     public static void Begin(Nemesis nemesis, SimulatedServer server, TimeSpan length)
     {
@@ -44,14 +44,14 @@ internal sealed record LeaderFreeze(TimeSpan For, TimeSpan HearsLateBy, bool AtA
 
     public override void Strike(Nemesis nemesis)
     {
-        if (nemesis.Cluster.Leader is not { } leader)
+        if (nemesis.Group.Leader is not { } leader)
         {
             return;
         }
 
         if (AtAnswer)
         {
-            nemesis.Cluster.Network.OnceSent = ((to, message) => to == leader && message is HeartbeatResponse, () => Begin(
+            nemesis.Group.Network.OnceSent = ((to, message) => to == leader && message is HeartbeatResponse, () => Begin(
                 nemesis,
                 leader));
         }
@@ -67,7 +67,7 @@ internal sealed record LeaderFreeze(TimeSpan For, TimeSpan HearsLateBy, bool AtA
         if (HearsLateBy > TimeSpan.Zero)
         {
             nemesis.Slow(
-                [.. nemesis.Cluster.Servers.Where(server => server != leader).Select(server => (server.Id, leader.Id))],
+                [.. nemesis.Group.Servers.Where(server => server != leader).Select(server => (server.Id, leader.Id))],
                 For + HearsLateBy, For + HearsLateBy);
         }
     }

@@ -22,7 +22,7 @@ internal static class ClientCommands
         new("skip INDEX TERM [as NAME]", static (world, words) =>
         {
             var skip = new SkipEntry(words.TakeNumber("an index"), words.TakeNumber("a term"));
-            var leader = world.Cluster.Leader ?? throw words.Line.Error("there is no leader to ask");
+            var leader = world.Group.Leader ?? throw words.Line.Error("there is no leader to ask");
             world.Client.Ask(leader, TakeName(words), skip);
         }),
         new("again NAME at SERVER [as NAME]", static (world, words) =>
@@ -44,12 +44,12 @@ internal static class ClientCommands
             var coordinator = world.Server(words.TakeServer(), words.Line);
             var times = words.TakeIf("times") ? words.TakeNumber("how often") : 1;
             world.Client.Ask(
-                server, TakeName(words), new PledgeBootstrap(coordinator.Id, world.Cluster.Configuration), times: times);
+                server, TakeName(words), new PledgeBootstrap(coordinator.Id, world.Group.Configuration), times: times);
         }),
         new("bootstrap SERVER [as NAME]", static (world, words) =>
         {
             var server = world.Server(words.TakeServer(), words.Line);
-            world.Client.Ask(server, TakeName(words), new Bootstrap(world.Cluster.Configuration));
+            world.Client.Ask(server, TakeName(words), new Bootstrap(world.Group.Configuration));
         }),
         new("read SERVER REGISTER [as NAME]", ReadCommand(ReadConsistency.Linearizable)),
         new("follower-read SERVER REGISTER [as NAME]", ReadCommand(ReadConsistency.Follower)),

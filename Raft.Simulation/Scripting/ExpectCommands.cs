@@ -1,6 +1,6 @@
 using Raft.Actors.Model;
 using Raft.Actors.Protocol;
-using Raft.Simulation.Cluster;
+using Raft.Simulation.Groups;
 using Raft.Simulation.Registers;
 using Raft.TestKit.Network;
 using Raft.TestKit.Servers;
@@ -27,17 +27,17 @@ internal sealed record ScenarioFact(string Usage, Func<ScenarioWorld, ScenarioWo
         }),
         new(
             "term SERVER = TERM",
-            NumberFact(static (_, server) => SimulatedCluster.Observe(server)?.Term ?? server.Disk.Durable.Term)),
-        new("committed SERVER = INDEX", NumberFact(static (_, server) => SimulatedCluster.Observe(server)?.CommitIndex)),
-        new("applied SERVER = INDEX", NumberFact(static (_, server) => SimulatedCluster.Observe(server)?.LastApplied)),
-        new("stopped SERVER = INDEX", NumberFact(static (_, server) => SimulatedCluster.Observe(server)?.StoppedAt)),
-        new("compacted SERVER = INDEX", NumberFact(static (_, server) => SimulatedCluster.Observe(server)?.Log.BaseIndex)),
+            NumberFact(static (_, server) => CheckedGroup.Observe(server)?.Term ?? server.Disk.Durable.Term)),
+        new("committed SERVER = INDEX", NumberFact(static (_, server) => CheckedGroup.Observe(server)?.CommitIndex)),
+        new("applied SERVER = INDEX", NumberFact(static (_, server) => CheckedGroup.Observe(server)?.LastApplied)),
+        new("stopped SERVER = INDEX", NumberFact(static (_, server) => CheckedGroup.Observe(server)?.StoppedAt)),
+        new("compacted SERVER = INDEX", NumberFact(static (_, server) => CheckedGroup.Observe(server)?.Log.BaseIndex)),
         new(
             "version SERVER = VERSION",
-            NumberFact(static (_, server) => SimulatedCluster.Observe(server)?.Configuration.StateMachineVersion)),
+            NumberFact(static (_, server) => CheckedGroup.Observe(server)?.Configuration.StateMachineVersion)),
         new("snapshots SERVER = COUNT", NumberFact(static (_, server) => server.Disk.Snapshots.Count)),
         new("voters SERVER = SERVER SERVER ...", VotersFact),
-        new("log SERVER = TERM TERM ...", TermsFact(static server => SimulatedCluster.Observe(server) is { Log: var log }
+        new("log SERVER = TERM TERM ...", TermsFact(static server => CheckedGroup.Observe(server) is { Log: var log }
             ? Enumerable.Range(1, (int)log.LastIndex).Select(index => log.TermAt(index)!.Value)
             : null)),
         new("disk SERVER = TERM TERM ...", TermsFact(static server =>
@@ -52,8 +52,8 @@ internal sealed record ScenarioFact(string Usage, Func<ScenarioWorld, ScenarioWo
         new("logs equal", static (world, words) =>
         {
             words.Expect("equal");
-            return () => world.Cluster.Servers.Select(
-                static server => SimulatedCluster.Observe(server)?.Log is { } log ? (log.LastIndex, log.LastTerm) : (-1, -1))
+            return () => world.Group.Servers.Select(
+                static server => CheckedGroup.Observe(server)?.Log is { } log ? (log.LastIndex, log.LastTerm) : (-1, -1))
                 .Distinct().Count() == 1 ? null : "they differ";
         }),
         new("state SERVER REGISTER=VALUE ...", StateFact),
@@ -64,12 +64,12 @@ internal sealed record ScenarioFact(string Usage, Func<ScenarioWorld, ScenarioWo
     {
         if (words.TakeIf("none"))
         {
-            return () => world.Cluster.Leader is { } one ? $"{one.Id} leads" : null;
+            return () => world.Group.Leader is { } one ? $"{one.Id} leads" : null;
         }
 
         var server = world.Server(words.TakeServer(), words.Line);
         var term = words.TakeIf("term") ? words.TakeNumber("a term") : (long?)null;
-        return () => SimulatedCluster.Observe(server) is not { Role: RaftRole.Leader } state ? $"{server.Id} is {RoleOf(server)}"
+        return () => CheckedGroup.Observe(server) is not { Role: RaftRole.Leader } state ? $"{server.Id} is {RoleOf(server)}"
             : term is { } wanted && state.Term != wanted ? $"it leads term {state.Term}"
             : null;
     }
@@ -126,7 +126,7 @@ internal sealed record ScenarioFact(string Usage, Func<ScenarioWorld, ScenarioWo
         words.Expect("=");
         var wanted = string.Join(
             ' ', words.TakeNumbers("a server's number").Select(number => world.Server((int)number, words.Line).Id));
-        return () => SimulatedCluster.Observe(server) is { } state
+        return () => CheckedGroup.Observe(server) is { } state
             ? Is(wanted, string.Join(' ', state.Configuration.Voters))
             : $"{server.Id} is {RoleOf(server)}";
     }
@@ -161,7 +161,7 @@ internal sealed record ScenarioFact(string Usage, Func<ScenarioWorld, ScenarioWo
     private static string? Is(string wanted, string found) => wanted == found ? null : $"it is {found}";
 
     private static string RoleOf(SimulatedServer server) =>
-        SimulatedCluster.Observe(server) is { } state ? state.Role.ToString() : server.IsUp ? "Recovering" : "down";
+        CheckedGroup.Observe(server) is { } state ? state.Role.ToString() : server.IsUp ? "Recovering" : "down";
 
     private static string NameOf(ServerId server) => server.IsNone ? "none" : server.Value;
 }
@@ -183,7 +183,7 @@ internal static class ExpectCommands
         new("await FACT", static (world, words) =>
         {
             var check = Take(world, words);
-            if (!world.Advance(LongestWait, () => check() is null) && world.Cluster.Rules.Violations.Count == 0)
+            if (!world.Advance(LongestWait, () => check() is null) && world.Group.Rules.Violations.Count == 0)
             {
                 throw words.Line.Error($"after {LongestWait.TotalSeconds} s {check()}; {StateText.Of(world)}");
             }
@@ -205,8 +205,8 @@ internal static class ExpectCommands
 /// <summary>The group at a glance.</summary>
 internal static class StateText
 {
-    public static string Of(ScenarioWorld world) => string.Join("  ", world.Cluster.Servers.Select(static server =>
-        SimulatedCluster.Observe(server) is { } state
+    public static string Of(ScenarioWorld world) => string.Join("  ", world.Group.Servers.Select(static server =>
+        CheckedGroup.Observe(server) is { } state
             ? $"{server.Id} {state.Role} t{state.Term} {state.Log.LastIndex}/{state.Log.LastTerm} c{state.CommitIndex}"
             : $"{server.Id} {(server.IsUp ? "reads its journal" : "down")}"));
 }

@@ -1,5 +1,5 @@
 using Raft.Actors.Protocol;
-using Raft.Simulation.Cluster;
+using Raft.Simulation.Groups;
 
 namespace Raft.Simulation.Scripting;
 
@@ -41,10 +41,10 @@ internal static class GroupCommands
     private static void Elect(ScenarioWorld world, ScenarioWords words)
     {
         var server = world.Server(words.TakeServer(), words.Line);
-        world.Cluster.Network.OnlyCandidate = server.Id;
-        var isElected = world.Advance(LongestElection, () => SimulatedCluster.Observe(server) is { Role: RaftRole.Leader });
-        world.Cluster.Network.OnlyCandidate = default;
-        if (!isElected && world.Cluster.Rules.Violations.Count == 0)
+        world.Group.Network.OnlyCandidate = server.Id;
+        var isElected = world.Advance(LongestElection, () => CheckedGroup.Observe(server) is { Role: RaftRole.Leader });
+        world.Group.Network.OnlyCandidate = default;
+        if (!isElected && world.Group.Rules.Violations.Count == 0)
         {
             throw words.Line.Error(
                 $"{server.Id} does not come to lead within {LongestElection.TotalSeconds} s; {StateText.Of(world)}");

@@ -9,7 +9,7 @@ internal static class NetworkCommands
     public static ScenarioCommand[] All { get; } =
     [
         new("partition SERVER ... | SERVER ... [| ...]", Partition),
-        new("heal", static (world, _) => world.Cluster.Network.MendAll()),
+        new("heal", static (world, _) => world.Group.Network.MendAll()),
         new("drop FROM->TO [MESSAGE [from INDEX]]", Drop),
         new("delay FROM->TO TIME", static (world, words) =>
         {
@@ -17,7 +17,7 @@ internal static class NetworkCommands
             var time = words.TakeTime();
             foreach (var (from, to) in links)
             {
-                world.Cluster.Network.Delay(from, to, time);
+                world.Group.Network.Delay(from, to, time);
             }
         }),
     ];
@@ -29,14 +29,14 @@ internal static class NetworkCommands
             .Select(side => side.Split(' ', StringSplitOptions.RemoveEmptyEntries)
                 .Select(word => world.Server((int)words.ToNumber(word, "a server's number"), words.Line).Id).ToArray())
             .ToArray();
-        world.Cluster.Network.MendAll();
-        foreach (var from in world.Cluster.Servers)
+        world.Group.Network.MendAll();
+        foreach (var from in world.Group.Servers)
         {
-            foreach (var to in world.Cluster.Servers)
+            foreach (var to in world.Group.Servers)
             {
                 if (from != to && !groups.Any(group => group.Contains(from.Id) && group.Contains(to.Id)))
                 {
-                    world.Cluster.Network.Cut(from.Id, to.Id);
+                    world.Group.Network.Cut(from.Id, to.Id);
                 }
             }
         }
@@ -58,11 +58,11 @@ internal static class NetworkCommands
         {
             if (kind is null)
             {
-                world.Cluster.Network.Cut(from, to);
+                world.Group.Network.Cut(from, to);
             }
             else
             {
-                world.Cluster.Network.Drop(from, to, message =>
+                world.Group.Network.Drop(from, to, message =>
                     message.GetType().Name == kind
                         && (index == 0 || (message is AppendEntries { Entries: [.., var last] } && last.Index >= index)));
             }
@@ -87,7 +87,7 @@ internal static class NetworkCommands
 
         IEnumerable<ServerId> Servers(string end) =>
             end == "*"
-                ? world.Cluster.Servers.Select(static server => server.Id)
+                ? world.Group.Servers.Select(static server => server.Id)
                 : [world.Server((int)words.ToNumber(end, "a server's number"), words.Line).Id];
     }
 }

@@ -1,7 +1,7 @@
 using Raft.Actors.Model;
 using Raft.Actors.Protocol;
 using Raft.Simulation.Clients;
-using Raft.Simulation.Cluster;
+using Raft.Simulation.Groups;
 using Raft.Simulation.Registers;
 using Raft.TestKit.Network;
 using Raft.TestKit.Servers;
@@ -25,7 +25,7 @@ internal sealed class Asked(string name, string text, IRaftRequest request)
 }
 
 /// <summary>Asks for the scenario, and keeps the history that must be linearizable in the end.</summary>
-internal sealed class ScenarioClient(SimulatedWorld world, SimulatedCluster cluster, History history)
+internal sealed class ScenarioClient(SimulatedWorld world, CheckedGroup group, History history)
 {
     private readonly List<Asked> _asked = [];
     private readonly HashSet<(int Key, long Value)> _written = [];
@@ -72,7 +72,7 @@ internal sealed class ScenarioClient(SimulatedWorld world, SimulatedCluster clus
         var asked = new Asked(name, $"{request.GetType().Name} to {server.Id}", request);
         var acknowledged = history.LastAcknowledged;
         _asked.Add(asked);
-        var address = new ClientRef(world, cluster.Network, $"scenario-{id}", answer =>
+        var address = new ClientRef(world, group.Network, $"scenario-{id}", answer =>
         {
             if (asked.Answer is not null && times == 1)
             {
@@ -87,12 +87,12 @@ internal sealed class ScenarioClient(SimulatedWorld world, SimulatedCluster clus
             }
             else if (answer is BootstrapPledged pledged)
             {
-                cluster.Rules.CheckPledged(pledged);
+                group.Rules.CheckPledged(pledged);
             }
         }, () => history.Said(id));
         for (var sent = 0; sent < times; sent++)
         {
-            cluster.Network.Request(server, request, address, life => history.Arrived(id, life, request));
+            group.Network.Request(server, request, address, life => history.Arrived(id, life, request));
         }
     }
 

@@ -88,7 +88,7 @@ internal static class ScenarioRunner
     {
         tell($"{string.Empty,10}  (the end: everything is mended, and the group must come to one state)");
         ServerCommands.MendAll(world);
-        var rests = world.Advance(RecoveryTime, () => world.Cluster.Leader is not null && world.Cluster.IsAtRest);
+        var rests = world.Advance(RecoveryTime, () => world.Group.Leader is not null && world.Group.IsAtRest);
         Check(world, last);
         if (!rests)
         {
@@ -104,7 +104,7 @@ internal static class ScenarioRunner
 
     private static void Check(ScenarioWorld world, ScenarioLine line)
     {
-        if (world.Cluster.Rules.Violations is [var first, ..])
+        if (world.Group.Rules.Violations is [var first, ..])
         {
             throw line.Error($"a rule is broken: {first}; {StateText.Of(world)}");
         }

@@ -5,7 +5,7 @@ using Raft.Actors.Model;
 using Raft.Actors.Serialization;
 using Raft.Actors.Settings;
 using Raft.Simulation.Clients;
-using Raft.Simulation.Cluster;
+using Raft.Simulation.Groups;
 using Raft.Simulation.Invariants;
 using Raft.Simulation.Registers;
 using Raft.TestKit.Journal;
@@ -49,7 +49,7 @@ internal sealed class ScenarioWorld
 
     public SimulatedWorld World => Built.World;
 
-    public SimulatedCluster Cluster => Built.Cluster;
+    public CheckedGroup Group => Built.Group;
 
     public ScenarioClient Client => Built.Client;
 
@@ -65,25 +65,25 @@ internal sealed class ScenarioWorld
     public void BeginInTerm(int server, long term) => _terms[server] = term;
 
     public SimulatedServer Server(int number, ScenarioLine line) =>
-        Cluster.Servers.Find(server => server.Id == SimulatedCluster.IdOf(number))
+        Group.Servers.Find(server => server.Id == CheckedGroup.IdOf(number))
             ?? throw line.Error($"there is no server {number}");
 
     /// <summary>Lets time pass; ends early when a condition holds or a rule is broken.</summary>
     /// <returns>Whether the condition holds.</returns>
     public bool Advance(TimeSpan time, Func<bool>? condition = null)
     {
-        World.RunUntil(World.Elapsed + time, () => Cluster.Rules.Violations.Count > 0 || condition?.Invoke() == true);
+        World.RunUntil(World.Elapsed + time, () => Group.Rules.Violations.Count > 0 || condition?.Invoke() == true);
         return condition?.Invoke() ?? true;
     }
 
     private Parts Build()
     {
         var settings = RaftSettings.Create(ConfigurationFactory.ParseString(
-            $"raft {{ group = {SimulatedCluster.Group}, server-id = n1, snapshots.plugin = \"{SnapshotPlugin}\" "
+            $"raft {{ group = {CheckedGroup.Group}, server-id = n1, snapshots.plugin = \"{SnapshotPlugin}\" "
                 + $"}}\n{string.Join('\n', _settings)}"));
         var world = new SimulatedWorld(Seed, Trace) { LatestTimer = TimeSpan.Zero };
         var millisecond = TimeSpan.FromMilliseconds(1);
-        var cluster = new SimulatedCluster(world, new Swarm
+        var group = new CheckedGroup(world, new Swarm
         {
             Servers = Size.All,
             Nonvoters = Size.Nonvoters,
@@ -93,17 +93,17 @@ internal sealed class ScenarioWorld
             Network = new NetworkFaults { MinDelay = millisecond, MaxDelay = millisecond },
             Disk = new DiskFaults { WriteTime = millisecond, LosesWritesInACrash = true },
         });
-        world.Logged = (life, entry) => OnLogged(world, cluster, life, entry);
+        world.Logged = (life, entry) => OnLogged(world, group, life, entry);
         foreach (var number in _logs.Keys.Union(_terms.Keys).Order())
         {
-            cluster.Servers[number - 1].Disk.BeginWith(SeededEvents(number, cluster.Configuration));
+            group.Servers[number - 1].Disk.BeginWith(SeededEvents(number, group.Configuration));
         }
 
-        cluster.StartAll();
+        group.StartAll();
         return new Parts(
             world,
-            cluster,
-            new ScenarioClient(world, cluster, new History(cluster.Rules, new ReadDeadlines(world, cluster.Rules, settings))));
+            group,
+            new ScenarioClient(world, group, new History(group.Rules, new ReadDeadlines(world, group.Rules, settings))));
     }
 
     private IEnumerable<IJournalEvent> SeededEvents(int number, Configuration configuration)
@@ -126,7 +126,7 @@ internal sealed class ScenarioWorld
                 new RegisterCommand((1_000_000 * term) + index, OperationKind.ReadThroughLog, SeededKey, 0, 0).ToBytes()),
             default, 0);
 
-    private static void OnLogged(SimulatedWorld world, SimulatedCluster cluster, Life? life, LogEvent entry)
+    private static void OnLogged(SimulatedWorld world, CheckedGroup group, Life? life, LogEvent entry)
     {
         if (entry.LogLevel() >= LogLevel.InfoLevel)
         {
@@ -135,10 +135,10 @@ internal sealed class ScenarioWorld
 
         if (entry is Error { Cause: { } cause } && !SimulatedFaultException.IsMade(cause))
         {
-            cluster.Rules.Report(
+            group.Rules.Report(
                 $"an actor of {life} threw {cause.GetBaseException().GetType().Name}: {cause.GetBaseException().Message}");
         }
     }
 
-    private sealed record Parts(SimulatedWorld World, SimulatedCluster Cluster, ScenarioClient Client);
+    private sealed record Parts(SimulatedWorld World, CheckedGroup Group, ScenarioClient Client);
 }

@@ -47,7 +47,7 @@ internal static class ServerCommands
         new("mend-machine SERVER", static (world, words) => world.Server(words.TakeServer(), words.Line).TakesPoison = true),
         new(
             "lose-disk SERVER",
-            static (world, words) => world.Cluster.LoseDisk(world.Server(words.TakeServer(), words.Line), Forever)),
+            static (world, words) => world.Group.LoseDisk(world.Server(words.TakeServer(), words.Line), Forever)),
         new("return-disk SERVER", static (world, words) =>
         {
             var server = world.Server(words.TakeServer(), words.Line);
@@ -56,10 +56,10 @@ internal static class ServerCommands
                 throw words.Line.Error($"{server.Id} had no other disk");
             }
 
-            world.Cluster.ReturnDisk(server, Forever);
+            world.Group.ReturnDisk(server, Forever);
         }),
         new("foreign-disk SERVER", static (world, words) =>
-            world.Cluster.MountForeignDisk(world.Server(words.TakeServer(), words.Line), Forever)),
+            world.Group.MountForeignDisk(world.Server(words.TakeServer(), words.Line), Forever)),
         new("unlink-snapshots SERVER", static (world, words) =>
             world.Server(words.TakeServer(), words.Line).Disk.Snapshots.Unlink()),
         new("mend-disk SERVER", static (world, words) => MendDisk(world.Server(words.TakeServer(), words.Line))),
@@ -68,12 +68,12 @@ internal static class ServerCommands
     /// <summary>Mends what a scenario left broken.</summary>
     public static void MendAll(ScenarioWorld world)
     {
-        world.Cluster.Network.MendAll();
-        foreach (var server in world.Cluster.Servers)
+        world.Group.Network.MendAll();
+        foreach (var server in world.Group.Servers)
         {
             if (server.Disk.IsForeign)
             {
-                world.Cluster.ReturnDisk(server, Forever);
+                world.Group.ReturnDisk(server, Forever);
             }
 
             MendDisk(server);
@@ -83,7 +83,7 @@ internal static class ServerCommands
             }
 
             server.DownUntil = 0;
-            world.Cluster.Start(server);
+            world.Group.Start(server);
         }
     }
 
@@ -111,7 +111,7 @@ internal static class ServerCommands
         }
         else
         {
-            world.Cluster.Crash(server, Forever);
+            world.Group.Crash(server, Forever);
         }
     }
 
@@ -129,10 +129,10 @@ internal static class ServerCommands
     private static void Restart(ScenarioWorld world, ScenarioWords words)
     {
         var server = world.Server(words.TakeServer(), words.Line);
-        world.Cluster.Crash(server, Forever);
+        world.Group.Crash(server, Forever);
         server.Moves += words.TakeIf("elsewhere") ? 1 : 0;
         server.DownUntil = 0;
-        world.Cluster.Start(server);
+        world.Group.Start(server);
     }
 
     private static SimulatedServer UpServer(ScenarioWorld world, ScenarioWords words)

@@ -1,7 +1,7 @@
 using Akka.Event;
 using Raft.Simulation.Clients;
-using Raft.Simulation.Cluster;
 using Raft.Simulation.Faults;
+using Raft.Simulation.Groups;
 using Raft.Simulation.Invariants;
 using Raft.Simulation.Linearizability;
 using Raft.TestKit.Journal;
@@ -104,36 +104,36 @@ internal static class Simulation
         {
             LongestTurn = swarm.LongestTurn,
         };
-        var cluster = new SimulatedCluster(world, swarm);
-        var rules = cluster.Rules;
+        var group = new CheckedGroup(world, swarm);
+        var rules = group.Rules;
         world.Logged = (life, entry) => OnLogged(world, rules, life, entry);
         var history = new History(rules, new ReadDeadlines(world, rules, swarm.Settings));
-        cluster.StartAll();
-        cluster.KeepAddresses();
+        group.StartAll();
+        group.KeepAddresses();
         if (swarm.IsUpgraded)
         {
-            cluster.KeepUpgraded();
+            group.KeepUpgraded();
         }
 
         if (swarm.IsFounded)
         {
-            _ = new Founder(world, cluster);
+            _ = new Founder(world, group);
         }
 
-        var nemesis = new Nemesis(world, cluster, options.ScheduleOf(seed));
+        var nemesis = new Nemesis(world, group, options.ScheduleOf(seed));
         ISimulatedClient[] clients =
         [
-            .. Enumerable.Range(1, swarm.Load.Clients).Select(number => new Client(world, cluster, swarm.Load, history, number)),
+            .. Enumerable.Range(1, swarm.Load.Clients).Select(number => new Client(world, group, swarm.Load, history, number)),
             .. Enumerable.Range(101, swarm.Load.SessionClients).Select(number =>
-                new SessionClient(world, cluster, swarm.Load, history, number, swarm.ClockDrift)),
+                new SessionClient(world, group, swarm.Load, history, number, swarm.ClockDrift)),
             .. swarm.Load.Restores
-                ? [new RestoreClient(world, cluster, swarm.Load, history, 201)]
+                ? [new RestoreClient(world, group, swarm.Load, history, 201)]
                 : Array.Empty<ISimulatedClient>(),
             .. Enumerable.Range(301, swarm.Load.LockClients).Select(number =>
-                new LockClient(world, cluster, swarm, history, number)),
+                new LockClient(world, group, swarm, history, number)),
         ];
 
-        var leases = swarm.HasLeaseReader ? new LeaseReader(world, cluster, history) : null;
+        var leases = swarm.HasLeaseReader ? new LeaseReader(world, group, history) : null;
 
         world.RunUntil(options.Until ?? options.Duration, () => rules.Violations.Count > 0);
         if (rules.Violations.Count == 0)
@@ -144,15 +144,15 @@ internal static class Simulation
             world.RunUntil(world.Elapsed + SettlingTime, () => rules.Violations.Count > 0);
             if (swarm.EndsWithPowerFailure)
             {
-                cluster.Servers.ForEach(server => cluster.Crash(server));
-                cluster.StartAll();
+                group.Servers.ForEach(server => group.Crash(server));
+                group.StartAll();
             }
 
             Array.ForEach(clients, static client => client.Finish());
-            CheckRecovers(world, cluster, clients, options.RecoveryTime);
+            CheckRecovers(world, group, clients, options.RecoveryTime);
         }
 
-        if (rules.Violations.Count == 0 && cluster.Network.Lost == 0)
+        if (rules.Violations.Count == 0 && group.Network.Lost == 0)
         {
             // Clients with sessions go on asking: what they ask from here on is nobody's proof.
             var asked = history.Unanswered;
@@ -166,15 +166,15 @@ internal static class Simulation
         }
 
         return new SimulationResult(
-            seed, trace.Hash, rules.Violations, world.Elapsed, world.Steps, cluster.Network.Delivered, rules.Elections,
-            cluster.Crashes,
+            seed, trace.Hash, rules.Violations, world.Elapsed, world.Steps, group.Network.Delivered, rules.Elections,
+            group.Crashes,
             nemesis.Partitions, nemesis.Struck, rules.Committed, history.Operations.Count, history.Done, trace.Text);
     }
 
     /// <summary>Liveness: once faults end, every client's last write is done, and all servers come to the same state.</summary>
-    private static void CheckRecovers(SimulatedWorld world, SimulatedCluster cluster, ISimulatedClient[] clients, TimeSpan bound)
+    private static void CheckRecovers(SimulatedWorld world, CheckedGroup group, ISimulatedClient[] clients, TimeSpan bound)
     {
-        var rules = cluster.Rules;
+        var rules = group.Rules;
         var deadline = world.Elapsed + bound;
         world.RunUntil(
             deadline, () => rules.Violations.Count > 0 || Array.TrueForAll(clients, static client => client.IsFinished));
@@ -185,7 +185,7 @@ internal static class Simulation
 
         if (Array.Find(clients, static client => !client.IsFinished) is { } waiting)
         {
-            rules.Report($"liveness: there was no fault for {bound.TotalSeconds} s, but {waiting.Waits}; {States(cluster)}");
+            rules.Report($"liveness: there was no fault for {bound.TotalSeconds} s, but {waiting.Waits}; {States(group)}");
             return;
         }
 
@@ -193,19 +193,19 @@ internal static class Simulation
         long applied;
         do
         {
-            applied = cluster.LeastApplied;
-            world.RunUntil(world.Elapsed + TimeSpan.FromSeconds(15), () => rules.Violations.Count > 0 || cluster.IsAtRest);
+            applied = group.LeastApplied;
+            world.RunUntil(world.Elapsed + TimeSpan.FromSeconds(15), () => rules.Violations.Count > 0 || group.IsAtRest);
         }
-        while (rules.Violations.Count == 0 && !cluster.IsAtRest && cluster.LeastApplied > applied);
+        while (rules.Violations.Count == 0 && !group.IsAtRest && group.LeastApplied > applied);
 
-        if (rules.Violations.Count == 0 && !cluster.IsAtRest)
+        if (rules.Violations.Count == 0 && !group.IsAtRest)
         {
-            rules.Report($"liveness: a server has applied nothing for 15 s, and they are not of one state; {States(cluster)}");
+            rules.Report($"liveness: a server has applied nothing for 15 s, and they are not of one state; {States(group)}");
         }
     }
 
-    private static string States(SimulatedCluster cluster) => string.Join("; ", cluster.Servers.Select(static server =>
-        SimulatedCluster.Observe(server) is { } state
+    private static string States(CheckedGroup group) => string.Join("; ", group.Servers.Select(static server =>
+        CheckedGroup.Observe(server) is { } state
             ? $"{server.Id} {state.Role} t{state.Term} last {state.Log.LastIndex}/{state.Log.LastTerm} commit "
                 + $"{state.CommitIndex} applied {state.LastApplied} in flight {state.InFlight}"
             : $"{server.Id} {(server.IsUp ? "recovering" : "down")}"));

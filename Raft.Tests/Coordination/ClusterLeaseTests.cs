@@ -34,7 +34,7 @@ public sealed class ClusterLeaseTests : IAsyncLifetime, IDisposable
 
     public ClusterLeaseTests()
     {
-        var server = $"akka.tcp://raft@127.0.0.1:{HostCluster.FreePorts(1)[0]}";
+        var server = $"akka.tcp://raft@127.0.0.1:{HostGroup.FreePorts(1)[0]}";
         var builder = Microsoft.Extensions.Hosting.Host.CreateEmptyApplicationBuilder(null);
         var lease = new RaftLeaseOption
         {

@@ -134,7 +134,7 @@ public sealed class ReadmeTests
     public void The_readme_names_the_two_commands(string command) =>
         Assert.Contains($"\n{command}\n", Readme, StringComparison.Ordinal);
 
-    private static string HostedHocon(TemporaryDirectory directory) => HostedHocon(directory, HostCluster.FreePorts(1)[0]);
+    private static string HostedHocon(TemporaryDirectory directory) => HostedHocon(directory, HostGroup.FreePorts(1)[0]);
 
     private static string HostedHocon(TemporaryDirectory directory, int port) => $$"""
         raft {

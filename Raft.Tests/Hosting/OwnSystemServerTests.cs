@@ -20,7 +20,7 @@ public sealed class OwnSystemServerTests
     public async Task A_server_whose_settings_are_refused_leaves_its_port_and_its_files_free()
     {
         using var directory = new TemporaryDirectory();
-        var port = HostCluster.FreePorts(1)[0];
+        var port = HostGroup.FreePorts(1)[0];
 
         using var refused = Create("raft.intake.max-command-bytes = 9MiB");
         await Assert.ThrowsAsync<RaftConfigurationException>(() => refused.StartAsync());
@@ -55,7 +55,7 @@ public sealed class OwnSystemServerTests
     public async Task A_server_listens_at_its_address_in_the_list_of_servers(bool hasOwnSystem)
     {
         using var directory = new TemporaryDirectory();
-        var address = $"akka.tcp://ledger@127.0.0.1:{HostCluster.FreePorts(1)[0]}";
+        var address = $"akka.tcp://ledger@127.0.0.1:{HostGroup.FreePorts(1)[0]}";
         var config = ConfigurationFactory.ParseString($$"""
             raft {
               group = g

@@ -30,7 +30,7 @@ public sealed class StopOrderTests
     public async Task The_group_is_there_until_all_services_have_stopped_and_all_locks_are_given_back(Order order, bool atOnce)
     {
         using var directory = new TemporaryDirectory();
-        var port = HostCluster.FreePorts(1)[0];
+        var port = HostGroup.FreePorts(1)[0];
         using (var host = Build(order, atOnce, directory.Path, port))
         {
             await host.StartAsync();

@@ -35,7 +35,7 @@ public sealed class StoppingServerTests(ITestOutputHelper output) : IAsyncLifeti
     [Fact]
     public async Task Clients_of_the_others_do_not_wait_for_a_leader_that_stops()
     {
-        var ports = HostCluster.FreePorts(Size);
+        var ports = HostGroup.FreePorts(Size);
         for (var number = 1; number <= Size; number++)
         {
             _systems.Add(Start(number, ports));

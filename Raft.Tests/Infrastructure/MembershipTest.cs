@@ -5,8 +5,8 @@ using Xunit.Abstractions;
 
 namespace Raft.Tests.Infrastructure;
 
-/// <summary>A <see cref="ClusterTest"/> whose servers come and go: what its tests say in one line each.</summary>
-public abstract class MembershipTest(ITestOutputHelper output) : ClusterTest(output)
+/// <summary>A <see cref="GroupTest"/> whose servers come and go: what its tests say in one line each.</summary>
+public abstract class MembershipTest(ITestOutputHelper output) : GroupTest(output)
 {
     protected static string AddressOf(int number) => $"akka.test://raft@n{number}:1";
 

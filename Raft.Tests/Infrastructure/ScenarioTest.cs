@@ -13,7 +13,7 @@ namespace Raft.Tests.Infrastructure;
 /// Scenarios of the paper: servers begin with the logs that the figure gives them, and where a scenario needs a server
 /// that does exactly as it is told, a probe stands in for it.
 /// </summary>
-public abstract class ScenarioTest(ITestOutputHelper output) : ClusterTest(output)
+public abstract class ScenarioTest(ITestOutputHelper output) : GroupTest(output)
 {
     private static readonly TimeSpan Never = TimeSpan.FromMinutes(10);
 

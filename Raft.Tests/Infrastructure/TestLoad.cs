@@ -45,7 +45,7 @@ public sealed class TestLoad
             var server = servers.FirstOrDefault(known => known.Id == leader) ?? servers[(writer + number) % servers.Length];
             var inquiry = new Inquiry(_system, server, $"w{writer}.{number}");
             _sent.Enqueue(inquiry);
-            server.Supervisor.Tell(new Apply(ClusterTest.Bytes(inquiry.Command)), inquiry);
+            server.Supervisor.Tell(new Apply(GroupTest.Bytes(inquiry.Command)), inquiry);
             await Task.WhenAny(inquiry.Answer, server.Gone);
             switch (inquiry.Answers.FirstOrDefault())
             {

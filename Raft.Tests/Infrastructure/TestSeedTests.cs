@@ -10,7 +10,7 @@ public sealed partial class TestSeedTests
     // Free ports and the serial numbers of certificates must differ from run to run. One test is about a state machine that
     // draws random numbers, and must not.
     private static readonly string[] Exceptions =
-        ["HostCluster.cs", "Certificates.cs", "RandomInputs.cs", "StateMachineCheckTests.cs", "TestSeedTests.cs"];
+        ["HostGroup.cs", "Certificates.cs", "RandomInputs.cs", "StateMachineCheckTests.cs", "TestSeedTests.cs"];
 
     [Theory]
     [InlineData(null, 1)]

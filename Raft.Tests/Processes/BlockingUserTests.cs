@@ -32,7 +32,7 @@ public sealed class BlockingUserTests : IAsyncLifetime, IDisposable
 
     public async Task InitializeAsync()
     {
-        var ports = HostCluster.FreePorts(2);
+        var ports = HostGroup.FreePorts(2);
         var addresses = ports.Select(static port => $"akka.tcp://raft@127.0.0.1:{port}").ToArray();
         foreach (var (index, port) in ports.Index())
         {

@@ -20,16 +20,16 @@ public sealed class BusyClientTests(ITestOutputHelper output)
     [Fact]
     public async Task Ten_thousand_commands_at_a_time_are_done_and_cost_no_lock()
     {
-        using var cluster = new HostCluster(output, static options => options with
+        using var group = new HostGroup(output, static options => options with
         {
             Configuration = options.Configuration + "raft.groups {\nkv {}\nlocks {}\n}\nhost.lock-groups = [locks]\n",
         });
-        await cluster.StartAsync();
+        await group.StartAsync();
         using var system = ActorSystem.Create("busy", ConfigurationFactory.ParseString(
             """akka { loglevel = WARNING, remote.dot-netty.tcp { hostname = "127.0.0.1", port = 0 } }""")
             .WithFallback("akka.actor.provider = remote")
             .WithFallback(RaftRemoting.Defaults));
-        var raft = RaftClient.Start(system, new RaftClientSettings { Group = "locks", Contacts = cluster.Addresses });
+        var raft = RaftClient.Start(system, new RaftClientSettings { Group = "locks", Contacts = group.Addresses });
 
         // Short enough that what is held must be renewed several times in the midst of it.
         var timeToLive = TimeSpan.FromSeconds(4);
@@ -43,7 +43,7 @@ public sealed class BusyClientTests(ITestOutputHelper output)
             var round = Stopwatch.StartNew();
             await Task.WhenAll(Enumerable.Range(0, Commands).Select(_ => client.AddAsync("done", 1)));
             added += Commands;
-            cluster.Log($"{Commands} commands took {round.Elapsed}");
+            group.Log($"{Commands} commands took {round.Elapsed}");
             Assert.All(held, static one => Assert.True(one!.IsHeld));
         }
 

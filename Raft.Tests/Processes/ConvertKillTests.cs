@@ -17,20 +17,20 @@ public sealed class ConvertKillTests(ITestOutputHelper output)
     [Fact]
     public async Task Killed_while_its_journal_is_converted_a_server_comes_back_with_all_acknowledged_writes()
     {
-        using var cluster = new HostCluster(output);
-        await cluster.StartAsync();
-        await using var load = new WriteLoad(cluster.Hosts);
+        using var group = new HostGroup(output);
+        await group.StartAsync();
+        await using var load = new WriteLoad(group.Hosts);
         for (var number = 0; number < 200; number++)
         {
-            Assert.Equal(Known.Done, (await cluster.Hosts[0].Client.PutAsync($"x{number:D4}", LargeValue)).Outcome);
+            Assert.Equal(Known.Done, (await group.Hosts[0].Client.PutAsync($"x{number:D4}", LargeValue)).Outcome);
         }
 
         // Its configuration leaves the kind open.
-        var victim = cluster["n1"];
+        var victim = group["n1"];
         var (kind, duration) = ("sql", TimeSpan.Zero);
         foreach (var moment in Moments.Prepend(0))
         {
-            await load.ProgressAsync(cluster);
+            await load.ProgressAsync(group);
             Assert.Equal(0, await victim.TerminateAsync());
             string[] command = ["convert", "--config", "node.conf", "--to", kind];
             if (moment > 0)
@@ -45,16 +45,16 @@ public sealed class ConvertKillTests(ITestOutputHelper output)
                 var (code, text) = victim.Run(command);
                 duration = moment == 0 ? clock.Elapsed : duration;
                 Assert.True(code == 0, text);
-                cluster.Log($"{moment}/20: {text.Trim()}");
+                group.Log($"{moment}/20: {text.Trim()}");
                 kind = kind == "sql" ? "segments" : "sql";
             }
 
             victim.Start();
-            await cluster.LeaderAsync();
-            await load.ProgressAsync(cluster);
+            await group.LeaderAsync();
+            await load.ProgressAsync(group);
             await load.HoldAsync();
-            load.Check(await cluster.ConvergedAsync(load.LastIndex, prefix: "w"));
-            Assert.Equal(200, (await cluster.ConvergedAsync(load.LastIndex, prefix: "x")).Keys.Count);
+            load.Check(await group.ConvergedAsync(load.LastIndex, prefix: "w"));
+            Assert.Equal(200, (await group.ConvergedAsync(load.LastIndex, prefix: "x")).Keys.Count);
             load.Resume();
         }
     }

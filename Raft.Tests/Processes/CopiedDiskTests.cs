@@ -12,21 +12,21 @@ public sealed class CopiedDiskTests(ITestOutputHelper output)
     [Fact]
     public async Task A_host_that_is_given_an_older_copy_of_its_data_says_so_and_ends_and_an_empty_one_is_filled_up()
     {
-        using var cluster = new HostCluster(output);
-        await cluster.StartAsync();
-        var first = await cluster.Hosts[0].Client.PutAsync("key", "backed up");
-        await cluster.ConvergedAsync(first.Index);
-        var leader = await cluster.LeaderAsync();
-        var host = cluster.Hosts.First(other => other != leader);
+        using var group = new HostGroup(output);
+        await group.StartAsync();
+        var first = await group.Hosts[0].Client.PutAsync("key", "backed up");
+        await group.ConvergedAsync(first.Index);
+        var leader = await group.LeaderAsync();
+        var host = group.Hosts.First(other => other != leader);
         Assert.Equal(0, await host.TerminateAsync());
-        DirectoryCopy.Make(host.Options.DataDirectory, cluster.Path("backup"));
+        DirectoryCopy.Make(host.Options.DataDirectory, group.Path("backup"));
         host.Start();
         var second = await leader.Client.PutAsync("key", "after the backup");
-        await cluster.ConvergedAsync(second.Index);
+        await group.ConvergedAsync(second.Index);
         Assert.Equal(0, await host.TerminateAsync());
 
         Directory.Delete(host.Options.DataDirectory, recursive: true);
-        DirectoryCopy.Make(cluster.Path("backup"), host.Options.DataDirectory);
+        DirectoryCopy.Make(group.Path("backup"), host.Options.DataDirectory);
         host.Start();
         Assert.NotEqual(0, await host.ExitAsync());
         var line = Assert.Single(host.Error.Split('\n'), static line => line.Contains(" is a copy: ", StringComparison.Ordinal));
@@ -34,7 +34,7 @@ public sealed class CopiedDiskTests(ITestOutputHelper output)
 
         Directory.Delete(host.Options.DataDirectory, recursive: true);
         host.Start();
-        await cluster.ConvergedAsync(second.Index);
+        await group.ConvergedAsync(second.Index);
         Assert.Contains("after the backup", (await host.Client.GetAsync("key", stale: true)).Text, StringComparison.Ordinal);
     }
 }

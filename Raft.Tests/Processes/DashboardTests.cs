@@ -27,7 +27,7 @@ public sealed class DashboardTests(ITestOutputHelper output)
     public async Task It_shows_members_a_new_leader_and_the_progress_of_a_snapshot()
     {
         // Small pieces one at a time, so that a snapshot is on its way for seconds.
-        using var cluster = new HostCluster(output, static options => options with
+        using var group = new HostGroup(output, static options => options with
         {
             Configuration = options.Configuration + """
                 raft.replication.max-bytes-per-message = 1KiB
@@ -35,9 +35,9 @@ public sealed class DashboardTests(ITestOutputHelper output)
 
                 """,
         });
-        await cluster.StartAsync();
-        var leader = await cluster.LeaderAsync();
-        var others = cluster.Hosts.Where(host => host != leader).ToArray();
+        await group.StartAsync();
+        var leader = await group.LeaderAsync();
+        var others = group.Hosts.Where(host => host != leader).ToArray();
 
         await using var browser = await Puppeteer.LaunchAsync(new LaunchOptions
         {
@@ -69,7 +69,7 @@ public sealed class DashboardTests(ITestOutputHelper output)
         await page.WaitForFunctionAsync(
             "id => document.querySelector('.leads')?.parentElement.textContent.startsWith(id) === false",
             Patience, leader.Id);
-        cluster.Log($"another leader is shown after {clock.ElapsedMilliseconds} ms");
+        group.Log($"another leader is shown after {clock.ElapsedMilliseconds} ms");
         Assert.InRange(clock.Elapsed, TimeSpan.Zero, TimeSpan.FromSeconds(5));
 
         for (var i = 0; i < 8; i++)
@@ -80,7 +80,7 @@ public sealed class DashboardTests(ITestOutputHelper output)
                     .Outcome);
         }
 
-        var successor = await cluster.LeaderAsync(others);
+        var successor = await group.LeaderAsync(others);
         Assert.Equal(200, (await successor.Client.AdministerAsync(HttpMethod.Post, "/snapshots")).Status);
         leader.Start();
         await page.WaitForFunctionAsync("() => document.querySelector('#members progress')?.value > 0", Patience);

@@ -13,37 +13,37 @@ public sealed class DiskTests(ITestOutputHelper output)
     [InlineData("segments")]
     public async Task A_full_disk_takes_out_its_own_server_only_and_freed_space_brings_it_back(string journal)
     {
-        using var cluster = new HostCluster(output, options => OnSmallDisk(HostCluster.WithJournal(options, journal)));
-        await cluster.StartAsync();
-        var processes = cluster.Hosts.Select(static host => host.ProcessId).ToArray();
-        await using var load = new WriteLoad(cluster.Hosts);
-        await load.ProgressAsync(cluster);
+        using var group = new HostGroup(output, options => OnSmallDisk(HostGroup.WithJournal(options, journal)));
+        await group.StartAsync();
+        var processes = group.Hosts.Select(static host => host.ProcessId).ToArray();
+        await using var load = new WriteLoad(group.Hosts);
+        await load.ProgressAsync(group);
 
-        var leader = await cluster.LeaderAsync();
-        await FillAndFreeAsync(cluster, load, cluster.Hosts.First(host => host != leader));
-        await FillAndFreeAsync(cluster, load, await cluster.LeaderAsync());
+        var leader = await group.LeaderAsync();
+        await FillAndFreeAsync(group, load, group.Hosts.First(host => host != leader));
+        await FillAndFreeAsync(group, load, await group.LeaderAsync());
 
         await load.HoldAsync();
-        await load.CheckListsAsync(cluster);
-        Assert.Equal(processes, cluster.Hosts.Select(static host => host.ProcessId));
-        Assert.All(cluster.Hosts, static host => Assert.False(host.HasExited));
+        await load.CheckListsAsync(group);
+        Assert.Equal(processes, group.Hosts.Select(static host => host.ProcessId));
+        Assert.All(group.Hosts, static host => Assert.False(host.HasExited));
     }
 
     [Fact]
     public async Task A_damaged_journal_is_refused_until_it_is_restored_and_the_others_go_on()
     {
-        using var cluster = new HostCluster(output, static options => HostCluster.WithJournal(options, "sql"));
-        await cluster.StartAsync();
-        await using var load = new WriteLoad(cluster.Hosts);
-        await load.ProgressAsync(cluster, writes: 300);
-        var leader = await cluster.LeaderAsync();
-        var victim = cluster.Hosts.First(host => host != leader);
+        using var group = new HostGroup(output, static options => HostGroup.WithJournal(options, "sql"));
+        await group.StartAsync();
+        await using var load = new WriteLoad(group.Hosts);
+        await load.ProgressAsync(group, writes: 300);
+        var leader = await group.LeaderAsync();
+        var victim = group.Hosts.First(host => host != leader);
         var journal = new JournalFile(victim);
 
-        await WithDamageAsync(cluster, load, victim, journal, () => journal.CorruptRowWith("w0-000003"));
-        await WithDamageAsync(cluster, load, victim, journal, journal.DeleteMiddleRow);
+        await WithDamageAsync(group, load, victim, journal, () => journal.CorruptRowWith("w0-000003"));
+        await WithDamageAsync(group, load, victim, journal, journal.DeleteMiddleRow);
         await load.HoldAsync();
-        await load.CheckListsAsync(cluster);
+        await load.CheckListsAsync(group);
     }
 
     /// <summary>
@@ -53,13 +53,13 @@ public sealed class DiskTests(ITestOutputHelper output)
     [Fact]
     public async Task A_host_whose_snapshot_file_is_deleted_says_so_and_loses_nothing()
     {
-        using var cluster = new HostCluster(
+        using var group = new HostGroup(
             output,
-            static options => HostCluster.WithJournal(
+            static options => HostGroup.WithJournal(
                 options with { Configuration = options.Configuration + "raft.snapshots.trailing-entries = 0\n" }, "sql"),
             size: 1);
-        await cluster.StartAsync();
-        var host = cluster.Hosts[0];
+        await group.StartAsync();
+        var host = group.Hosts[0];
         await host.Client.PutAsync("key", "before the first snapshot");
         Assert.Equal(200, (await host.Client.AdministerAsync(HttpMethod.Post, "/snapshots")).Status);
         await host.Client.PutAsync("key", "acknowledged");
@@ -73,7 +73,7 @@ public sealed class DiskTests(ITestOutputHelper output)
         Assert.Contains("was deleted, moved or replaced", refused.Text, StringComparison.Ordinal);
 
         // The line and the answer leave the process by different ways.
-        await cluster.EventuallyAsync(() =>
+        await group.EventuallyAsync(() =>
         {
             Assert.Contains("could not take a snapshot", host.Output, StringComparison.Ordinal);
             return Task.CompletedTask;
@@ -84,55 +84,55 @@ public sealed class DiskTests(ITestOutputHelper output)
         Assert.True(taken.Status == 200, taken.ToString());
         host.Kill();
         host.Start();
-        await cluster.LeaderAsync();
+        await group.LeaderAsync();
         Assert.Contains("acknowledged", (await host.Client.GetAsync("key")).Text, StringComparison.Ordinal);
     }
 
-    private static async Task FillAndFreeAsync(HostCluster cluster, WriteLoad load, HostProcess victim)
+    private static async Task FillAndFreeAsync(HostGroup group, WriteLoad load, HostProcess victim)
     {
-        var others = cluster.Hosts.Where(host => host != victim).ToArray();
+        var others = group.Hosts.Where(host => host != victim).ToArray();
         var filler = $"/proc/{victim.ProcessId}/root{victim.Options.DataDirectory}/filler";
         var failures = Failures(victim);
         Fill(filler);
         try
         {
-            await cluster.EventuallyAsync(() =>
+            await group.EventuallyAsync(() =>
             {
                 Assert.True(Failures(victim) > failures, "it has not failed to write");
                 return Task.CompletedTask;
             });
-            var leader = await cluster.LeaderAsync(others);
-            cluster.Log($"the disk of {victim.Id} is full, {leader.Id} leads; {load}");
-            await load.ProgressAsync(cluster, writes: 100);
+            var leader = await group.LeaderAsync(others);
+            group.Log($"the disk of {victim.Id} is full, {leader.Id} leads; {load}");
+            await load.ProgressAsync(group, writes: 100);
         }
         finally
         {
             File.Delete(filler);
         }
 
-        var healed = await cluster.EventuallyAsync(async () =>
+        var healed = await group.EventuallyAsync(async () =>
         {
             var ready = await victim.Client.ReadyAsync();
             Assert.True(ready.Status == 200, ready.Text);
         });
-        await load.ProgressAsync(cluster);
+        await load.ProgressAsync(group);
         await load.HoldAsync();
-        load.Check(await cluster.ConvergedAsync(load.LastIndex));
+        load.Check(await group.ConvergedAsync(load.LastIndex));
         load.Resume();
-        cluster.Log($"{victim.Id} is ready {healed} after its disk has space again; {load}");
+        group.Log($"{victim.Id} is ready {healed} after its disk has space again; {load}");
 
         static int Failures(HostProcess host) => host.Output.Split("could not write to its journal").Length - 1;
     }
 
     private static async Task WithDamageAsync(
-        HostCluster cluster, WriteLoad load, HostProcess victim, JournalFile journal, Action damage)
+        HostGroup group, WriteLoad load, HostProcess victim, JournalFile journal, Action damage)
     {
-        var copy = cluster.Path("copy");
+        var copy = group.Path("copy");
         Assert.Equal(0, await victim.TerminateAsync());
         journal.CopyTo(copy);
         damage();
         victim.Start();
-        await cluster.EventuallyAsync(async () =>
+        await group.EventuallyAsync(async () =>
         {
             var ready = await victim.Client.ReadyAsync();
             Assert.Equal(503, ready.Status);
@@ -140,7 +140,7 @@ public sealed class DiskTests(ITestOutputHelper output)
         });
 
         // It is said before it is logged.
-        await cluster.EventuallyAsync(() =>
+        await group.EventuallyAsync(() =>
         {
             Assert.Contains(
                 victim.Output.Split('\n'),
@@ -152,17 +152,17 @@ public sealed class DiskTests(ITestOutputHelper output)
         // It says nothing that it does not know, and the others do without it.
         Assert.Null(await victim.Client.StatusAsync());
         Assert.Equal(503, (await victim.Client.GetAsync("w0-000003", stale: true)).Status);
-        await load.ProgressAsync(cluster);
-        await cluster.LeaderAsync([.. cluster.Hosts.Where(host => host != victim)]);
+        await load.ProgressAsync(group);
+        await group.LeaderAsync([.. group.Hosts.Where(host => host != victim)]);
         Assert.False(victim.HasExited);
 
         Assert.Equal(0, await victim.TerminateAsync());
         journal.RestoreFrom(copy);
         victim.Start();
-        await cluster.LeaderAsync();
-        await load.ProgressAsync(cluster);
+        await group.LeaderAsync();
+        await load.ProgressAsync(group);
         await load.HoldAsync();
-        load.Check(await cluster.ConvergedAsync(load.LastIndex));
+        load.Check(await group.ConvergedAsync(load.LastIndex));
         load.Resume();
     }
 

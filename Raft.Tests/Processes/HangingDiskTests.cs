@@ -19,7 +19,7 @@ public sealed class HangingDiskTests(ITestOutputHelper output)
     public async Task Groups_whose_disk_hangs_do_not_hold_up_another_group_of_their_host()
     {
         using var disk = new LoopDisk();
-        using var cluster = new HostCluster(output, options => options with
+        using var hosts = new HostGroup(output, options => options with
         {
             Configuration = options.Configuration + $$"""
                 raft.groups {
@@ -41,11 +41,11 @@ public sealed class HangingDiskTests(ITestOutputHelper output)
 
                 """,
         });
-        await cluster.StartAsync();
-        using var n1 = new HttpClient { BaseAddress = cluster["n1"].Options.Http, Timeout = TimeSpan.FromSeconds(15) };
+        await hosts.StartAsync();
+        using var n1 = new HttpClient { BaseAddress = hosts["n1"].Options.Http, Timeout = TimeSpan.FromSeconds(15) };
         foreach (var group in Hanging.Append(Unharmed))
         {
-            await cluster.EventuallyAsync(() => LeadAsync(n1, group));
+            await hosts.EventuallyAsync(() => LeadAsync(n1, group));
         }
 
         var term = (await StatusAsync(n1, Unharmed)).Term;
@@ -63,9 +63,9 @@ public sealed class HangingDiskTests(ITestOutputHelper output)
         try
         {
             var first = await GapAsync(answered, TimeSpan.FromSeconds(3));
-            var threads = ThreadsOf(cluster["n1"]);
+            var threads = ThreadsOf(hosts["n1"]);
             var then = await GapAsync(answered, TimeSpan.FromSeconds(5));
-            var more = ThreadsOf(cluster["n1"]) - threads;
+            var more = ThreadsOf(hosts["n1"]) - threads;
             output.WriteLine($"longest gaps {before}, {first}, {then}; {threads} threads, and {more} more after 5 s");
 
             // They have noticed: a leader whose journal hangs steps down.
@@ -96,7 +96,7 @@ public sealed class HangingDiskTests(ITestOutputHelper output)
 
         // Only a fast disk is written by that thread. Of two servers, the leader needs the other one.
         Spawner.Run("mount", "-o", "remount,nobarrier", disk.Root);
-        using var cluster = new HostCluster(output, size: 2, change: options => HostCluster.WithJournal(
+        using var hosts = new HostGroup(output, size: 2, change: options => HostGroup.WithJournal(
             options with
             {
                 Configuration = options.Configuration + $"""
@@ -107,19 +107,19 @@ public sealed class HangingDiskTests(ITestOutputHelper output)
                     """,
             },
             "segments"));
-        await cluster.StartAsync();
-        using var n1 = new HttpClient { BaseAddress = cluster["n1"].Options.Http };
-        await cluster.EventuallyAsync(() => LeadAsync(n1, "kv"));
+        await hosts.StartAsync();
+        using var n1 = new HttpClient { BaseAddress = hosts["n1"].Options.Http };
+        await hosts.EventuallyAsync(() => LeadAsync(n1, "kv"));
         for (var number = 0; number < 500; number++)
         {
-            await cluster["n1"].Client.PutAsync("key", "value");
+            await hosts["n1"].Client.PutAsync("key", "value");
         }
 
-        await cluster.EventuallyAsync(() => LeadAsync(n1, "kv"));
-        await cluster.ConvergedAsync();
+        await hosts.EventuallyAsync(() => LeadAsync(n1, "kv"));
+        await hosts.ConvergedAsync();
         var before = await StatusAsync(n1, "kv");
         Spawner.Run("fsfreeze", "--freeze", disk.Root);
-        var write = cluster["n1"].Client.PutAsync("key", "last");
+        var write = hosts["n1"].Client.PutAsync("key", "last");
         try
         {
             await Assert.ThrowsAsync<TimeoutException>(() => write.WaitAsync(TimeSpan.FromSeconds(2.5)));

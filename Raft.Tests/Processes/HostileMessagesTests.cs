@@ -27,9 +27,9 @@ public sealed class HostileMessagesTests(ITestOutputHelper output)
         const int Depth = 30_000;
         using var directory = new TemporaryDirectory();
         using var authority = new Certificates("the group's authority");
-        using var cluster = NewCluster(directory, authority, tls);
-        await cluster.StartAsync();
-        var host = await cluster.LeaderAsync();
+        using var group = NewGroup(directory, authority, tls);
+        await group.StartAsync();
+        var host = await group.LeaderAsync();
         var process = host.ProcessId;
         var secured = tls ? TlsOf(directory, authority) : string.Empty;
         var stranger = Stranger.Start(
@@ -57,28 +57,28 @@ public sealed class HostileMessagesTests(ITestOutputHelper output)
             await stranger.Terminate();
         }
 
-        IActorRef To(string path) => ((ExtendedActorSystem)stranger).Provider.ResolveActorRef(cluster.Addresses[0] + path);
+        IActorRef To(string path) => ((ExtendedActorSystem)stranger).Provider.ResolveActorRef(group.Addresses[0] + path);
     }
 
     /// <summary>Without certificates nobody knows who speaks; what can be known is that nobody asked.</summary>
     [Fact]
     public async Task Answers_in_a_members_name_to_names_that_can_be_guessed_elect_depose_and_end_nobody()
     {
-        using var cluster = new HostCluster(output);
-        await cluster.StartAsync();
-        var host = await cluster.LeaderAsync();
+        using var group = new HostGroup(output);
+        await group.StartAsync();
+        var host = await group.LeaderAsync();
         Assert.Equal(Known.Done, (await host.Client.PutAsync("before", "it")).Outcome);
-        var processes = cluster.Hosts.Select(static member => member.ProcessId).ToArray();
+        var processes = group.Hosts.Select(static member => member.ProcessId).ToArray();
         using var stranger = Stranger.Start();
         var before = new List<RaftStatus>();
-        foreach (var address in cluster.Addresses)
+        foreach (var address in group.Addresses)
         {
             before.Add(await To(address, "/user/raft-kv").Ask<RaftStatus>(new GetStatus(), Patience));
         }
 
         foreach (var receiver in before)
         {
-            var address = cluster.Addresses[int.Parse(receiver.ServerId.Value[1..], CultureInfo.InvariantCulture) - 1];
+            var address = group.Addresses[int.Parse(receiver.ServerId.Value[1..], CultureInfo.InvariantCulture) - 1];
             foreach (var sender in before.Where(other => other != receiver))
             {
                 var header = new PeerHeader(ProtocolVersion.Current, "kv", sender.ServerId, receiver.ServerId, receiver.Term)
@@ -101,22 +101,22 @@ public sealed class HostileMessagesTests(ITestOutputHelper output)
         }
 
         Assert.Equal(Known.Done, (await host.Client.PutAsync("after", "it")).Outcome);
-        foreach (var (address, known) in cluster.Addresses.Zip(before))
+        foreach (var (address, known) in group.Addresses.Zip(before))
         {
             // On the same connection, behind all of it.
             var after = await To(address, "/user/raft-kv").Ask<RaftStatus>(new GetStatus(), Patience);
             Assert.Equal((known.Role, known.Term, known.LeaderId), (after.Role, after.Term, after.LeaderId));
         }
 
-        Assert.Equal(processes, cluster.Hosts.Select(static member => member.ProcessId));
-        await cluster.EventuallyAsync(() =>
+        Assert.Equal(processes, group.Hosts.Select(static member => member.ProcessId));
+        await group.EventuallyAsync(() =>
         {
             Assert.All(
-                cluster.Hosts,
+                group.Hosts,
                 static member => Assert.Contains("asked nobody to answer there", member.Output, StringComparison.Ordinal));
             return Task.CompletedTask;
         });
-        Assert.All(cluster.Hosts, static member =>
+        Assert.All(group.Hosts, static member =>
         {
             Assert.False(member.HasExited);
             Assert.DoesNotContain("starts again in", member.Output, StringComparison.Ordinal);
@@ -149,11 +149,11 @@ public sealed class HostileMessagesTests(ITestOutputHelper output)
     public async Task The_host_has_a_second_fence_where_the_door_is_taken_away()
     {
         const string Open = "\nraft.door.enabled = off\n";
-        using var cluster = new HostCluster(
+        using var group = new HostGroup(
             output, static options => options with { Configuration = options.Configuration + Open }, size: 1);
-        await cluster.StartAsync();
-        var host = await cluster.LeaderAsync();
-        var address = cluster.Addresses[0];
+        await group.StartAsync();
+        var host = await group.LeaderAsync();
+        var address = group.Addresses[0];
         using var stranger = Stranger.Start();
         var raft = (IInternalActorRef)((ExtendedActorSystem)stranger).Provider.ResolveActorRef(address + "/user/raft-kv");
         Assert.IsType<LeaderInfo>(await raft.Ask<object>(new GetLeader(), Patience));
@@ -169,8 +169,8 @@ public sealed class HostileMessagesTests(ITestOutputHelper output)
         await stranger.Terminate();
     }
 
-    private HostCluster NewCluster(TemporaryDirectory directory, Certificates authority, bool tls) =>
-        tls ? HostCluster.WithTls(output, directory, authority, size: 1) : new HostCluster(output, size: 1);
+    private HostGroup NewGroup(TemporaryDirectory directory, Certificates authority, bool tls) =>
+        tls ? HostGroup.WithTls(output, directory, authority, size: 1) : new HostGroup(output, size: 1);
 
     // The stranger itself trusts everybody.
     private static string TlsOf(TemporaryDirectory directory, Certificates authority) =>

@@ -23,27 +23,27 @@ public sealed class IdentityTests(ITestOutputHelper output)
     {
         using var directory = new TemporaryDirectory();
         using var authority = new Certificates("the group's authority");
-        using var cluster = NewCluster(directory, authority);
-        await cluster.StartAsync();
-        var leader = await cluster.LeaderAsync();
+        using var group = NewGroup(directory, authority);
+        await group.StartAsync();
+        var leader = await group.LeaderAsync();
         Assert.Equal(Known.Done, (await leader.Client.PutAsync("before", "it")).Outcome);
-        var before = await cluster.ConvergedAsync();
+        var before = await group.ConvergedAsync();
         var term = (await leader.Client.StatusAsync())!.Term;
-        var (victim, thief) = (cluster.Hosts.First(host => host != leader), cluster.Hosts.Last(host => host != leader));
+        var (victim, thief) = (group.Hosts.First(host => host != leader), group.Hosts.Last(host => host != leader));
         using var stranger = Outsider(Secure(directory["authority.pem"], directory[thief.Id + ".pfx"]));
 
         // Each of these would keep other entries at a follower, stop the leader, or end its term.
-        await ForgeAsync(cluster, stranger, victim, leader, term, repeat: 20);
-        await ForgeAsync(cluster, stranger, leader, victim, term, repeat: 20);
+        await ForgeAsync(group, stranger, victim, leader, term, repeat: 20);
+        await ForgeAsync(group, stranger, leader, victim, term, repeat: 20);
 
         // On the same connection, behind all of it. The thief is a server, and may ask.
         foreach (var host in new[] { victim, leader })
         {
-            Assert.IsType<LeaderInfo>(await To(stranger, cluster, host).Ask<object>(new GetLeader(), Patience));
-            await SaysAsync(cluster, host, $"the sender's certificate is that of server '{thief.Id}' of group 'kv'");
+            Assert.IsType<LeaderInfo>(await To(stranger, group, host).Ask<object>(new GetLeader(), Patience));
+            await SaysAsync(group, host, $"the sender's certificate is that of server '{thief.Id}' of group 'kv'");
         }
 
-        await UnchangedAsync(cluster, leader, term, before);
+        await UnchangedAsync(group, leader, term, before);
         await stranger.Terminate();
     }
 
@@ -52,23 +52,23 @@ public sealed class IdentityTests(ITestOutputHelper output)
     {
         using var directory = new TemporaryDirectory();
         using var authority = new Certificates("the group's authority");
-        using var cluster = NewCluster(directory, authority);
-        await cluster.StartAsync();
-        var leader = await cluster.LeaderAsync();
+        using var group = NewGroup(directory, authority);
+        await group.StartAsync();
+        var leader = await group.LeaderAsync();
         var term = (await leader.Client.StatusAsync())!.Term;
-        var before = await cluster.ConvergedAsync();
-        var victim = cluster.Hosts.First(host => host != leader);
+        var before = await group.ConvergedAsync();
+        var victim = group.Hosts.First(host => host != leader);
         using var client = Outsider(Secure(
             directory["authority.pem"],
             authority.WriteServer(directory["app.pfx"], CertificateFault.None, "raft://kv/client/app")));
-        await ForgeAsync(cluster, client, victim, leader, term, repeat: 20);
-        await ForgeAsync(cluster, client, leader, victim, term, repeat: 20);
-        Assert.IsType<LeaderInfo>(await To(client, cluster, victim).Ask<object>(new GetLeader(), Patience));
-        await UnchangedAsync(cluster, leader, term, before);
-        await SaysAsync(cluster, victim, "the sender's certificate is that of client 'app' of group 'kv'");
+        await ForgeAsync(group, client, victim, leader, term, repeat: 20);
+        await ForgeAsync(group, client, leader, victim, term, repeat: 20);
+        Assert.IsType<LeaderInfo>(await To(client, group, victim).Ask<object>(new GetLeader(), Patience));
+        await UnchangedAsync(group, leader, term, before);
+        await SaysAsync(group, victim, "the sender's certificate is that of client 'app' of group 'kv'");
 
         // It is answered on the connection that the server opens to it, whose certificate is a server's.
-        Assert.IsType<Applied>(await To(client, cluster, leader).Ask<object>(
+        Assert.IsType<Applied>(await To(client, group, leader).Ask<object>(
             new ApplyBarrier(), Patience));
         await client.Terminate();
     }
@@ -82,16 +82,16 @@ public sealed class IdentityTests(ITestOutputHelper output)
         var trusted = other.WriteAuthority(directory["trusted.pem"]);
         await File.AppendAllTextAsync(
             trusted, "\n" + await File.ReadAllTextAsync(authority.WriteAuthority(directory["authority.pem"])));
-        using var cluster = NewCluster(
+        using var group = NewGroup(
             directory, authority, options => options with { Environment = options.Environment.Add("SSL_CERT_FILE", trusted) });
-        await cluster.StartAsync();
-        var leader = await cluster.LeaderAsync();
+        await group.StartAsync();
+        var leader = await group.LeaderAsync();
         using var stranger = Outsider(Secure(
             string.Empty, other.WriteServer(directory["forged.pfx"], CertificateFault.None, "raft://kv/server/n2"),
             suppress: true));
         await Assert.ThrowsAsync<AskTimeoutException>(
-            () => To(stranger, cluster, leader).Ask<object>(new GetLeader(), TimeSpan.FromSeconds(5)));
-        await SaysAsync(cluster, leader, "has an unknown issuer: raft.tls.authority does not hold 'CN=another authority'");
+            () => To(stranger, group, leader).Ask<object>(new GetLeader(), TimeSpan.FromSeconds(5)));
+        await SaysAsync(group, leader, "has an unknown issuer: raft.tls.authority does not hold 'CN=another authority'");
         await stranger.Terminate();
     }
 
@@ -100,23 +100,23 @@ public sealed class IdentityTests(ITestOutputHelper output)
     {
         using var directory = new TemporaryDirectory();
         using var authority = new Certificates("the group's authority");
-        using var cluster = NewCluster(directory, authority);
-        await cluster.StartAsync();
-        var leader = await cluster.LeaderAsync();
+        using var group = NewGroup(directory, authority);
+        await group.StartAsync();
+        var leader = await group.LeaderAsync();
         var term = (await leader.Client.StatusAsync())!.Term;
-        var (victim, thief) = (cluster.Hosts.First(host => host != leader), cluster.Hosts.Last(host => host != leader));
+        var (victim, thief) = (group.Hosts.First(host => host != leader), group.Hosts.Last(host => host != leader));
 
         // It says that it is at the leader's address, with a number of its own: to Akka.NET, a leader that was started anew.
         using var stranger = Outsider(
-            $"akka.remote.dot-netty.tcp.public-port = {cluster.AddressOf(leader).Port}\n"
+            $"akka.remote.dot-netty.tcp.public-port = {group.AddressOf(leader).Port}\n"
             + Secure(directory["authority.pem"], directory[thief.Id + ".pfx"]));
         for (var time = 0; time < 20; time++)
         {
-            To(stranger, cluster, victim).Tell(new GetLeader());
+            To(stranger, group, victim).Tell(new GetLeader());
             await Task.Delay(100);
         }
 
-        await cluster.EventuallyAsync(() =>
+        await group.EventuallyAsync(() =>
         {
             Assert.Matches(
                 $"refused a message from .*: it is a handshake, .*is the address of server '{leader.Id}'", victim.Output);
@@ -133,7 +133,7 @@ public sealed class IdentityTests(ITestOutputHelper output)
         using var directory = new TemporaryDirectory();
         using var authority = new Certificates("the group's authority");
         var trusted = authority.WriteAuthority(directory["authority.pem"]);
-        using var cluster = new HostCluster(
+        using var group = new HostGroup(
             output,
             options => options with
             {
@@ -142,30 +142,30 @@ public sealed class IdentityTests(ITestOutputHelper output)
                 Environment = options.Environment.Add("SSL_CERT_FILE", trusted),
             },
             scheme: "akka.ssl.tcp");
-        await cluster.StartAsync();
-        await using var load = new WriteLoad(cluster.Hosts);
-        await load.ProgressAsync(cluster);
+        await group.StartAsync();
+        await using var load = new WriteLoad(group.Hosts);
+        await load.ProgressAsync(group);
 
         // One server logs while the others have certificates without names yet.
-        await RestartAsync(cluster, cluster.Hosts[0], $"raft.tls {{ authority = \"{trusted}\", identities = log }}\n");
-        await load.ProgressAsync(cluster);
-        await SaysAsync(cluster, cluster.Hosts[0], "raft.tls.identities = on would refuse");
+        await RestartAsync(group, group.Hosts[0], $"raft.tls {{ authority = \"{trusted}\", identities = log }}\n");
+        await load.ProgressAsync(group);
+        await SaysAsync(group, group.Hosts[0], "raft.tls.identities = on would refuse");
 
         // New certificates are taken up as they are: but connections that stand go on with the old ones.
-        foreach (var host in cluster.Hosts)
+        foreach (var host in group.Hosts)
         {
             authority.WriteServer(directory[host.Id + ".pfx"], CertificateFault.None, $"raft://kv/server/{host.Id}");
-            await SaysAsync(cluster, host, "has read the new certificate");
+            await SaysAsync(group, host, "has read the new certificate");
         }
 
-        foreach (var host in cluster.Hosts)
+        foreach (var host in group.Hosts)
         {
-            await RestartAsync(cluster, host, $"raft.tls {{ authority = \"{trusted}\" }}\n");
-            await load.ProgressAsync(cluster);
+            await RestartAsync(group, host, $"raft.tls {{ authority = \"{trusted}\" }}\n");
+            await load.ProgressAsync(group);
         }
 
         await load.HoldAsync();
-        load.Check(await cluster.ConvergedAsync(load.LastIndex));
+        load.Check(await group.ConvergedAsync(load.LastIndex));
     }
 
     [Fact]
@@ -173,11 +173,11 @@ public sealed class IdentityTests(ITestOutputHelper output)
     {
         using var directory = new TemporaryDirectory();
         using var authority = new Certificates("the group's authority");
-        using var cluster = NewCluster(directory, authority);
+        using var group = NewGroup(directory, authority);
         authority.WriteServer(directory["n1.pfx"], CertificateFault.None, "raft://kv/server/n2");
-        cluster.Hosts[0].Start();
-        Assert.NotEqual(0, await cluster.Hosts[0].ExitAsync());
-        var line = Assert.Single(cluster.Hosts[0].Error.Split('\n', StringSplitOptions.RemoveEmptyEntries));
+        group.Hosts[0].Start();
+        Assert.NotEqual(0, await group.Hosts[0].ExitAsync());
+        var line = Assert.Single(group.Hosts[0].Error.Split('\n', StringSplitOptions.RemoveEmptyEntries));
         Assert.Contains(
             "the certificate is that of server 'n2' of group 'kv', and this is server 'n1' of group 'kv'",
             line,
@@ -185,30 +185,30 @@ public sealed class IdentityTests(ITestOutputHelper output)
     }
 
     /// <summary>A line of the log leaves a process by another way than its answers, and may come later.</summary>
-    private static Task<TimeSpan> SaysAsync(HostCluster cluster, HostProcess host, string text) => cluster.EventuallyAsync(() =>
+    private static Task<TimeSpan> SaysAsync(HostGroup group, HostProcess host, string text) => group.EventuallyAsync(() =>
     {
         Assert.Contains(text, host.Output, StringComparison.Ordinal);
         return Task.CompletedTask;
     });
 
-    private static async Task RestartAsync(HostCluster cluster, HostProcess host, string more)
+    private static async Task RestartAsync(HostGroup group, HostProcess host, string more)
     {
         Assert.Equal(0, await host.TerminateAsync());
         host.Reconfigure(host.Options.Configuration + more);
         host.Start();
-        await cluster.LeaderAsync();
+        await group.LeaderAsync();
     }
 
     /// <summary>What a member that lies could send in another's name.</summary>
     private static async Task ForgeAsync(
-        HostCluster cluster, ActorSystem stranger, HostProcess target, HostProcess claimed, long term, int repeat)
+        HostGroup group, ActorSystem stranger, HostProcess target, HostProcess claimed, long term, int repeat)
     {
         using var status = JsonDocument.Parse((await target.Client.AskAsync("/status")).Text);
-        Assert.True(GroupIdentity.TryParse(status.RootElement.GetProperty("identity").GetString(), out var group));
+        Assert.True(GroupIdentity.TryParse(status.RootElement.GetProperty("identity").GetString(), out var identity));
         var last = status.RootElement.GetProperty("lastLogIndex").GetInt64();
         PeerHeader Header(long of) => new(ProtocolVersion.Current, "kv", new ServerId(claimed.Id), new ServerId(target.Id), of)
         {
-            Identity = new PeerIdentity(group, new JournalIdentity(1), default),
+            Identity = new PeerIdentity(identity, new JournalIdentity(1), default),
         };
         for (var time = 0; time < repeat; time++)
         {
@@ -224,20 +224,20 @@ public sealed class IdentityTests(ITestOutputHelper output)
             ];
             foreach (var message in forged)
             {
-                To(stranger, cluster, target).Tell(message);
-                stranger.ActorSelection(cluster.AddressOf(target) + "/user/raft-kv").Tell(message);
+                To(stranger, group, target).Tell(message);
+                stranger.ActorSelection(group.AddressOf(target) + "/user/raft-kv").Tell(message);
             }
 
             await Task.Delay(50);
         }
     }
 
-    private static async Task UnchangedAsync(HostCluster cluster, HostProcess leader, long term, HostListing before)
+    private static async Task UnchangedAsync(HostGroup group, HostProcess leader, long term, HostListing before)
     {
         var clock = Stopwatch.StartNew();
         while (clock.Elapsed < TimeSpan.FromSeconds(3))
         {
-            foreach (var host in cluster.Hosts)
+            foreach (var host in group.Hosts)
             {
                 var status = (await host.Client.StatusAsync())!;
                 Assert.Equal((term, leader.Id), (status.Term, status.Leader));
@@ -246,23 +246,23 @@ public sealed class IdentityTests(ITestOutputHelper output)
             await Task.Delay(200);
         }
 
-        Assert.Equal(before.Keys, (await cluster.ConvergedAsync()).Keys);
+        Assert.Equal(before.Keys, (await group.ConvergedAsync()).Keys);
         Assert.Equal(Known.Done, (await leader.Client.PutAsync("after", "it")).Outcome);
     }
 
-    private static IActorRef To(ActorSystem system, HostCluster cluster, HostProcess host) =>
-        ((ExtendedActorSystem)system).Provider.ResolveActorRef($"{cluster.AddressOf(host)}/user/raft-kv");
+    private static IActorRef To(ActorSystem system, HostGroup group, HostProcess host) =>
+        ((ExtendedActorSystem)system).Provider.ResolveActorRef($"{group.AddressOf(host)}/user/raft-kv");
 
     private static ActorSystem Outsider(string tls) => Stranger.Start(tls, RaftRemoting.Defaults, "raft");
 
     private static string Secure(string authority, string certificate, bool suppress = false) =>
         $"\nraft.tls.authority = \"{authority}\"\n{Certificates.Settings(certificate, suppress)}";
 
-    private HostCluster NewCluster(
+    private HostGroup NewGroup(
         TemporaryDirectory directory, Certificates authority, Func<HostOptions, HostOptions>? change = null)
     {
         var pinned = authority.WriteAuthority(directory["authority.pem"]);
-        return new HostCluster(
+        return new HostGroup(
             output,
             options => (change ?? (static same => same))(options with
             {

@@ -29,7 +29,7 @@ public sealed class LeaseFaultTests : IDisposable
     private readonly TemporaryDirectory _directory = new();
     private readonly FencedLedger _ledger = new();
     private readonly Random _random = new(TestSeed.Value);
-    private readonly int[] _ports = HostCluster.FreePorts(2 * Size);
+    private readonly int[] _ports = HostGroup.FreePorts(2 * Size);
     private readonly FakeClock[] _clocks;
     private readonly HostProcess[] _members;
 

@@ -14,64 +14,64 @@ public sealed class LockTests(ITestOutputHelper output)
     [Fact]
     public async Task It_outlives_its_leader_and_a_group_that_is_gone_for_longer_than_its_time()
     {
-        using var cluster = NewCluster();
-        await cluster.StartAsync();
-        var held = await TakeAsync(cluster, "a");
+        using var group = NewGroup();
+        await group.StartAsync();
+        var held = await TakeAsync(group, "a");
 
-        var leader = await cluster.LeaderAsync();
+        var leader = await group.LeaderAsync();
         leader.Kill();
-        await RenewAsync(cluster, held);
-        Array.ForEach([.. cluster.Hosts], static host => host.Kill());
+        await RenewAsync(group, held);
+        Array.ForEach([.. group.Hosts], static host => host.Kill());
 
         // Time is what this is about: the group's clock stands still meanwhile.
         await Task.Delay(TimeToLive + 1000);
-        Array.ForEach([.. cluster.Hosts], static host => host.Start());
-        await RenewAsync(cluster, held);
+        Array.ForEach([.. group.Hosts], static host => host.Start());
+        await RenewAsync(group, held);
 
         // Nobody renews it any more.
-        var next = await TakeAsync(cluster, "b");
+        var next = await TakeAsync(group, "b");
         Assert.True(next > held);
     }
 
     [Fact]
     public async Task A_waiter_that_has_left_gets_nothing_and_a_late_release_ends_no_later_hold()
     {
-        using var cluster = NewCluster();
-        await cluster.StartAsync();
-        var first = await TakeAsync(cluster, "a", timeToLive: 600_000);
-        var other = cluster.Hosts[^1];
-        await cluster.EventuallyAsync(async () =>
+        using var group = NewGroup();
+        await group.StartAsync();
+        var first = await TakeAsync(group, "a", timeToLive: 600_000);
+        var other = group.Hosts[^1];
+        await group.EventuallyAsync(async () =>
             Assert.Equal(409, (await other.Client.AdministerAsync(HttpMethod.Post, "/locks/l?wait-ms=1&ttl-ms=600000")).Status));
-        await cluster.EventuallyAsync(async () => Assert.Contains(
-            "\"waiting\": []", (await AskAsync(cluster, HttpMethod.Get, "/locks/l")).Text, StringComparison.Ordinal));
+        await group.EventuallyAsync(async () => Assert.Contains(
+            "\"waiting\": []", (await AskAsync(group, HttpMethod.Get, "/locks/l")).Text, StringComparison.Ordinal));
 
         // The release lies in a server that stands still. Its owner hears nothing, and takes the lock again through another.
         other.Send(Signal.Stop);
         var release = $"/locks/l?owner=a&token={first}";
         var late = other.Client.AdministerAsync(HttpMethod.Delete, release);
-        var second = await TakeAsync(cluster, "a");
+        var second = await TakeAsync(group, "a");
         other.Send(Signal.Continue);
         await late;
 
         // That server may have lost the request with its leader.
-        await cluster.EventuallyAsync(async () =>
+        await group.EventuallyAsync(async () =>
             Assert.Equal(200, (await other.Client.AdministerAsync(HttpMethod.Delete, release)).Status));
-        await RenewAsync(cluster, second);
+        await RenewAsync(group, second);
     }
 
-    private HostCluster NewCluster() => new(output, static options => options with
+    private HostGroup NewGroup() => new(output, static options => options with
     {
         Configuration = options.Configuration + "raft.groups.kv {}\nraft.groups.locks {}\nhost.lock-groups = [locks]\n",
     });
 
     /// <returns>The token.</returns>
-    private static async Task<long> TakeAsync(HostCluster cluster, string owner, int timeToLive = TimeToLive)
+    private static async Task<long> TakeAsync(HostGroup group, string owner, int timeToLive = TimeToLive)
     {
         var path = $"/locks/l?owner={owner}&ttl-ms={timeToLive}&wait-ms={TimeToLive}";
         var token = 0L;
-        await cluster.EventuallyAsync(async () =>
+        await group.EventuallyAsync(async () =>
         {
-            var answer = await AskAsync(cluster, HttpMethod.Post, path);
+            var answer = await AskAsync(group, HttpMethod.Post, path);
             Assert.Equal(200, answer.Status);
             using var body = JsonDocument.Parse(answer.Text);
             token = body.RootElement.GetProperty("token").GetInt64();
@@ -80,12 +80,12 @@ public sealed class LockTests(ITestOutputHelper output)
     }
 
     /// <summary>Renews it as soon as there is a leader. If it was lost, it is so for good.</summary>
-    private static async Task RenewAsync(HostCluster cluster, long token) => await cluster.EventuallyAsync(async () =>
+    private static async Task RenewAsync(HostGroup group, long token) => await group.EventuallyAsync(async () =>
     {
-        var answer = await AskAsync(cluster, HttpMethod.Put, $"/locks/l?owner=a&token={token}");
+        var answer = await AskAsync(group, HttpMethod.Put, $"/locks/l?owner=a&token={token}");
         Assert.Equal(200, answer.Status);
     });
 
-    private static Task<HostAnswer> AskAsync(HostCluster cluster, HttpMethod method, string path) =>
-        cluster.Hosts.First(static host => host.IsRunning).Client.AdministerAsync(method, path);
+    private static Task<HostAnswer> AskAsync(HostGroup group, HttpMethod method, string path) =>
+        group.Hosts.First(static host => host.IsRunning).Client.AdministerAsync(method, path);
 }

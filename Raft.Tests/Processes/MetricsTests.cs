@@ -14,16 +14,16 @@ public sealed class MetricsTests(ITestOutputHelper output)
     {
         using var disk = new LoopDisk();
         using var network = new NamespaceNetwork();
-        using var cluster = new HostCluster(output, network);
-        var slow = cluster["n1"];
+        using var group = new HostGroup(output, network);
+        var slow = group["n1"];
         slow.Reconfigure($"{slow.Options.Configuration}raft.storage.directory = \"{disk.Root}/data\"\n");
-        await cluster.StartAsync();
-        var leader = await cluster.LeaderAsync();
+        await group.StartAsync();
+        var leader = await group.LeaderAsync();
         if (leader == slow)
         {
             // A leader whose journal hangs would make way in the midst of the writes.
             Assert.Equal(200, (await slow.Client.AdministerAsync(HttpMethod.Post, "/leader?to=n2")).Status);
-            leader = await cluster.LeaderAsync();
+            leader = await group.LeaderAsync();
         }
 
         const string Journal = "raft_journal_write_duration_seconds";
@@ -33,13 +33,13 @@ public sealed class MetricsTests(ITestOutputHelper output)
         await Task.Delay(TimeSpan.FromSeconds(1));
         Spawner.Run("fsfreeze", "--unfreeze", disk.Root);
         await writes;
-        await cluster.EventuallyAsync(async () =>
+        await group.EventuallyAsync(async () =>
             Assert.InRange((await HostMetrics.OfAsync(slow)).P99(Journal, healthy), 0.5, 10));
 
-        var (cut, survivor) = (slow, cluster.Hosts.Single(host => host != leader && host != slow));
+        var (cut, survivor) = (slow, group.Hosts.Single(host => host != leader && host != slow));
         network.Cut(cut.Id[^1] - '0');
         await WriteAsync(20);
-        await cluster.EventuallyAsync(async () =>
+        await group.EventuallyAsync(async () =>
         {
             var seen = await HostMetrics.OfAsync(leader);
             Assert.InRange(seen["raft_follower_lag", cut], 20, 1000);
@@ -50,10 +50,10 @@ public sealed class MetricsTests(ITestOutputHelper output)
         var before = await HostMetrics.OfAsync(survivor);
         Assert.Equal(1, before["raft_has_leader"]);
         leader.Kill();
-        await cluster.EventuallyAsync(async () => Assert.Equal(0, (await HostMetrics.OfAsync(survivor))["raft_has_leader"]));
+        await group.EventuallyAsync(async () => Assert.Equal(0, (await HostMetrics.OfAsync(survivor))["raft_has_leader"]));
         network.Heal();
-        await cluster.LeaderAsync(survivor, cut);
-        await cluster.EventuallyAsync(async () =>
+        await group.LeaderAsync(survivor, cut);
+        await group.EventuallyAsync(async () =>
         {
             var after = await HostMetrics.OfAsync(survivor);
             Assert.Equal(1, after["raft_has_leader"]);
@@ -73,10 +73,10 @@ public sealed class MetricsTests(ITestOutputHelper output)
     public async Task A_collector_gets_measurements_and_the_spans_of_three_processes_for_one_write()
     {
         await using var collector = await Collector.StartAsync();
-        using var cluster = new HostCluster(output, collector.Watch);
-        await cluster.StartAsync();
-        var leader = await cluster.LeaderAsync();
-        var followers = cluster.Hosts.Where(host => host != leader).ToArray();
+        using var group = new HostGroup(output, collector.Watch);
+        await group.StartAsync();
+        var leader = await group.LeaderAsync();
+        var followers = group.Hosts.Where(host => host != leader).ToArray();
 
         using var client = new Activity("client") { ActivityTraceFlags = ActivityTraceFlags.Recorded };
         client.Start();
@@ -87,9 +87,9 @@ public sealed class MetricsTests(ITestOutputHelper output)
         [
             $"{followers[0].Id} Microsoft.AspNetCore.Hosting.HttpRequestIn",
             $"{leader.Id} raft.replicate", $"{leader.Id} raft.apply",
-            .. cluster.Hosts.Select(static host => $"{host.Id} raft.journal"),
+            .. group.Hosts.Select(static host => $"{host.Id} raft.journal"),
         ];
-        await cluster.EventuallyAsync(() =>
+        await group.EventuallyAsync(() =>
         {
             var spans = collector.Spans.Where(span => span.TraceId == client.TraceId.ToHexString());
             Assert.Equal(expected.Order(), spans.Select(static span => $"{span.Host} {span.Name}").Order());

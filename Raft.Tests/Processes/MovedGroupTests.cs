@@ -11,27 +11,27 @@ public sealed class MovedGroupTests(ITestOutputHelper output)
     [Fact]
     public async Task All_servers_find_one_another_at_the_addresses_of_their_settings()
     {
-        using var cluster = new HostCluster(output);
-        await cluster.StartAsync();
-        Assert.Equal(Known.Done, (await cluster.Hosts[0].Client.PutAsync("key", "kept")).Outcome);
-        await Task.WhenAll(cluster.Hosts.Select(static host => host.TerminateAsync()));
+        using var group = new HostGroup(output);
+        await group.StartAsync();
+        Assert.Equal(Known.Done, (await group.Hosts[0].Client.PutAsync("key", "kept")).Outcome);
+        await Task.WhenAll(group.Hosts.Select(static host => host.TerminateAsync()));
 
         // The log names the old addresses, where nobody is any more.
-        var ports = HostCluster.FreePorts(3);
-        var servers = string.Join(", ", cluster.Hosts.Select(
+        var ports = HostGroup.FreePorts(3);
+        var servers = string.Join(", ", group.Hosts.Select(
             (host, index) => $$"""{ id = {{host.Id}}, address = "akka.tcp://raft@127.0.0.1:{{ports[index]}}" }"""));
         for (var i = 0; i < ports.Length; i++)
         {
-            var host = cluster.Hosts[i];
-            host.Reconfigure(HostCluster.Configuration(i + 1, $"[{servers}]", host.Options.Http.ToString().TrimEnd('/')));
+            var host = group.Hosts[i];
+            host.Reconfigure(HostGroup.Configuration(i + 1, $"[{servers}]", host.Options.Http.ToString().TrimEnd('/')));
             host.Start();
         }
 
-        await cluster.LeaderAsync();
-        Assert.Equal("kept", (await cluster.Hosts[1].Client.GetAsync("key")).Text);
-        await cluster.EventuallyAsync(async () =>
+        await group.LeaderAsync();
+        Assert.Equal("kept", (await group.Hosts[1].Client.GetAsync("key")).Text);
+        await group.EventuallyAsync(async () =>
         {
-            var members = await cluster.Hosts[0].Client.AdministerAsync(HttpMethod.Get, "/members");
+            var members = await group.Hosts[0].Client.AdministerAsync(HttpMethod.Get, "/members");
             Assert.All(ports, port => Assert.Contains($":{port}", members.Text, StringComparison.Ordinal));
         });
     }

@@ -13,10 +13,10 @@ public sealed class PassedOnTests(ITestOutputHelper output)
     [Fact]
     public async Task Who_passed_a_write_on_to_a_leader_that_died_does_it_again_or_says_that_nobody_knows()
     {
-        using var cluster = new HostCluster(output);
-        await cluster.StartAsync();
-        var leader = await cluster.LeaderAsync();
-        var follower = cluster.Hosts.First(host => host != leader).Client;
+        using var group = new HostGroup(output);
+        await group.StartAsync();
+        var leader = await group.LeaderAsync();
+        var follower = group.Hosts.First(host => host != leader).Client;
         using var begun = JsonDocument.Parse((await follower.AdministerAsync(HttpMethod.Post, "/sessions")).Text);
         var session = begun.RootElement.GetProperty("session").GetInt64();
 
@@ -32,7 +32,7 @@ public sealed class PassedOnTests(ITestOutputHelper output)
         leader.Kill();
 
         var (unknown, done) = (await plain, await repeatable);
-        cluster.Log($"answered after {clock.Elapsed}: {unknown}, {done}");
+        group.Log($"answered after {clock.Elapsed}: {unknown}, {done}");
 
         // When the time of a request is over (host.request-timeout), the answer has other words.
         Assert.Equal((504, Known.Unknown), (unknown.Status, unknown.Outcome));

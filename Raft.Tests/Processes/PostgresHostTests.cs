@@ -19,32 +19,32 @@ public sealed class PostgresHostTests(ITestOutputHelper output)
     {
         // A server of the test's own, for it is stopped.
         using var postgres = new PostgresFixture(mayBeGiven: false);
-        using var cluster = new HostCluster(output, options => options with
+        using var group = new HostGroup(output, options => options with
         {
             Files = [RepositoryFile("hocon/postgres.conf")],
             Configuration = options.Configuration + $$"""
                 raft.storage { provider = postgres, connection-string = "{{postgres.ConnectionString}}" }
                 """,
         });
-        await cluster.StartAsync();
-        await using var load = new WriteLoad(cluster.Hosts);
-        await load.ProgressAsync(cluster);
+        await group.StartAsync();
+        await using var load = new WriteLoad(group.Hosts);
+        await load.ProgressAsync(group);
 
-        var killed = await cluster.LeaderAsync();
+        var killed = await group.LeaderAsync();
         killed.Kill();
-        await load.ProgressAsync(cluster);
+        await load.ProgressAsync(group);
         killed.Start();
-        await SameEverywhereAsync(cluster, load);
-        var processes = cluster.Hosts.Select(static host => host.ProcessId).ToArray();
+        await SameEverywhereAsync(group, load);
+        var processes = group.Hosts.Select(static host => host.ProcessId).ToArray();
 
         // The journal hangs: nobody can commit, and nobody says that he has.
         var server = Family(postgres.ServerProcessId());
         server.ForEach(static process => Spawner.Send(process, Signal.Stop));
         try
         {
-            await cluster.EventuallyAsync(async () =>
+            await group.EventuallyAsync(async () =>
                 Assert.DoesNotContain(
-                    await Task.WhenAll(cluster.Hosts.Select(static host => host.Client.StatusAsync())),
+                    await Task.WhenAll(group.Hosts.Select(static host => host.Client.StatusAsync())),
                     static view => view?.Role == "leader"));
         }
         finally
@@ -52,15 +52,15 @@ public sealed class PostgresHostTests(ITestOutputHelper output)
             server.ForEach(static process => Spawner.Send(process, Signal.Continue));
         }
 
-        await SameEverywhereAsync(cluster, load);
-        cluster.Log($"after the hang: {load}");
+        await SameEverywhereAsync(group, load);
+        group.Log($"after the hang: {load}");
 
         // The journal fails.
         postgres.Stop();
         try
         {
-            await cluster.EventuallyAsync(async () => Assert.All(
-                await Task.WhenAll(cluster.Hosts.Select(static host => host.Client.ReadyAsync())), static ready =>
+            await group.EventuallyAsync(async () => Assert.All(
+                await Task.WhenAll(group.Hosts.Select(static host => host.Client.ReadyAsync())), static ready =>
                     Assert.NotEqual(200, ready.Status)));
         }
         finally
@@ -69,20 +69,20 @@ public sealed class PostgresHostTests(ITestOutputHelper output)
             NpgsqlConnection.ClearAllPools();
         }
 
-        await SameEverywhereAsync(cluster, load);
-        cluster.Log($"after the stop: {load}");
-        Assert.Equal(processes, cluster.Hosts.Select(static host => host.ProcessId));
-        Assert.All(cluster.Hosts, static host => Assert.False(host.HasExited));
+        await SameEverywhereAsync(group, load);
+        group.Log($"after the stop: {load}");
+        Assert.Equal(processes, group.Hosts.Select(static host => host.ProcessId));
+        Assert.All(group.Hosts, static host => Assert.False(host.HasExited));
     }
 
-    private static async Task SameEverywhereAsync(HostCluster cluster, WriteLoad load)
+    private static async Task SameEverywhereAsync(HostGroup group, WriteLoad load)
     {
-        var healed = await cluster.EventuallyAsync(() => cluster.LeaderAsync());
-        cluster.Log($"a leader after {healed}");
-        await load.ProgressAsync(cluster);
+        var healed = await group.EventuallyAsync(() => group.LeaderAsync());
+        group.Log($"a leader after {healed}");
+        await load.ProgressAsync(group);
         await load.HoldAsync();
-        load.Check(await cluster.ConvergedAsync(load.LastIndex));
-        await load.CheckListsAsync(cluster);
+        load.Check(await group.ConvergedAsync(load.LastIndex));
+        await load.CheckListsAsync(group);
         load.Resume();
     }
 

@@ -22,7 +22,7 @@ public sealed class RaftControlTests(ITestOutputHelper output) : IDisposable
     public async Task Each_command_does_what_it_says_also_with_a_dead_server()
     {
         await InstallAsync();
-        using var cluster = new HostCluster(output, static options => options with
+        using var group = new HostGroup(output, static options => options with
         {
             Configuration = options.Configuration + """
                 raft.groups {
@@ -33,9 +33,9 @@ public sealed class RaftControlTests(ITestOutputHelper output) : IDisposable
 
                 """,
         });
-        await cluster.StartAsync();
-        var leader = await cluster.LeaderAsync();
-        var others = cluster.Hosts.Where(host => host != leader).ToArray();
+        await group.StartAsync();
+        var leader = await group.LeaderAsync();
+        var others = group.Hosts.Where(host => host != leader).ToArray();
 
         // The first server of the list is dead from the second half on.
         _urls = string.Join(' ', others.Append(leader).Select(static host => host.Options.Http));
@@ -49,7 +49,7 @@ public sealed class RaftControlTests(ITestOutputHelper output) : IDisposable
         await DoneAsync("\"index\"", "snapshot", "take");
 
         others[0].Kill();
-        await cluster.LeaderAsync(others[1], leader);
+        await group.LeaderAsync(others[1], leader);
         using (var status = JsonDocument.Parse(await DoneAsync("members", "status", "--json")))
         {
             Assert.Equal(3, status.RootElement.GetProperty("members").GetArrayLength());

@@ -100,7 +100,7 @@ internal sealed class RecordedRelease(string folder, ITestOutputHelper output)
         await HoldsAsync(group, first, inSnapshot.Keys);
     }
 
-    private static async Task<Round> WriteAsync(HostCluster group, string name)
+    private static async Task<Round> WriteAsync(HostGroup group, string name)
     {
         var host = group.Hosts[0];
         var held = await EventuallyAsync(group, host, HttpMethod.Post, $"/locks/{name}?owner={name}&ttl-ms=600000");
@@ -116,7 +116,7 @@ internal sealed class RecordedRelease(string folder, ITestOutputHelper output)
         return new Round(keys, session, index, name, held.GetProperty("token").GetInt64());
     }
 
-    private static async Task<long> PutAsync(HostCluster group, string key, (long, long)? session = null)
+    private static async Task<long> PutAsync(HostGroup group, string key, (long, long)? session = null)
     {
         var index = 0L;
         await group.EventuallyAsync(async () =>
@@ -128,7 +128,7 @@ internal sealed class RecordedRelease(string folder, ITestOutputHelper output)
         return index;
     }
 
-    private static Task<TimeSpan> HoldsAsync(HostCluster group, HostProcess host, string[] keys) =>
+    private static Task<TimeSpan> HoldsAsync(HostGroup group, HostProcess host, string[] keys) =>
         group.EventuallyAsync(async () =>
         {
             foreach (var key in keys)
@@ -139,7 +139,7 @@ internal sealed class RecordedRelease(string folder, ITestOutputHelper output)
             Assert.Equal(keys, (await host.Client.ListAsync("key-")).Keys.Keys);
         });
 
-    private static async Task<JsonElement> EventuallyAsync(HostCluster group, HostProcess host, HttpMethod method, string target)
+    private static async Task<JsonElement> EventuallyAsync(HostGroup group, HostProcess host, HttpMethod method, string target)
     {
         JsonElement body = default;
         await group.EventuallyAsync(async () =>
@@ -158,7 +158,7 @@ internal sealed class RecordedRelease(string folder, ITestOutputHelper output)
     }
 
     /// <summary>n2 keeps its data in SQLite, the others in files. The journals name these addresses, so they stay.</summary>
-    private HostCluster Group() => new(output, static number => $"127.31.89.{number}", static options => options with
+    private HostGroup Group() => new(output, static number => $"127.31.89.{number}", static options => options with
     {
         Files = [Path.Combine(RepositoryFiles.Root, "hocon", "locks.conf")],
     });

@@ -27,7 +27,7 @@ public sealed class ResolverLeaseTests(ITestOutputHelper output)
     {
         using var directory = new TemporaryDirectory();
         // The member with the lowest address leads, and takes the lease.
-        int[] ports = [.. HostCluster.FreePorts(Size + 1).Order()];
+        int[] ports = [.. HostGroup.FreePorts(Size + 1).Order()];
         var address = $"akka.tcp://raft@127.0.0.1:{ports[Size]}";
         using var group = BuildGroup(address, directory["group"]);
         await group.StartAsync();

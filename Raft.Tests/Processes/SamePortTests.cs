@@ -19,7 +19,7 @@ public sealed class SamePortTests(ITestOutputHelper output)
     public async Task Of_two_that_start_at_the_same_moment_one_serves_and_the_other_says_which_port_is_taken(bool hasOwnSystem)
     {
         using var directory = new TemporaryDirectory();
-        var ports = HostCluster.FreePorts(3);
+        var ports = HostGroup.FreePorts(3);
         HostProcess[] processes =
         [
             .. Enumerable.Range(0, 2).Select(number => new HostProcess(InvoiceApplication.Options(

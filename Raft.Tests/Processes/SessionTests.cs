@@ -25,14 +25,14 @@ public sealed class SessionTests(ITestOutputHelper output)
     {
         var random = new Random(TestSeed.Value);
         using var network = new NamespaceNetwork();
-        using var cluster = new HostCluster(output, network, Configuration);
-        await cluster.StartAsync();
-        await using var load = new CounterLoad(cluster.Hosts, Clients);
+        using var group = new HostGroup(output, network, Configuration);
+        await group.StartAsync();
+        await using var load = new CounterLoad(group.Hosts, Clients);
         var clock = Stopwatch.StartNew();
         for (var round = 0; clock.Elapsed < Duration; round++)
         {
             await Task.Delay(random.Next(1000, 3000));
-            var leader = await cluster.LeaderAsync();
+            var leader = await group.LeaderAsync();
             if (round % 2 == 0)
             {
                 leader.Kill();
@@ -41,20 +41,20 @@ public sealed class SessionTests(ITestOutputHelper output)
             }
             else
             {
-                network.Cut(Number(random.Next(2) == 0 ? leader : cluster.Hosts[random.Next(3)]));
+                network.Cut(Number(random.Next(2) == 0 ? leader : group.Hosts[random.Next(3)]));
                 await Task.Delay(random.Next(1, 5) * 1000);
                 network.Heal();
             }
         }
 
-        await cluster.LeaderAsync();
+        await group.LeaderAsync();
         await load.FinishAsync();
-        cluster.Log($"{load.Increments} increments, {load.Copies} copies sent again");
+        group.Log($"{load.Increments} increments, {load.Copies} copies sent again");
         Assert.True(load.Copies > 0, "nothing was ever sent again");
         Assert.True(load.Increments > Clients);
-        foreach (var host in cluster.Hosts)
+        foreach (var host in group.Hosts)
         {
-            await cluster.EventuallyAsync(async () => Assert.Equal(load.Increments, await CounterLoad.SumAsync(host)));
+            await group.EventuallyAsync(async () => Assert.Equal(load.Increments, await CounterLoad.SumAsync(host)));
         }
     }
 

@@ -23,11 +23,11 @@ public sealed class SlowStrangersTests(ITestOutputHelper output)
     [Fact]
     public async Task Ten_thousand_slow_connections_cost_neither_an_election_nor_memory()
     {
-        using var cluster = new HostCluster(output);
-        await cluster.StartAsync();
-        await using var load = new WriteLoad(cluster.Hosts, writers: 1, listers: 0);
-        await load.ProgressAsync(cluster);
-        var leader = await cluster.LeaderAsync();
+        using var group = new HostGroup(output);
+        await group.StartAsync();
+        await using var load = new WriteLoad(group.Hosts, writers: 1, listers: 0);
+        await load.ProgressAsync(group);
+        var leader = await group.LeaderAsync();
         var term = (await leader.Client.StatusAsync())!.Term;
         load.ForgetGaps();
         var strangers = new List<Stranger>();
@@ -35,22 +35,22 @@ public sealed class SlowStrangersTests(ITestOutputHelper output)
         {
             for (var number = 0; number < Strangers; number++)
             {
-                strangers.Add(await Stranger.ConnectAsync(cluster.AddressOf(leader).Port!.Value, (Manner)(number % 4)));
+                strangers.Add(await Stranger.ConnectAsync(group.AddressOf(leader).Port!.Value, (Manner)(number % 4)));
             }
 
-            cluster.Log($"{Strangers} have connected");
+            group.Log($"{Strangers} have connected");
             for (var clock = Stopwatch.StartNew(); clock.Elapsed < Siege; await Task.Delay(TimeSpan.FromSeconds(1)))
             {
                 strangers.ForEach(static stranger => stranger.Trickle());
             }
 
-            await load.ProgressAsync(cluster);
-            Assert.Same(leader, await cluster.LeaderAsync());
+            await load.ProgressAsync(group);
+            Assert.Same(leader, await group.LeaderAsync());
             Assert.All(
-                await Task.WhenAll(cluster.Hosts.Select(static host => host.Client.StatusAsync())),
+                await Task.WhenAll(group.Hosts.Select(static host => host.Client.StatusAsync())),
                 view => Assert.Equal(term, view!.Term));
             using var process = Process.GetProcessById(leader.ProcessId);
-            cluster.Log(
+            group.Log(
                 $"{process.PeakWorkingSet64 / MiB} MiB at most, {process.Threads.Count} threads, {leader.Output.Length} "
                 + $"characters of log; no write for at most {load.LongestGap().TotalMilliseconds:F0} ms; {load}");
             Assert.InRange(process.PeakWorkingSet64, MiB, MaxMemory);

@@ -11,7 +11,7 @@ public sealed class SnapshotFileTests(ITestOutputHelper output)
     [Fact]
     public async Task A_group_that_is_lost_comes_back_from_its_file_through_a_follower_of_a_new_one_whose_leader_is_killed_then()
     {
-        using var old = new HostCluster(output);
+        using var old = new HostGroup(output);
         await old.StartAsync();
         var value = new string('x', 50_000);
         for (var i = 0; i < 20; i++)
@@ -29,12 +29,12 @@ public sealed class SnapshotFileTests(ITestOutputHelper output)
                 host.Kill();
             }
 
-            using var cluster = new HostCluster(output);
-            await cluster.StartAsync();
+            using var group = new HostGroup(output);
+            await group.StartAsync();
             Assert.Equal(
-                Known.Done, (await cluster.Hosts[0].Client.PutAsync("new", "goes with the state of the new group")).Outcome);
-            var leader = await cluster.LeaderAsync();
-            var follower = cluster.Hosts.First(host => host != leader);
+                Known.Done, (await group.Hosts[0].Client.PutAsync("new", "goes with the state of the new group")).Outcome);
+            var leader = await group.LeaderAsync();
+            var follower = group.Hosts.First(host => host != leader);
 
             // The new group has the old one's name and is another: that must be said.
             var refused = follower.Run("snapshot", "import", file, "--yes", "--url", follower.Options.Http.ToString());
@@ -47,10 +47,10 @@ public sealed class SnapshotFileTests(ITestOutputHelper output)
             Assert.True(imported.ExitCode == 0, imported.Text);
             leader.Kill();
             leader.Start();
-            var last = await WriteAsync(cluster);
-            var listing = await cluster.ConvergedAsync(last.Index);
+            var last = await WriteAsync(group);
+            var listing = await group.ConvergedAsync(last.Index);
             Assert.Equal([.. Enumerable.Range(0, 20).Select(static i => $"k{i:D2}"), "last"], listing.Keys.Keys);
-            Assert.Equal($"7 {value}", (await cluster.Hosts[0].Client.GetAsync("k07")).Text);
+            Assert.Equal($"7 {value}", (await group.Hosts[0].Client.GetAsync("k07")).Text);
         }
         finally
         {
@@ -58,12 +58,12 @@ public sealed class SnapshotFileTests(ITestOutputHelper output)
         }
     }
 
-    private static async Task<HostAnswer> WriteAsync(HostCluster cluster)
+    private static async Task<HostAnswer> WriteAsync(HostGroup group)
     {
         HostAnswer? answer = null;
-        await cluster.EventuallyAsync(async () =>
+        await group.EventuallyAsync(async () =>
         {
-            answer = await (await cluster.LeaderAsync()).Client.PutAsync("last", "1");
+            answer = await (await group.LeaderAsync()).Client.PutAsync("last", "1");
             Assert.Equal(Known.Done, answer.Outcome);
         });
         return answer!;

@@ -36,10 +36,10 @@ public sealed class StartTests(ITestOutputHelper output)
     [MemberData(nameof(Mistakes))]
     public async Task A_mistake_in_the_configuration_is_one_line(string mistake, string named)
     {
-        using var cluster = new HostCluster(
+        using var group = new HostGroup(
             output, options => options with { Configuration = options.Configuration + mistake }, size: 1);
-        await AssertRefusesAsync(cluster.Hosts[0], named);
-        Assert.DoesNotContain("secret", cluster.Hosts[0].Error, StringComparison.Ordinal);
+        await AssertRefusesAsync(group.Hosts[0], named);
+        Assert.DoesNotContain("secret", group.Hosts[0].Error, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -56,7 +56,7 @@ public sealed class StartTests(ITestOutputHelper output)
     public async Task A_certificate_that_cannot_be_used_is_one_line(string path, string password, string named)
     {
         using var authority = new Certificates("the group's authority");
-        using var cluster = new HostCluster(
+        using var group = new HostGroup(
             output,
             options => options with
             {
@@ -66,9 +66,9 @@ public sealed class StartTests(ITestOutputHelper output)
             },
             size: 1,
             scheme: "akka.ssl.tcp");
-        Directory.CreateDirectory(cluster.Hosts[0].Options.Directory);
-        authority.WriteServer(Path.Combine(cluster.Hosts[0].Options.Directory, "n1.pfx"));
-        await AssertRefusesAsync(cluster.Hosts[0], named);
+        Directory.CreateDirectory(group.Hosts[0].Options.Directory);
+        authority.WriteServer(Path.Combine(group.Hosts[0].Options.Directory, "n1.pfx"));
+        await AssertRefusesAsync(group.Hosts[0], named);
     }
 
     [Theory]
@@ -86,7 +86,7 @@ public sealed class StartTests(ITestOutputHelper output)
     public async Task A_host_that_would_listen_beyond_its_machine_without_protection_does_not_start_unless_that_is_said(
         string setting, string word, string place, string wanted)
     {
-        using var cluster = new HostCluster(
+        using var group = new HostGroup(
             output,
             options => options with
             {
@@ -94,7 +94,7 @@ public sealed class StartTests(ITestOutputHelper output)
                 Environment = options.Environment.Add("RAFT_INSECURE", word),
             },
             size: 1);
-        var host = cluster.Hosts[0];
+        var host = group.Hosts[0];
         await AssertRefusesAsync(host, place);
         Assert.Contains(wanted, host.Error, StringComparison.Ordinal);
         Assert.Contains("everyone who reaches it can read and change all data", host.Error, StringComparison.Ordinal);
@@ -102,7 +102,7 @@ public sealed class StartTests(ITestOutputHelper output)
         host.Reconfigure(host.Options.Configuration + "\n" + wanted);
         host.Configure(host.Options.Environment.Remove("RAFT_INSECURE"));
         host.Start();
-        await cluster.LeaderAsync();
+        await group.LeaderAsync();
         var told = (host.Error + host.Output).Split('\n').Where(
             static line => line.Contains("INSECURE", StringComparison.Ordinal) && !line.Contains(
                 "RAFT_INSECURE=", StringComparison.Ordinal));
@@ -112,18 +112,18 @@ public sealed class StartTests(ITestOutputHelper output)
     [Fact]
     public async Task A_port_in_use_is_one_line()
     {
-        using var cluster = new HostCluster(output, size: 1);
-        using var listener = new TcpListener(IPAddress.Loopback, cluster.Hosts[0].Options.Http.Port);
+        using var group = new HostGroup(output, size: 1);
+        using var listener = new TcpListener(IPAddress.Loopback, group.Hosts[0].Options.Http.Port);
         listener.Start();
-        await AssertRefusesAsync(cluster.Hosts[0], $"port {cluster.Hosts[0].Options.Http.Port}");
+        await AssertRefusesAsync(group.Hosts[0], $"port {group.Hosts[0].Options.Http.Port}");
     }
 
     [Fact]
     public async Task A_second_process_on_the_same_directory_is_refused_and_the_first_goes_on()
     {
-        using var first = new HostCluster(output, size: 1);
+        using var first = new HostGroup(output, size: 1);
         await first.StartAsync();
-        using var second = new HostCluster(
+        using var second = new HostGroup(
             output,
             options => options with
             {
@@ -142,7 +142,7 @@ public sealed class StartTests(ITestOutputHelper output)
         {
             Configuration = options.Configuration + $"raft.storage.directory = \"{directory.Path}\"",
         };
-        using (var first = new HostCluster(output, Shared, size: 1))
+        using (var first = new HostGroup(output, Shared, size: 1))
         {
             await first.StartAsync();
             Assert.Equal(Known.Done, (await first.Hosts[0].Client.PutAsync("a", "b")).Outcome);
@@ -157,8 +157,8 @@ public sealed class StartTests(ITestOutputHelper output)
     [Fact]
     public async Task The_development_cluster_says_what_it_does_before_it_can_be_used_and_then_what_to_try()
     {
-        var ports = HostCluster.FreePorts(6);
-        using var cluster = new HostCluster(
+        var ports = HostGroup.FreePorts(6);
+        using var group = new HostGroup(
             output,
             options => options with
             {
@@ -169,9 +169,9 @@ public sealed class StartTests(ITestOutputHelper output)
                 Http = new Uri($"http://127.0.0.1:{ports[3]}"),
             },
             size: 1);
-        var host = cluster.Hosts[0];
+        var host = group.Hosts[0];
         host.Start();
-        await cluster.EventuallyAsync(() =>
+        await group.EventuallyAsync(() =>
         {
             Assert.Contains("Ctrl-C stops it.", host.Output, StringComparison.Ordinal);
             return Task.CompletedTask;

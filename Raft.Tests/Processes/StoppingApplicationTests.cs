@@ -89,7 +89,7 @@ public sealed class StoppingApplicationTests(ITestOutputHelper output)
     public async Task A_process_without_a_host_ends_when_its_Main_waits_for_the_actor_system()
     {
         using var directory = new TemporaryDirectory();
-        var port = HostCluster.FreePorts(1)[0];
+        var port = HostGroup.FreePorts(1)[0];
         var runs = new TaskCompletionSource();
         using var process = new HostProcess(new HostOptions
         {
@@ -122,7 +122,7 @@ public sealed class StoppingApplicationTests(ITestOutputHelper output)
 
     private static ImmutableArray<HostProcess> Start(TemporaryDirectory directory, bool hasOwnSystem)
     {
-        var ports = HostCluster.FreePorts(2 * Size);
+        var ports = HostGroup.FreePorts(2 * Size);
         ImmutableArray<HostProcess> processes =
         [
             .. Enumerable.Range(0, Size).Select(number => new HostProcess(InvoiceApplication.Options(

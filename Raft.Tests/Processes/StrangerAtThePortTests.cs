@@ -29,16 +29,16 @@ public sealed class StrangerAtThePortTests(ITestOutputHelper output)
     {
         using var directory = new TemporaryDirectory();
         using var authority = new Certificates("the group's authority");
-        using var cluster = NewCluster(directory, authority, tls, size: 3);
-        await cluster.StartAsync();
-        var leader = await cluster.LeaderAsync();
+        using var group = NewGroup(directory, authority, tls, size: 3);
+        await group.StartAsync();
+        var leader = await group.LeaderAsync();
         for (var watch = Stopwatch.StartNew(); watch.Elapsed < TimeSpan.FromSeconds(4);)
         {
             Assert.Equal(Known.Done, (await leader.Client.PutAsync("key", "value")).Outcome);
         }
 
         // Hosts that start at different moments miss one another at first.
-        foreach (var host in cluster.Hosts)
+        foreach (var host in group.Hosts)
         {
             Assert.DoesNotContain(
                 host.Output.Split('\n'),
@@ -55,33 +55,33 @@ public sealed class StrangerAtThePortTests(ITestOutputHelper output)
     {
         using var directory = new TemporaryDirectory();
         using var authority = new Certificates("the group's authority");
-        using var cluster = NewCluster(directory, authority, tls, size: 3);
-        await cluster.StartAsync();
-        var leader = await cluster.LeaderAsync();
-        foreach (var host in cluster.Hosts)
+        using var group = NewGroup(directory, authority, tls, size: 3);
+        await group.StartAsync();
+        var leader = await group.LeaderAsync();
+        foreach (var host in group.Hosts)
         {
             await using var connection = await RawConnection.OpenAsync(
-                cluster.AddressOf(host).Port!.Value, tls ? authority : null);
+                group.AddressOf(host).Port!.Value, tls ? authority : null);
             foreach (var from in new[] { "n1", "n2", "n3", "n4" })
             {
                 foreach (var term in new[] { long.MaxValue, long.MaxValue - 1, 1L << 60 })
                 {
                     var header = new PeerHeader(ProtocolVersion.Current, "kv", new ServerId(from), new ServerId(host.Id), term);
-                    await SendAsync(connection, cluster, host, new AppendEntries(header, 1, 0, 0, [], 0));
-                    await SendAsync(connection, cluster, host, new Heartbeat(header, 1));
-                    await SendAsync(connection, cluster, host, new RequestVote(header, 1 << 20, term, true));
-                    await SendAsync(connection, cluster, host, new RequestPreVote(header, 1 << 20, term));
+                    await SendAsync(connection, group, host, new AppendEntries(header, 1, 0, 0, [], 0));
+                    await SendAsync(connection, group, host, new Heartbeat(header, 1));
+                    await SendAsync(connection, group, host, new RequestVote(header, 1 << 20, term, true));
+                    await SendAsync(connection, group, host, new RequestPreVote(header, 1 << 20, term));
                 }
             }
         }
 
         // Another election and its leader: nobody has taken one of these terms for its own.
         leader.Kill();
-        await cluster.LeaderAsync([.. cluster.Hosts.Where(host => host != leader)]);
+        await group.LeaderAsync([.. group.Hosts.Where(host => host != leader)]);
         leader.Start();
-        await cluster.EventuallyAsync(
+        await group.EventuallyAsync(
             async () => Assert.Equal(Known.Done, (await leader.Client.PutAsync("after", "it")).Outcome));
-        foreach (var host in cluster.Hosts)
+        foreach (var host in group.Hosts)
         {
             Assert.InRange((await host.Client.StatusAsync())!.Term, 1, 1000);
         }
@@ -94,11 +94,11 @@ public sealed class StrangerAtThePortTests(ITestOutputHelper output)
     {
         using var directory = new TemporaryDirectory();
         using var authority = new Certificates("the group's authority");
-        using var cluster = NewCluster(directory, authority, tls, size: 1);
-        await cluster.StartAsync();
-        var host = await cluster.LeaderAsync();
-        var port = cluster.AddressOf(host).Port!.Value;
-        var path = cluster.Addresses[0] + "/user/raft-kv";
+        using var group = NewGroup(directory, authority, tls, size: 1);
+        await group.StartAsync();
+        var host = await group.LeaderAsync();
+        var port = group.AddressOf(host).Port!.Value;
+        var path = group.Addresses[0] + "/user/raft-kv";
         await using (var connection = await RawConnection.OpenAsync(port, tls ? authority : null))
         {
             var status = AkkaFrame.Payload(RaftMessageSerializer.FixedIdentifier, "q.s", [1]);
@@ -123,7 +123,7 @@ public sealed class StrangerAtThePortTests(ITestOutputHelper output)
             }
         }
 
-        await cluster.EventuallyAsync(async () => Assert.Equal(Known.Done, (await host.Client.PutAsync("after", "it")).Outcome));
+        await group.EventuallyAsync(async () => Assert.Equal(Known.Done, (await host.Client.PutAsync("after", "it")).Outcome));
         using var process = Process.GetProcessById(host.ProcessId);
         output.WriteLine($"{process.PeakWorkingSet64 / MiB} MiB at most, {host.Output.Length} characters of log");
         Assert.InRange(process.PeakWorkingSet64, MiB, 768L * MiB);
@@ -131,14 +131,14 @@ public sealed class StrangerAtThePortTests(ITestOutputHelper output)
         Assert.DoesNotContain('\u001b', host.Output);
     }
 
-    private static async Task SendAsync(RawConnection connection, HostCluster cluster, HostProcess host, object message)
+    private static async Task SendAsync(RawConnection connection, HostGroup group, HostProcess host, object message)
     {
         var payload = AkkaFrame.Payload(
             RaftMessageSerializer.FixedIdentifier, Serializer.Manifest(message), Serializer.ToBinary(message));
         await connection.SendAsync(
-            AkkaFrame.Message($"{cluster.AddressOf(host)}/user/raft-kv", "akka.tcp://stranger@127.0.0.1:1/user/x", payload));
+            AkkaFrame.Message($"{group.AddressOf(host)}/user/raft-kv", "akka.tcp://stranger@127.0.0.1:1/user/x", payload));
     }
 
-    private HostCluster NewCluster(TemporaryDirectory directory, Certificates authority, bool tls, int size) =>
-        tls ? HostCluster.WithTls(output, directory, authority, size) : new HostCluster(output, size: size);
+    private HostGroup NewGroup(TemporaryDirectory directory, Certificates authority, bool tls, int size) =>
+        tls ? HostGroup.WithTls(output, directory, authority, size) : new HostGroup(output, size: size);
 }

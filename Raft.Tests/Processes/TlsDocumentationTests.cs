@@ -16,7 +16,7 @@ public sealed class TlsDocumentationTests(ITestOutputHelper output)
     {
         using var directory = new TemporaryDirectory();
         await RunAsync(directory.Path, (await BlocksAsync())[0]);
-        using var cluster = new HostCluster(
+        using var group = new HostGroup(
             output,
             options => options with
             {
@@ -26,23 +26,23 @@ public sealed class TlsDocumentationTests(ITestOutputHelper output)
                     .Add("RAFT_TLS_AUTHORITY", directory["certificates/authority.pem"]),
             },
             scheme: "akka.ssl.tcp");
-        await cluster.StartAsync();
-        Assert.Equal(Known.Done, (await cluster.Hosts[0].Client.PutAsync("a", "b")).Outcome);
-        await cluster.ConvergedAsync();
+        await group.StartAsync();
+        Assert.Equal(Known.Done, (await group.Hosts[0].Client.PutAsync("a", "b")).Outcome);
+        await group.ConvergedAsync();
 
         await RunAsync(directory.Path, (await BlocksAsync())[1]);
-        await cluster.EventuallyAsync(() =>
+        await group.EventuallyAsync(() =>
         {
             Assert.All(
-                cluster.Hosts,
+                group.Hosts,
                 static host => Assert.Contains("has read the new certificate", host.Output, StringComparison.Ordinal));
             return Task.CompletedTask;
         });
-        cluster.Hosts[2].Kill();
-        cluster.Hosts[2].Start();
-        await cluster.LeaderAsync();
-        Assert.Equal(Known.Done, (await cluster.Hosts[0].Client.PutAsync("a", "c")).Outcome);
-        await cluster.ConvergedAsync();
+        group.Hosts[2].Kill();
+        group.Hosts[2].Start();
+        await group.LeaderAsync();
+        Assert.Equal(Known.Done, (await group.Hosts[0].Client.PutAsync("a", "c")).Outcome);
+        await group.ConvergedAsync();
     }
 
     [Fact]
@@ -60,7 +60,7 @@ public sealed class TlsDocumentationTests(ITestOutputHelper output)
                 .Replace("10.0.0.1", "127.0.0.1", StringComparison.Ordinal));
         }
 
-        using var cluster = new HostCluster(
+        using var group = new HostGroup(
             output,
             options => options with
             {
@@ -73,9 +73,9 @@ public sealed class TlsDocumentationTests(ITestOutputHelper output)
                     """,
             },
             scheme: "akka.ssl.tcp");
-        await cluster.StartAsync();
-        Assert.Equal(Known.Done, (await cluster.Hosts[0].Client.PutAsync("a", "b")).Outcome);
-        await cluster.ConvergedAsync();
+        await group.StartAsync();
+        Assert.Equal(Known.Done, (await group.Hosts[0].Client.PutAsync("a", "b")).Outcome);
+        await group.ConvergedAsync();
     }
 
     /// <summary>The commands of the section Certificates.</summary>

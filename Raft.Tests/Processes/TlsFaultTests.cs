@@ -26,22 +26,22 @@ public sealed class TlsFaultTests(ITestOutputHelper output)
     {
         using var directory = new TemporaryDirectory();
         using var authority = new Certificates("the group's authority");
-        using var cluster = NewCluster(directory, authority);
-        await cluster.StartAsync();
-        var leader = await cluster.LeaderAsync();
-        var follower = cluster.Hosts.First(host => host != leader);
-        var others = cluster.Hosts.Where(host => host != follower).ToArray();
+        using var group = NewGroup(directory, authority);
+        await group.StartAsync();
+        var leader = await group.LeaderAsync();
+        var follower = group.Hosts.First(host => host != leader);
+        var others = group.Hosts.Where(host => host != follower).ToArray();
 
         follower.Kill();
         authority.WriteServer(directory[follower.Id + ".pfx"], fault, NameOf(follower.Id));
         follower.Start();
-        await SaidByAsync(cluster, leader, reason);
+        await SaidByAsync(group, leader, reason);
         if (fault != CertificateFault.WrongName)
         {
             // It connects, too, once it hears no leader, and is told where to look. (Whoever accepts a connection checks no
             // name.)
-            await SaidByAsync(cluster, follower, "it may not accept this server's certificate; its log says why");
-            await cluster.EventuallyAsync(() =>
+            await SaidByAsync(group, follower, "it may not accept this server's certificate; its log says why");
+            await group.EventuallyAsync(() =>
             {
                 Assert.Matches(
                     $"refused a connection from 127.0.0.1: its certificate .*{reason}",
@@ -50,10 +50,10 @@ public sealed class TlsFaultTests(ITestOutputHelper output)
             });
         }
 
-        await GoesOnAsync(cluster, others);
+        await GoesOnAsync(group, others);
         Assert.False(follower.HasExited);
         HostProcess? caller = null;
-        await cluster.EventuallyAsync(() =>
+        await group.EventuallyAsync(() =>
         {
             caller = others.FirstOrDefault(static host => host.Output.Contains("no TLS with", StringComparison.Ordinal));
             Assert.NotNull(caller);
@@ -62,15 +62,15 @@ public sealed class TlsFaultTests(ITestOutputHelper output)
 
         // No process is started anew for this.
         authority.WriteServer(directory[follower.Id + ".pfx"], CertificateFault.None, NameOf(follower.Id));
-        await cluster.LeaderAsync();
+        await group.LeaderAsync();
         Assert.Equal(Known.Done, (await leader.Client.PutAsync("after", "mending")).Outcome);
-        await cluster.ConvergedAsync();
+        await group.ConvergedAsync();
         Assert.Contains("has read the new certificate", follower.Output, StringComparison.Ordinal);
 
         // Who leads calls all of them. On a busy machine that may be another one by now than who called in vain.
-        await cluster.EventuallyAsync(async () =>
+        await group.EventuallyAsync(async () =>
         {
-            if (await cluster.LeaderAsync() != caller)
+            if (await group.LeaderAsync() != caller)
             {
                 await caller!.Client.AdministerAsync(HttpMethod.Post, $"/leader?to={caller!.Id}");
             }
@@ -88,21 +88,21 @@ public sealed class TlsFaultTests(ITestOutputHelper output)
     {
         using var directory = new TemporaryDirectory();
         using var authority = new Certificates("the group's authority");
-        using var cluster = NewCluster(directory, authority, "akka.remote.dot-netty.tcp.connection-timeout = 1s\n");
-        await cluster.StartAsync();
-        var leader = await cluster.LeaderAsync();
-        var follower = cluster.Hosts.First(host => host != leader);
-        var others = cluster.Hosts.Where(host => host != follower).ToArray();
+        using var group = NewGroup(directory, authority, "akka.remote.dot-netty.tcp.connection-timeout = 1s\n");
+        await group.StartAsync();
+        var leader = await group.LeaderAsync();
+        var follower = group.Hosts.First(host => host != leader);
+        var others = group.Hosts.Where(host => host != follower).ToArray();
         follower.Kill();
-        await using (new Impostor(cluster.AddressOf(follower).Port!.Value, behaviour))
+        await using (new Impostor(group.AddressOf(follower).Port!.Value, behaviour))
         {
-            await SaidByAsync(cluster, leader, reason);
-            await GoesOnAsync(cluster, others);
+            await SaidByAsync(group, leader, reason);
+            await GoesOnAsync(group, others);
         }
 
         follower.Start();
-        await cluster.LeaderAsync();
-        await cluster.ConvergedAsync();
+        await group.LeaderAsync();
+        await group.ConvergedAsync();
     }
 
     [Fact]
@@ -110,28 +110,28 @@ public sealed class TlsFaultTests(ITestOutputHelper output)
     {
         using var directory = new TemporaryDirectory();
         using var authority = new Certificates("the group's authority");
-        using var cluster = NewCluster(directory, authority);
-        await using (new Impostor(cluster.AddressOf(cluster.Hosts[1]).Port!.Value, "http"))
+        using var group = NewGroup(directory, authority);
+        await using (new Impostor(group.AddressOf(group.Hosts[1]).Port!.Value, "http"))
         {
-            cluster.Hosts[0].Start();
-            await SaidByAsync(cluster, cluster.Hosts[0], "does not speak TLS");
+            group.Hosts[0].Start();
+            await SaidByAsync(group, group.Hosts[0], "does not speak TLS");
             await Task.Delay(TimeSpan.FromSeconds(2));
-            Assert.Equal(200, (await cluster.Hosts[0].Client.AskAsync("/health/live")).Status);
+            Assert.Equal(200, (await group.Hosts[0].Client.AskAsync("/health/live")).Status);
         }
 
-        cluster.Hosts[1].Start();
-        cluster.Hosts[2].Start();
-        await cluster.LeaderAsync();
+        group.Hosts[1].Start();
+        group.Hosts[2].Start();
+        await group.LeaderAsync();
     }
 
     [Fact]
     public async Task A_host_whose_actor_system_ends_while_it_waits_for_a_leader_ends_and_says_why()
     {
-        using var cluster = new HostCluster(output, options => options with
+        using var group = new HostGroup(output, options => options with
         {
             Configuration = options.Configuration + """
                 akka {
-                  actor.provider = cluster
+                  actor.provider = group
                   cluster {
                     seed-nodes = ["akka.tcp://raft@127.0.0.1:1"]
                     shutdown-after-unsuccessful-join-seed-nodes = 2s
@@ -140,18 +140,18 @@ public sealed class TlsFaultTests(ITestOutputHelper output)
                 }
                 """,
         });
-        cluster.Hosts[0].Start();
-        Assert.NotEqual(0, await cluster.Hosts[0].ExitAsync());
+        group.Hosts[0].Start();
+        Assert.NotEqual(0, await group.Hosts[0].ExitAsync());
         Assert.Contains(
             "n1: the actor system has shut itself down, because of ClusterJoinUnsuccessfulReason",
-            cluster.Hosts[0].Error,
+            group.Hosts[0].Error,
             StringComparison.Ordinal);
     }
 
-    private HostCluster NewCluster(TemporaryDirectory directory, Certificates authority, string configuration = "")
+    private HostGroup NewGroup(TemporaryDirectory directory, Certificates authority, string configuration = "")
     {
         var trusted = authority.WriteAuthority(directory["authority.pem"]);
-        return new HostCluster(
+        return new HostGroup(
             output,
             options => options with
             {
@@ -173,7 +173,7 @@ public sealed class TlsFaultTests(ITestOutputHelper output)
     private static string NameOf(string id) => $"raft://kv/server/{id}";
 
     // Followers have nothing to say to one another: it is the leader that connects.
-    private static Task<TimeSpan> SaidByAsync(HostCluster cluster, HostProcess host, string text) => cluster.EventuallyAsync(() =>
+    private static Task<TimeSpan> SaidByAsync(HostGroup group, HostProcess host, string text) => group.EventuallyAsync(() =>
     {
         Assert.False(host.HasExited, $"{host.Id} has ended");
         Assert.Contains(text, host.Output, StringComparison.Ordinal);
@@ -183,13 +183,13 @@ public sealed class TlsFaultTests(ITestOutputHelper output)
     /// <summary>
     /// The group of the others takes writes for a while in which each of them tries the faulty one several times.
     /// </summary>
-    private static async Task GoesOnAsync(HostCluster cluster, HostProcess[] others)
+    private static async Task GoesOnAsync(HostGroup group, HostProcess[] others)
     {
         for (var write = 0; write < 10; write++)
         {
             await Task.Delay(200);
             Assert.All(others, static host => Assert.False(host.HasExited));
-            var leader = await cluster.LeaderAsync(others);
+            var leader = await group.LeaderAsync(others);
             Assert.Equal(Known.Done, (await leader.Client.PutAsync("meanwhile", $"{write}")).Outcome);
         }
     }

@@ -27,7 +27,7 @@ public sealed class TlsTests(ITestOutputHelper output)
         using var authority = new Certificates("the group's authority");
         using var stranger = new Certificates("another authority");
         var trusted = authority.WriteAuthority(directory["authority.pem"]);
-        using var cluster = new HostCluster(
+        using var group = new HostGroup(
             output,
             options => options with
             {
@@ -37,35 +37,35 @@ public sealed class TlsTests(ITestOutputHelper output)
                 Environment = options.Environment.Add("SSL_CERT_FILE", trusted),
             },
             scheme: "akka.ssl.tcp");
-        await cluster.StartAsync();
-        Assert.Matches("\"certificateDaysLeft\": [0-9]", (await cluster["n1"].Client.AskAsync("/health")).Text);
-        await using var load = new WriteLoad(cluster.Hosts);
-        await load.ProgressAsync(cluster);
-        (await cluster.LeaderAsync()).Kill();
-        await load.ProgressAsync(cluster);
-        cluster.Hosts.Single(static host => host.HasExited).Start();
-        await cluster.LeaderAsync();
+        await group.StartAsync();
+        Assert.Matches("\"certificateDaysLeft\": [0-9]", (await group["n1"].Client.AskAsync("/health")).Text);
+        await using var load = new WriteLoad(group.Hosts);
+        await load.ProgressAsync(group);
+        (await group.LeaderAsync()).Kill();
+        await load.ProgressAsync(group);
+        group.Hosts.Single(static host => host.HasExited).Start();
+        await group.LeaderAsync();
         await load.HoldAsync();
-        load.Check(await cluster.ConvergedAsync(load.LastIndex));
+        load.Check(await group.ConvergedAsync(load.LastIndex));
 
         // Each of these would depose the leader, if it arrived.
-        var term = (await cluster.Hosts[0].Client.StatusAsync())!.Term;
-        await CampaignAsync(cluster, TimeSpan.FromSeconds(3), "akka.tcp", string.Empty);
+        var term = (await group.Hosts[0].Client.StatusAsync())!.Term;
+        await CampaignAsync(group, TimeSpan.FromSeconds(3), "akka.tcp", string.Empty);
         await CampaignAsync(
-            cluster, TimeSpan.FromSeconds(3), "akka.ssl.tcp", Tls + Certificate(stranger.WriteServer(directory["stranger.pfx"])));
-        foreach (var host in cluster.Hosts)
+            group, TimeSpan.FromSeconds(3), "akka.ssl.tcp", Tls + Certificate(stranger.WriteServer(directory["stranger.pfx"])));
+        foreach (var host in group.Hosts)
         {
             Assert.Equal(term, (await host.Client.StatusAsync())!.Term);
         }
 
         load.Resume();
-        await load.ProgressAsync(cluster);
+        await load.ProgressAsync(group);
 
         // And so does the very same from somebody who has a certificate.
         await CampaignAsync(
-            cluster, TimeSpan.FromSeconds(30), "akka.ssl.tcp", Tls + Certificate(authority.WriteServer(directory["member.pfx"])));
-        Assert.True((await cluster.Hosts[0].Client.StatusAsync())!.Term >= HighTerm);
-        await load.ProgressAsync(cluster);
+            group, TimeSpan.FromSeconds(30), "akka.ssl.tcp", Tls + Certificate(authority.WriteServer(directory["member.pfx"])));
+        Assert.True((await group.Hosts[0].Client.StatusAsync())!.Term >= HighTerm);
+        await load.ProgressAsync(group);
     }
 
     // The intruder itself trusts everybody.
@@ -80,7 +80,7 @@ public sealed class TlsTests(ITestOutputHelper output)
     /// <summary>
     /// Asks n1 for its vote, in the name of n2 and in a high term, until its term has risen or the time is over.
     /// </summary>
-    private static async Task CampaignAsync(HostCluster cluster, TimeSpan patience, string scheme, string configuration)
+    private static async Task CampaignAsync(HostGroup group, TimeSpan patience, string scheme, string configuration)
     {
         using var system = ActorSystem.Create("raft", configuration + """
             akka {
@@ -92,16 +92,16 @@ public sealed class TlsTests(ITestOutputHelper output)
             }
             """);
         _ = RaftExtension.Get(system);
-        var address = Address.Parse(cluster.Addresses[0]);
+        var address = Address.Parse(group.Addresses[0]);
         var target = system.ActorSelection($"{address.WithProtocol(scheme)}/user/raft-kv");
-        using var status = System.Text.Json.JsonDocument.Parse((await cluster.Hosts[0].Client.AskAsync("/status")).Text);
-        Assert.True(GroupIdentity.TryParse(status.RootElement.GetProperty("identity").GetString(), out var group));
+        using var status = System.Text.Json.JsonDocument.Parse((await group.Hosts[0].Client.AskAsync("/status")).Text);
+        Assert.True(GroupIdentity.TryParse(status.RootElement.GetProperty("identity").GetString(), out var identity));
         var header = new PeerHeader(ProtocolVersion.Current, "kv", new ServerId("n2"), new ServerId("n1"), HighTerm)
         {
-            Identity = new PeerIdentity(group, new JournalIdentity(1), default),
+            Identity = new PeerIdentity(identity, new JournalIdentity(1), default),
         };
         var clock = Stopwatch.StartNew();
-        while (clock.Elapsed < patience && await cluster.Hosts[0].Client.StatusAsync() is not { Term: >= HighTerm })
+        while (clock.Elapsed < patience && await group.Hosts[0].Client.StatusAsync() is not { Term: >= HighTerm })
         {
             target.Tell(new RequestVote(header, long.MaxValue / 2, HighTerm, LeadershipTransfer: true));
             await Task.Delay(100);

@@ -11,14 +11,14 @@ public sealed class TransportChangeTests(ITestOutputHelper output)
     [Fact]
     public async Task A_mixed_group_changes_over_under_load_without_a_term_that_no_restart_explains()
     {
-        using var cluster = new HostCluster(
+        using var group = new HostGroup(
             output, static options => With(options, options.Id == "n3" ? "dot-netty" : "sockets"));
-        await cluster.StartAsync();
-        await using var load = new WriteLoad(cluster.Hosts, writers: 2, listers: 1);
+        await group.StartAsync();
+        await using var load = new WriteLoad(group.Hosts, writers: 2, listers: 1);
         await ServesAsync("2 sockets, 1 dot-netty");
-        foreach (var host in cluster.Hosts)
+        foreach (var host in group.Hosts)
         {
-            var (wasLeader, before) = (await cluster.LeaderAsync() == host, await TermAsync());
+            var (wasLeader, before) = (await group.LeaderAsync() == host, await TermAsync());
             Assert.Equal(0, await host.TerminateAsync());
             host.Reconfigure(With(host.Options, host.Id == "n3" ? "sockets" : "dot-netty").Configuration);
             host.Start();
@@ -27,23 +27,23 @@ public sealed class TransportChangeTests(ITestOutputHelper output)
         }
 
         await load.HoldAsync();
-        load.Check(await cluster.ConvergedAsync(load.LastIndex));
-        await load.CheckListsAsync(cluster);
+        load.Check(await group.ConvergedAsync(load.LastIndex));
+        await load.CheckListsAsync(group);
 
         async Task<long> TermAsync()
         {
-            var views = await Task.WhenAll(cluster.Hosts.Select(static host => host.Client.StatusAsync()));
+            var views = await Task.WhenAll(group.Hosts.Select(static host => host.Client.StatusAsync()));
             return Assert.Single(views.Select(static view => view!.Term).Distinct());
         }
 
         async Task ServesAsync(string what)
         {
-            await cluster.LeaderAsync();
-            await load.ProgressAsync(cluster, writes: 200);
+            await group.LeaderAsync();
+            await load.ProgressAsync(group, writes: 200);
             await load.HoldAsync();
-            await cluster.ConvergedAsync(load.LastIndex);
+            await group.ConvergedAsync(load.LastIndex);
             load.Resume();
-            cluster.Log($"{what}, term {await TermAsync()}: {load}");
+            group.Log($"{what}, term {await TermAsync()}: {load}");
         }
     }
 

@@ -12,11 +12,11 @@ public sealed class WebPageTests(ITestOutputHelper output)
     [Fact]
     public async Task A_web_page_changes_nothing_and_reads_nothing_by_a_name_of_its_own()
     {
-        using var cluster = new HostCluster(output);
-        await cluster.StartAsync();
-        var leader = await cluster.LeaderAsync();
+        using var group = new HostGroup(output);
+        await group.StartAsync();
+        var leader = await group.LeaderAsync();
         Assert.Equal(Known.Done, (await leader.Client.PutAsync("kept", "as it was")).Outcome);
-        var others = cluster.Hosts.Where(host => host != leader).Select(static host => host.Id).ToArray();
+        var others = group.Hosts.Where(host => host != leader).Select(static host => host.Id).ToArray();
         var members = await MembersAsync(leader);
         var status = (await leader.Client.StatusAsync())!;
 

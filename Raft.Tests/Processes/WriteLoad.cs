@@ -72,10 +72,10 @@ internal sealed class WriteLoad : IAsyncDisposable
     public void ForgetGaps() => _acknowledged.Clear();
 
     /// <summary>Waits until this many further writes are acknowledged.</summary>
-    public async Task ProgressAsync(HostCluster cluster, int writes = 20, TimeSpan? patience = null)
+    public async Task ProgressAsync(HostGroup group, int writes = 20, TimeSpan? patience = null)
     {
         var from = Acknowledged;
-        await cluster.EventuallyAsync(
+        await group.EventuallyAsync(
             () =>
             {
                 Assert.True(Acknowledged >= from + writes, $"only {Acknowledged - from} of {writes} writes were acknowledged");
@@ -145,14 +145,14 @@ internal sealed class WriteLoad : IAsyncDisposable
     }
 
     /// <summary>Holds each list against what its client was told: every acknowledged number is in it, once, in order.</summary>
-    public async Task CheckListsAsync(HostCluster cluster)
+    public async Task CheckListsAsync(HostGroup group)
     {
         foreach (var client in _clients.Where(static client => client.IsLister && !client.Writes.IsEmpty))
         {
-            foreach (var host in cluster.Hosts)
+            foreach (var host in group.Hosts)
             {
                 HostAnswer? answer = null;
-                await cluster.EventuallyAsync(
+                await group.EventuallyAsync(
                     async () => Assert.Equal(Known.Done, (answer = await host.Client.GetAsync(client.ListKey)).Outcome));
                 var numbers = Numbers(answer!.Text);
                 Assert.Equal(numbers.Distinct(), numbers);

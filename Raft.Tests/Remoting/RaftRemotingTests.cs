@@ -64,7 +64,7 @@ public sealed class RaftRemotingTests
         var config = ConfigurationFactory.ParseString($$"""
             raft.remoting.transport = {{transport}}
             akka { loglevel = OFF, stdout-loglevel = OFF, actor.provider = remote }
-            akka.remote.dot-netty.tcp { hostname = "127.0.0.1", port = {{HostCluster.FreePorts(1)[0]}} }
+            akka.remote.dot-netty.tcp { hostname = "127.0.0.1", port = {{HostGroup.FreePorts(1)[0]}} }
             """).WithFallback(RaftRemoting.Defaults);
         using var first = ActorSystem.Create("raft", config);
 

@@ -43,7 +43,7 @@ public sealed class AnswerTests(ITestOutputHelper output) : ScenarioTest(output)
     [Fact]
     public async Task A_command_that_makes_the_state_machine_throw_is_answered_once()
     {
-        StartCluster(1);
+        StartGroup(1);
         var leader = await Leader();
         var selection = Sys.ActorSelection(leader.Supervisor.Path / RaftSupervisor.NodeName);
         var node = (await AskActor<ActorIdentity>(selection, new Identify(null))).Subject;

@@ -1,5 +1,5 @@
-using Raft.Simulation.Cluster;
 using Raft.Simulation.Faults;
+using Raft.Simulation.Groups;
 using Raft.Simulation.Seeds;
 using Xunit;
 using Run = Raft.Simulation.Seeds.Simulation;
@@ -40,8 +40,8 @@ public sealed class LockSimulationTests
         ];
         var faults = Enumerable.Range(0, 24).SelectMany(round => new Fault[]
         {
-            new ClockJump(SimulatedCluster.IdOf(1 + (round % 3)), steps[round % 4]) { At = TimeSpan.FromSeconds(1 + round) },
-            new Transfer(SimulatedCluster.IdOf(1 + (round / 2 % 3))) { At = TimeSpan.FromSeconds(1.5 + round) },
+            new ClockJump(CheckedGroup.IdOf(1 + (round % 3)), steps[round % 4]) { At = TimeSpan.FromSeconds(1 + round) },
+            new Transfer(CheckedGroup.IdOf(1 + (round / 2 % 3))) { At = TimeSpan.FromSeconds(1.5 + round) },
         });
         foreach (var seed in Seeds(3))
         {

@@ -1,6 +1,6 @@
 using Raft.Actors.Settings;
-using Raft.Simulation.Cluster;
 using Raft.Simulation.Faults;
+using Raft.Simulation.Groups;
 using Raft.Simulation.Seeds;
 using Xunit;
 using Run = Raft.Simulation.Seeds.Simulation;
@@ -43,8 +43,8 @@ public sealed class ReadSimulationTests
             ClockDrift = Drift,
             Settings = new RaftSettings
             {
-                Group = SimulatedCluster.Group,
-                ServerId = SimulatedCluster.IdOf(1),
+                Group = CheckedGroup.Group,
+                ServerId = CheckedGroup.IdOf(1),
                 HeartbeatTimeout = Heartbeat,
                 ElectionTimeout = Heartbeat,
                 LeaderLeaseTimeout = Heartbeat,

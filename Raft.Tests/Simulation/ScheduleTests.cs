@@ -1,5 +1,5 @@
-using Raft.Simulation.Cluster;
 using Raft.Simulation.Faults;
+using Raft.Simulation.Groups;
 using Raft.Simulation.Seeds;
 using Xunit;
 using Run = Raft.Simulation.Seeds.Simulation;

@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
-using Raft.Simulation.Cluster;
 using Raft.Simulation.Commands;
+using Raft.Simulation.Groups;
 using Raft.Simulation.Seeds;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Processes;

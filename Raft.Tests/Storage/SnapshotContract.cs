@@ -124,7 +124,7 @@ internal static class SnapshotContract
         object? answer = null;
         await WaitUntil(async () =>
         {
-            answer = await raft.Ask<object>(new Apply(ClusterTest.Bytes(command)), Patience);
+            answer = await raft.Ask<object>(new Apply(GroupTest.Bytes(command)), Patience);
             return answer is not RaftFailure { Outcome: Outcome.NotDone };
         });
         Assert.IsType<Applied>(answer);

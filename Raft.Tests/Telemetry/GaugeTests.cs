@@ -6,7 +6,7 @@ using Xunit.Abstractions;
 namespace Raft.Tests.Telemetry;
 
 /// <summary>What gauges tell of running servers, without asking them.</summary>
-public sealed class GaugeTests(ITestOutputHelper output) : ClusterTest(output, TestTime.Real)
+public sealed class GaugeTests(ITestOutputHelper output) : GroupTest(output, TestTime.Real)
 {
     private const string Group = "gauges";
 
@@ -14,7 +14,7 @@ public sealed class GaugeTests(ITestOutputHelper output) : ClusterTest(output, T
     public async Task A_leader_shows_how_far_each_follower_is_and_a_stopped_server_nothing()
     {
         using var recorder = new MetricsRecorder(static measured => measured.Tags["group"] == Group);
-        StartCluster(3);
+        StartGroup(3);
         var leader = await Leader();
         await Apply(leader, "one");
         await EveryoneApplied("one");

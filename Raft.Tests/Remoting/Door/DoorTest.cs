@@ -16,7 +16,7 @@ namespace Raft.Tests.Remoting.Door;
 /// <param name="sizes">Sizes of frames and buffers, for both.</param>
 public abstract class DoorTest(string sizes = "") : IAsyncLifetime
 {
-    private readonly string _address = $"akka.tcp://raft@127.0.0.1:{HostCluster.FreePorts(1)[0]}";
+    private readonly string _address = $"akka.tcp://raft@127.0.0.1:{HostGroup.FreePorts(1)[0]}";
     private readonly ConcurrentQueue<string> _lines = new();
     private ActorSystem? _server;
     private ActorSystem? _stranger;

@@ -1,0 +1,91 @@
+using Raft.Actors.Client;
+using Raft.Actors.Protocol;
+using Raft.Actors.Serialization;
+using Raft.Actors.Snapshots;
+using Raft.Tests.Infrastructure;
+using Xunit;
+using Xunit.Abstractions;
+
+namespace Raft.Tests.Client;
+
+/// <summary>A client of a real group whose leaders come and go.</summary>
+public sealed class ClientGroupTests(ITestOutputHelper output) : GroupTest(output, TestTime.Real)
+{
+    [Fact]
+    public async Task Every_command_is_applied_once_while_leaders_are_killed()
+    {
+        StartGroup(3);
+        var client = StartClient();
+        var commands = Enumerable.Range(0, 300).Select(static number => $"c{number}").ToArray();
+        var applied = Task.WhenAll(commands.Chunk(10).Select(async (chunk, place) =>
+        {
+            foreach (var command in chunk)
+            {
+                await client.ApplyAsync(Bytes(command), TimeSpan.FromSeconds(60));
+            }
+        }));
+        for (var round = 0; round < 2; round++)
+        {
+            var leader = await Leader();
+            await StopAsync(leader);
+            await Leader();
+            StartServer(leader.Settings);
+        }
+
+        await applied.WaitAsync(TimeSpan.FromSeconds(60));
+        var order = await Settled();
+        Assert.Equal(commands.Order(), order.Where(static command => command[0] == 'c').Order());
+    }
+
+    [Fact]
+    public async Task A_client_reads_queries_and_reports_failures()
+    {
+        StartGroup(3);
+        var client = StartClient();
+        await client.ApplyAsync(Bytes("a"), TimeSpan.FromSeconds(20));
+        Assert.Equal("a", Text((await client.ReadAsync(new ReadOnlyMemory<byte>(Bytes("all")))).Result));
+        Assert.True((await client.RequestAsync<LeaderInfo>(new GetLeader())).Term > 0);
+        var refused = await Assert.ThrowsAsync<RaftRequestException>(() => client.ApplyAsync(new byte[200_000]));
+        Assert.Equal(Outcome.NotDone, refused.Outcome);
+        Assert.IsType<TooLarge>(refused.Failure);
+    }
+
+    [Fact]
+    public async Task A_client_restores_from_a_stream()
+    {
+        StartGroup(3);
+        await Leader();
+        var lines = Enumerable.Range(0, 3000).Select(static i => $"one of many lines that are cut into pieces: {i}").ToArray();
+        var content = SnapshotFrames.Write([], [], lines.Select(static line => (ReadOnlyMemory<byte>)Bytes(line)))
+            .SelectMany(static piece => piece.ToArray())
+            .ToArray();
+        Assert.InRange(content.Length, 2 * 64 * 1024, 4 * 64 * 1024);
+
+        var restored = await StartClient().RestoreSnapshotAsync(new MemoryStream(content), content.Length, Crc32C.Of(content));
+
+        Assert.Equal(content.Length, restored.Size);
+        await Eventually(async () =>
+        {
+            foreach (var server in Servers)
+            {
+                var state = await Ask<ReadResult>(server, new Read(Bytes(""), ReadConsistency.Stale));
+                Assert.Equal(lines, Text(state.Result).Split(','));
+            }
+        });
+    }
+
+    private RaftClient StartClient()
+    {
+        var settings = new RaftClientSettings
+        {
+            Group = "test",
+            Contacts = [.. ConfigurationOf(3).Servers.Select(static server => server.Address)],
+            AttemptTimeout = TimeSpan.FromMilliseconds(700),
+        };
+        return new RaftClient(Sys.ActorOf(RaftClientActor.Props(
+            settings,
+            address => Servers.FirstOrDefault(
+                server => address.Contains(server.Id.Value, StringComparison.Ordinal))?.Supervisor ?? Sys.DeadLetters,
+            7)));
+    }
+}

@@ -1,0 +1,28 @@
+using Raft.Actors.Protocol;
+using Raft.Tests.Infrastructure;
+using Xunit;
+using Xunit.Abstractions;
+
+namespace Raft.Tests.Groups;
+
+/// <summary>Leadership moves while writers on other threads go on.</summary>
+public sealed class TransferUnderLoadTests(ITestOutputHelper output) : GroupTest(output, TestTime.Real)
+{
+    [Fact]
+    public async Task Every_command_that_was_taken_is_answered_across_transfers()
+    {
+        StartGroup(3);
+        var load = StartLoad();
+        await Leader();
+        for (var time = 0; time < 3; time++)
+        {
+            await Eventually(async () =>
+                Assert.IsType<LeadershipTransferred>(await Ask<object>(await Leader(), new TransferLeadership())));
+        }
+
+        var inquiries = await load.StopAsync();
+        Assert.Contains(inquiries, static inquiry => inquiry.Outcome == Outcome.Done);
+        Assert.DoesNotContain(inquiries, static inquiry => inquiry.Outcome == Outcome.Unknown);
+        await EveryAnswerIsTrue(inquiries);
+    }
+}
