@@ -90,7 +90,7 @@ internal sealed class PeerGate(string group, ServerId self)
         var theirs = message.Header.Identity?.Group ?? default;
         if (theirs.IsNone)
         {
-            return message is IPeerAnswer || (message is RequestFounding && own.IsNone)
+            return message is IPeerAnswer or RequestFounding
                 ? null
                 : $"its sender does not know the identity of this group ({own}): is it empty?";
         }

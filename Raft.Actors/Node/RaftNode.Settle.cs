@@ -8,7 +8,7 @@ namespace Raft.Actors.Node;
 /// The steps that may be due after a message, in their order. A handler changes only the state and its own part; the
 /// consequences follow here. Each step looks at the state and does nothing where it is not due, so no handler has to know it.
 /// </summary>
-/// <remarks>This runs after every message: a step that is not due must cost a few comparisons, and allocate nothing.</remarks>
+/// <remarks>This runs after every message: on a healthy server, a step that is not due may cost only comparisons.</remarks>
 internal sealed partial class RaftNode
 {
     /// <inheritdoc />

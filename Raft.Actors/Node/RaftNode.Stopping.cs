@@ -32,7 +32,7 @@ internal sealed partial class RaftNode
 
     private void StopIfHandedOver()
     {
-        if (_handOver.ShutsDownNext && TakesPart && (_leader is null || !_handOver.IsOpen))
+        if (_handOver.ShutsDownNext && !_lastWords.IsStopping && (_leader is null || !_handOver.IsOpen))
         {
             BecomeStopping();
         }

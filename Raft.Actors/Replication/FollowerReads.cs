@@ -94,7 +94,12 @@ internal sealed class FollowerReads<T>(long firstSequence)
     /// </summary>
     public IReadOnlyList<T> Committed(long commitIndex)
     {
-        var reached = _confirmed.FindLastIndex(confirmed => confirmed.Index <= commitIndex);
+        var reached = _confirmed.Count - 1;
+        while (reached >= 0 && _confirmed[reached].Index > commitIndex)
+        {
+            reached--;
+        }
+
         if (reached >= 0)
         {
             FreshAsOf = _confirmed[reached].SentAt;

@@ -55,6 +55,27 @@ public sealed class BrokenSafetyTests(ITestOutputHelper output) : GroupTest(outp
     }
 
     [Fact]
+    public async Task A_leader_that_is_excluded_while_it_hands_over_still_shuts_down()
+    {
+        StartGroup(3);
+        var leader = await Leader();
+        await Apply(leader, "a");
+        await EveryoneApplied("a");
+        var rival = await HeaderTo(leader, Servers.First(other => other != leader).Id, (await StatusOf(leader)).Term);
+        Network.Drop(message =>
+        {
+            if (message is TimeoutNow)
+            {
+                TellNode(leader, new Heartbeat(rival, 1), TestActor);
+            }
+
+            return message is TimeoutNow;
+        });
+
+        await Ask<ShutdownComplete>(leader, new Shutdown());
+    }
+
+    [Fact]
     public async Task A_server_that_sees_broken_safety_stays_out_even_if_its_journal_fails_to_record_it()
     {
         StartGroup(3);

@@ -325,7 +325,12 @@ internal sealed class GroupFounding(NodeState state, Outbox outbox)
         outbox.Timers.Cancel(NodeTick.Founding);
         _box.Close();
         var (index, configuration) = state.Configurations.At(Math.Max(FirstEntry, state.Log.BaseIndex));
-        state.Journal.WhenDurable(() => AnswerClient(new ConfigurationChanged(index, configuration)));
+
+        // An empty server has a vote only where it has pledged itself: then the group began as planned, and has changed since.
+        IRaftReply answer = HasSameServers(configuration, _planned) || state.IsVoter
+            ? new ConfigurationChanged(index, configuration)
+            : new ConfigurationRefused($"a group stands already, with {configuration}");
+        state.Journal.WhenDurable(() => AnswerClient(answer));
     }
 
     /// <summary>A discovery asks, in a founder's place; see <see cref="OnRequestPledge"/>.</summary>

@@ -37,6 +37,8 @@ internal sealed class HandOver(NodeState state, Outbox outbox)
     /// <summary>Leadership of this term is about to go to another server.</summary>
     public void Begin(ServerId to, IActorRef? client)
     {
+        // One of an earlier term is still open where this server was elected again.
+        OnTimeout();
         _current = new LeadershipTransfer(to, client, state.Term);
         outbox.Timers.StartSingleTimer(NodeTick.Transfer, NodeTick.Transfer, state.Settings.ElectionTimeout);
     }

@@ -98,7 +98,8 @@ internal sealed class LocalSnapshots(
     /// <summary>Takes a snapshot if one is due.</summary>
     public void TakeIfDue()
     {
-        if (WhyNot() is null && (_policy.IsDue(machine.LastApplied, state.Now) || (state.IsLogFull && !IsPausing)))
+        if (machine.StoppedAt is null && WhyNot() is null
+            && (_policy.IsDue(machine.LastApplied, state.Now) || (state.IsLogFull && !IsPausing)))
         {
             BeginTaking();
         }
@@ -182,15 +183,7 @@ internal sealed class LocalSnapshots(
             Journal = state.Identity.Journal,
             Group = state.Identity.Group,
         };
-        if (discardsLog)
-        {
-            state.ReplaceLog(completed);
-        }
-        else
-        {
-            state.Journal.Add(completed);
-        }
-
+        state.AddSnapshot(completed);
         state.Journal.WhenDurable(OnCompleted);
 
         void OnCompleted()

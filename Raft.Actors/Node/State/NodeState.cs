@@ -15,6 +15,7 @@ internal sealed class NodeState
 {
     private readonly Func<TimeSpan> _clock;
     private long? _committedBefore;
+    private long _snapshotIndex;
 
     /// <summary>The state of a server that has not read its journal yet.</summary>
     public NodeState(RaftSettings settings, ServerMetrics metrics, Func<TimeSpan> clock, Random random)
@@ -134,7 +135,7 @@ internal sealed class NodeState
     /// <exception cref="SafetyBrokenException">A part of the suffix is committed.</exception>
     public void Truncate(long fromIndex)
     {
-        var committed = Math.Max(CommitIndex, Log.BaseIndex);
+        var committed = Math.Max(CommitIndex, _snapshotIndex);
         if (fromIndex <= committed)
         {
             throw new SafetyBrokenException(
@@ -147,10 +148,17 @@ internal sealed class NodeState
         Configurations.TruncateFrom(fromIndex);
     }
 
-    /// <summary>Puts an installed snapshot in the place of the log. It counts once its event is durable.</summary>
-    public void ReplaceLog(SnapshotCompleted completed)
+    /// <summary>Records a complete snapshot, which may take the place of the log. It counts once its event is durable.</summary>
+    public void AddSnapshot(SnapshotCompleted completed)
     {
         var content = completed.Newest.Content;
+        _snapshotIndex = Math.Max(_snapshotIndex, content.Index);
+        if (!completed.DiscardsLog)
+        {
+            Journal.Add(completed);
+            return;
+        }
+
         Log.Reset(content.Index, content.Term);
         Configurations.Install(content.Index, content.ConfigurationIndex, content.Configuration, discardsLog: true);
         Journal.AddReplacement(completed, content.Index, CommitIndex);

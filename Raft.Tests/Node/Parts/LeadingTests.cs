@@ -161,6 +161,15 @@ public sealed class LeadingTests
     }
 
     [Fact]
+    public void A_hand_over_of_an_earlier_term_is_answered_when_another_begins()
+    {
+        _handOver.Begin(Server2, Outbox.Address("first"));
+        State.EnterTerm(3, Server1);
+        _handOver.Begin(Server3, Outbox.Address("second"));
+        Outbox.One<LeadershipTransferFailed>("first");
+    }
+
+    [Fact]
     public void A_voter_with_another_journal_loses_its_vote()
     {
         _leader.Handle(new HeartbeatAcknowledged(_bench.From(Server3, new(9)), 2, 0, _bench.Now, Own, null, null));

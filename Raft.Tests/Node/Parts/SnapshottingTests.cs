@@ -57,6 +57,16 @@ public sealed class SnapshottingTests
     }
 
     [Fact]
+    public void No_entry_below_a_snapshot_is_replaced_while_its_event_is_written()
+    {
+        _bench.AppendUpTo(9);
+        _bench.Machine.Lack();
+        _installation.OnStored(BeginReceiving());
+        Assert.Equal((0, 0), (State.CommitIndex, State.Log.BaseIndex));
+        Assert.Throws<SafetyBrokenException>(() => State.Truncate(9));
+    }
+
+    [Fact]
     public void A_new_term_ends_a_reception_and_its_pieces_are_swept()
     {
         var snapshot = BeginReceiving();

@@ -80,6 +80,17 @@ public sealed class StateTests
     }
 
     [Fact]
+    public void A_bootstrap_is_refused_when_a_group_of_other_servers_fills_this_one_up()
+    {
+        var empty = new Bench(isEmpty: true);
+        empty.Founding.OnBootstrap(new Bootstrap(Bench.Three.Without(Server3)));
+        empty.State.Append(ConfigurationEntry(1, 1, Bench.Three));
+        empty.Founding.EndIfBegun();
+        empty.Write();
+        empty.Outbox.One<ConfigurationRefused>();
+    }
+
+    [Fact]
     public void A_campaign_counts_no_vote_of_another_journal_and_closes_its_box()
     {
         var campaign = new Campaign(State, Outbox);
