@@ -1,9 +1,7 @@
-using Akka.Actor;
 using Akka.Event;
 using Raft.Actors.Dispatch;
 using Raft.Actors.Membership.Discovery;
 using Raft.Actors.Node;
-using Raft.Actors.Protocol;
 using Raft.Actors.Remoting;
 using Raft.Actors.Remoting.Identity;
 using Raft.Actors.Remoting.Shortcut;

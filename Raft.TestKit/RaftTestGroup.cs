@@ -1,6 +1,5 @@
 using Akka.Event;
 using Raft.Actors.Client;
-using Raft.Actors.Protocol;
 using Raft.Actors.Settings;
 using Raft.Actors.StateMachine;
 using Raft.TestKit.Groups;

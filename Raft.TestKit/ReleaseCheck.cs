@@ -1,5 +1,4 @@
 using System.Text;
-using Raft.Actors.Model;
 using Raft.Actors.Serialization;
 using Raft.TestKit.Checking;
 

@@ -1,8 +1,5 @@
-using Akka.Actor;
 using Akka.Persistence;
 using Raft.Actors.Dispatch;
-using Raft.Actors.Model;
-using Raft.Actors.Protocol;
 using Raft.Actors.Sessions;
 using Raft.Actors.Snapshots;
 using Raft.Actors.StateMachine;

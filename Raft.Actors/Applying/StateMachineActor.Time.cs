@@ -1,5 +1,3 @@
-using Akka.Actor;
-using Raft.Actors.Protocol;
 using Raft.Actors.StateMachine;
 
 namespace Raft.Actors.Applying;

@@ -1,7 +1,4 @@
-using Akka.Actor;
 using Akka.Persistence;
-using Raft.Actors.Model;
-using Raft.Actors.Protocol;
 using Raft.Actors.Serialization;
 using Raft.Actors.Sessions;
 using Raft.Actors.Snapshots;

@@ -1,8 +1,4 @@
-using System.Collections.Immutable;
-using Akka.Actor;
 using Raft.Actors.Log;
-using Raft.Actors.Model;
-using Raft.Actors.Protocol;
 using Raft.Actors.Serialization;
 
 namespace Raft.Actors.Applying;

@@ -1,7 +1,4 @@
-using Akka.Actor;
 using Raft.Actors.Dispatch;
-using Raft.Actors.Model;
-using Raft.Actors.Protocol;
 
 namespace Raft.Actors.Client;
 

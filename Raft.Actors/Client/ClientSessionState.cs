@@ -1,5 +1,3 @@
-using Raft.Actors.Model;
-
 namespace Raft.Actors.Client;
 
 /// <summary>A client's own session: which numbers it has given away, and which of them it still waits for.</summary>

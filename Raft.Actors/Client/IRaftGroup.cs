@@ -1,5 +1,3 @@
-using Raft.Actors.Protocol;
-
 namespace Raft.Actors.Client;
 
 /// <summary>A group whose commands are of one type and are answered by another.</summary>

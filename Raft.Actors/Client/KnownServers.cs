@@ -1,7 +1,3 @@
-using System.Collections.Immutable;
-using Akka.Actor;
-using Raft.Actors.Protocol;
-
 namespace Raft.Actors.Client;
 
 /// <summary>A group's servers, as far as a client knows them, and which of them leads.</summary>

@@ -1,7 +1,4 @@
 using System.Runtime.CompilerServices;
-using Akka.Actor;
-using Raft.Actors.Model;
-using Raft.Actors.Protocol;
 
 namespace Raft.Actors.Client;
 

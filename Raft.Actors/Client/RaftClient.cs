@@ -1,10 +1,7 @@
-using System.Collections.Immutable;
 using System.Diagnostics;
-using Akka.Actor;
 using Raft.Actors.Dispatch;
 using Raft.Actors.Membership.Discovery;
 using Raft.Actors.Node;
-using Raft.Actors.Protocol;
 using Raft.Actors.Serialization;
 using Raft.Actors.Settings;
 using Raft.Actors.Telemetry;

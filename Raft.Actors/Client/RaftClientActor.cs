@@ -1,8 +1,5 @@
-using System.Collections.Immutable;
-using Akka.Actor;
 using Akka.Event;
 using Raft.Actors.Dispatch;
-using Raft.Actors.Protocol;
 using Raft.Actors.Serialization;
 
 namespace Raft.Actors.Client;

@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using Raft.Actors.Settings;
 
 namespace Raft.Actors.Client;

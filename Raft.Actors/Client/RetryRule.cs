@@ -1,5 +1,3 @@
-using Raft.Actors.Protocol;
-
 namespace Raft.Actors.Client;
 
 /// <summary>The failures after which a client tries again.</summary>

@@ -1,5 +1,3 @@
-using Akka.Actor;
-
 namespace Raft.Actors.Dispatch;
 
 /// <summary>To an actor that asked something: what was answered.</summary>

@@ -1,5 +1,3 @@
-using Akka.Actor;
-
 namespace Raft.Actors.Dispatch;
 
 /// <summary>

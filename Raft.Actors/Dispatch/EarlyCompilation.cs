@@ -1,6 +1,5 @@
 using System.Reflection;
 using System.Runtime.CompilerServices;
-using Akka.Actor;
 using Akka.Event;
 using Remoting.Sockets;
 

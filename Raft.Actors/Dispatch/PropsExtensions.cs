@@ -1,5 +1,3 @@
-using Akka.Actor;
-
 namespace Raft.Actors.Dispatch;
 
 /// <summary>The settings that the library's actors share when they are made.</summary>

@@ -1,6 +1,3 @@
-using System.Collections.Immutable;
-using Raft.Actors.Model;
-
 namespace Raft.Actors.Elections;
 
 /// <summary>Counts the votes of one election or pre-vote (dissertation 3.4): one per voter, and only of voters.</summary>

@@ -1,6 +1,3 @@
-using Akka.Actor;
-using Raft.Actors.Model;
-
 namespace Raft.Actors.Elections;
 
 /// <summary>A transfer of leadership that is under way (dissertation 3.10).</summary>

@@ -1,5 +1,3 @@
-using Raft.Actors.Model;
-
 namespace Raft.Actors.Elections;
 
 /// <summary>When a server gives its vote (dissertation 3.4, 3.6.1 and 9.6).</summary>

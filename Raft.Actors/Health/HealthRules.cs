@@ -1,5 +1,3 @@
-using Raft.Actors.Protocol;
-
 namespace Raft.Actors.Health;
 
 /// <summary>Words a server's problem from its status; null if it has none.</summary>

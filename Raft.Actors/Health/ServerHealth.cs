@@ -1,6 +1,4 @@
-using Akka.Actor;
 using Raft.Actors.Node;
-using Raft.Actors.Protocol;
 using Raft.Actors.Settings;
 using Raft.Actors.Storage;
 using Raft.Actors.Telemetry;

@@ -1,5 +1,3 @@
-using System.Collections.Immutable;
-using Raft.Actors.Model;
 using Raft.Actors.Telemetry;
 
 namespace Raft.Actors.Log;

@@ -1,5 +1,3 @@
-using Raft.Actors.Model;
-
 namespace Raft.Actors.LogLines;
 
 /// <summary>Keeps a log readable: a line that comes again and again is written once in a while.</summary>

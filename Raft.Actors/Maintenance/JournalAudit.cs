@@ -1,6 +1,4 @@
-using System.Collections.Immutable;
 using Raft.Actors.Elections;
-using Raft.Actors.Model;
 using Raft.Actors.Serialization;
 using Raft.Actors.Storage.Files;
 

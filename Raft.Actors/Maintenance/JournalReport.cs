@@ -1,6 +1,3 @@
-using System.Collections.Immutable;
-using Raft.Actors.Model;
-
 namespace Raft.Actors.Maintenance;
 
 /// <summary>An entry of a stored log, without its data.</summary>

@@ -1,7 +1,6 @@
 using System.Numerics;
 using System.Text;
 using Raft.Actors.Elections;
-using Raft.Actors.Model;
 using Raft.Actors.Serialization;
 
 namespace Raft.Actors.Maintenance;

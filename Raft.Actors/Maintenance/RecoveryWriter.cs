@@ -1,6 +1,4 @@
-using Akka.Actor;
 using Akka.Persistence;
-using Raft.Actors.Model;
 
 namespace Raft.Actors.Maintenance;
 

@@ -1,6 +1,4 @@
-using Akka.Actor;
 using Akka.Configuration;
-using Raft.Actors.Model;
 using Raft.Actors.Serialization;
 using Raft.Actors.Settings;
 using Raft.Actors.Storage;

@@ -1,7 +1,3 @@
-using Akka.Actor;
-using Raft.Actors.Model;
-using Raft.Actors.Protocol;
-
 namespace Raft.Actors.Membership;
 
 /// <summary>

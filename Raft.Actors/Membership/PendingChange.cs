@@ -1,6 +1,3 @@
-using Akka.Actor;
-using Raft.Actors.Protocol;
-
 namespace Raft.Actors.Membership;
 
 /// <summary>The change that a leader is busy with; there is never more than one.</summary>

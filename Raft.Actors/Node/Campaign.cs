@@ -1,10 +1,7 @@
-using System.Collections.Immutable;
 using Raft.Actors.Elections;
-using Raft.Actors.Model;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Identity;
 using Raft.Actors.Node.State;
-using Raft.Actors.Protocol;
 
 namespace Raft.Actors.Node;
 

@@ -1,6 +1,3 @@
-using Akka.Actor;
-using Raft.Actors.Model;
-
 namespace Raft.Actors.Node;
 
 /// <summary>

@@ -1,10 +1,8 @@
 using System.Collections.Concurrent;
-using Akka.Actor;
 using Akka.Configuration;
 using Akka.Dispatch;
 using Akka.Dispatch.MessageQueues;
 using Raft.Actors.Node.Leading;
-using Raft.Actors.Protocol;
 using Raft.Actors.Settings;
 using Raft.Actors.Telemetry;
 

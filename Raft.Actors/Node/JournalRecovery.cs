@@ -1,10 +1,8 @@
 using Akka.Event;
 using Raft.Actors.Elections;
-using Raft.Actors.Model;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Snapshotting;
 using Raft.Actors.Node.State;
-using Raft.Actors.Protocol;
 
 namespace Raft.Actors.Node;
 

@@ -1,6 +1,4 @@
 using Raft.Actors.Log;
-using Raft.Actors.Model;
-using Raft.Actors.Protocol;
 
 namespace Raft.Actors.Node;
 

@@ -1,9 +1,7 @@
-using Raft.Actors.Model;
 using Raft.Actors.Node.Leading;
 using Raft.Actors.Node.Machine;
 using Raft.Actors.Node.Snapshotting;
 using Raft.Actors.Node.State;
-using Raft.Actors.Protocol;
 
 namespace Raft.Actors.Node;
 

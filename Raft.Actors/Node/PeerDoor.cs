@@ -2,7 +2,6 @@ using Akka.Event;
 using Raft.Actors.LogLines;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.State;
-using Raft.Actors.Protocol;
 using Raft.Actors.Replication;
 
 namespace Raft.Actors.Node;

@@ -1,7 +1,5 @@
 using Raft.Actors.Elections;
 using Raft.Actors.LogLines;
-using Raft.Actors.Model;
-using Raft.Actors.Protocol;
 
 namespace Raft.Actors.Node;
 

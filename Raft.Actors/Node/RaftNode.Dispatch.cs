@@ -1,10 +1,7 @@
-using Akka.Actor;
 using Akka.Persistence;
 using Raft.Actors.Applying;
-using Raft.Actors.Model;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.State;
-using Raft.Actors.Protocol;
 using Raft.Actors.Replication;
 using Raft.Actors.Snapshots;
 

@@ -1,8 +1,6 @@
 using Akka.Event;
 using Raft.Actors.Applying;
-using Raft.Actors.Model;
 using Raft.Actors.Node.Effects;
-using Raft.Actors.Protocol;
 
 namespace Raft.Actors.Node;
 

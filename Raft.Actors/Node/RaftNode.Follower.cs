@@ -1,9 +1,7 @@
 using Akka.Event;
 using Raft.Actors.Log;
-using Raft.Actors.Model;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Snapshotting;
-using Raft.Actors.Protocol;
 
 namespace Raft.Actors.Node;
 

@@ -1,8 +1,5 @@
-using Akka.Actor;
 using Akka.Event;
-using Raft.Actors.Model;
 using Raft.Actors.Node.Effects;
-using Raft.Actors.Protocol;
 
 namespace Raft.Actors.Node;
 

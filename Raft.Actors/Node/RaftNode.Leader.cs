@@ -1,6 +1,5 @@
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Leading;
-using Raft.Actors.Protocol;
 
 namespace Raft.Actors.Node;
 

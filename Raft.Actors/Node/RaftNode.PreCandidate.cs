@@ -1,6 +1,5 @@
 using Akka.Event;
 using Raft.Actors.Node.Effects;
-using Raft.Actors.Protocol;
 
 namespace Raft.Actors.Node;
 

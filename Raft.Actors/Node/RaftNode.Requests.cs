@@ -1,6 +1,5 @@
 using Raft.Actors.Applying;
 using Raft.Actors.Node.Machine;
-using Raft.Actors.Protocol;
 using Raft.Actors.Replication;
 
 namespace Raft.Actors.Node;

@@ -1,6 +1,4 @@
-using Akka.Actor;
 using Raft.Actors.Node.Effects;
-using Raft.Actors.Protocol;
 
 namespace Raft.Actors.Node;
 

@@ -1,8 +1,6 @@
-using Akka.Actor;
 using Akka.Event;
 using Raft.Actors.Applying;
 using Raft.Actors.Node.Effects;
-using Raft.Actors.Protocol;
 
 namespace Raft.Actors.Node;
 

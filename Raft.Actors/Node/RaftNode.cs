@@ -1,11 +1,9 @@
 using System.Globalization;
-using Akka.Actor;
 using Akka.Event;
 using Akka.Persistence;
 using Raft.Actors.Applying;
 using Raft.Actors.Dispatch;
 using Raft.Actors.Log;
-using Raft.Actors.Model;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Following;
 using Raft.Actors.Node.Identity;
@@ -13,7 +11,6 @@ using Raft.Actors.Node.Leading;
 using Raft.Actors.Node.Machine;
 using Raft.Actors.Node.Snapshotting;
 using Raft.Actors.Node.State;
-using Raft.Actors.Protocol;
 using Raft.Actors.Settings;
 
 namespace Raft.Actors.Node;

@@ -1,4 +1,3 @@
-using Akka.Actor;
 using Akka.Event;
 using Akka.Persistence;
 using Raft.Actors.Dispatch;
@@ -6,7 +5,6 @@ using Raft.Actors.LogLines;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Supervision;
 using Raft.Actors.Observation;
-using Raft.Actors.Protocol;
 using Raft.Actors.Settings;
 using Raft.Actors.Watching;
 

@@ -1,6 +1,3 @@
-using Akka.Actor;
-using Raft.Actors.Model;
-using Raft.Actors.Protocol;
 using Raft.Actors.Telemetry;
 
 namespace Raft.Actors.Observation;

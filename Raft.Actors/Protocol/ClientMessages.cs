@@ -1,6 +1,3 @@
-using System.Collections.Immutable;
-using Raft.Actors.Model;
-
 namespace Raft.Actors.Protocol;
 
 /// <summary>A message that an actor system sends to a group's node and that is always answered.</summary>

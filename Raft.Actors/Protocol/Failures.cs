@@ -1,5 +1,3 @@
-using Raft.Actors.Model;
-
 namespace Raft.Actors.Protocol;
 
 /// <summary>The conclusion that a client may draw from an answer about its command.</summary>

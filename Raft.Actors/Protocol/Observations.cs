@@ -1,7 +1,3 @@
-using System.Collections.Immutable;
-using Akka.Actor;
-using Raft.Actors.Model;
-
 namespace Raft.Actors.Protocol;
 
 /// <summary>The kinds of events that an observer wants.</summary>

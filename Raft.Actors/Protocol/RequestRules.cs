@@ -1,5 +1,3 @@
-using Raft.Actors.Model;
-
 namespace Raft.Actors.Protocol;
 
 /// <summary>The rules of a request. Clients, mailboxes, followers and leaders all look them up here.</summary>

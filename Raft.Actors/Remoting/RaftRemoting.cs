@@ -2,7 +2,6 @@ using System.Net;
 using System.Net.Sockets;
 using System.Security.Cryptography.X509Certificates;
 using Akka.Configuration;
-using Raft.Actors.Model;
 using Raft.Actors.Remoting.Identity;
 using Raft.Actors.Settings;
 using Remoting.Sockets;

@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Reflection;
-using Akka.Actor;
 using Akka.Configuration;
 using Akka.Remote.Transport;
 using Raft.Actors.Remoting.Door;

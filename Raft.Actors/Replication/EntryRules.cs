@@ -1,7 +1,5 @@
 using Raft.Actors.Elections;
 using Raft.Actors.Log;
-using Raft.Actors.Model;
-using Raft.Actors.Protocol;
 using Raft.Actors.Serialization;
 
 namespace Raft.Actors.Replication;

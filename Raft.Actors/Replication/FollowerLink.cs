@@ -1,7 +1,3 @@
-using Akka.Actor;
-using Raft.Actors.Model;
-using Raft.Actors.Protocol;
-
 namespace Raft.Actors.Replication;
 
 /// <summary>One leader's connection to one follower in one term: what its replicator and its heartbeat have in common.</summary>

@@ -1,6 +1,4 @@
-using Akka.Actor;
 using Akka.Event;
-using Raft.Actors.Protocol;
 
 namespace Raft.Actors.Replication;
 

@@ -1,6 +1,5 @@
 using Akka.Event;
 using Raft.Actors.LogLines;
-using Raft.Actors.Protocol;
 
 namespace Raft.Actors.Replication;
 

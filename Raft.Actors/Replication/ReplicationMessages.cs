@@ -1,7 +1,4 @@
-using System.Collections.Immutable;
 using Raft.Actors.Log;
-using Raft.Actors.Model;
-using Raft.Actors.Protocol;
 
 namespace Raft.Actors.Replication;
 

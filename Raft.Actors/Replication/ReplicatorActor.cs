@@ -1,10 +1,6 @@
-using System.Collections.Immutable;
-using Akka.Actor;
 using Akka.Event;
 using Raft.Actors.Dispatch;
 using Raft.Actors.Log;
-using Raft.Actors.Model;
-using Raft.Actors.Protocol;
 using Raft.Actors.Settings;
 using Raft.Actors.Telemetry;
 

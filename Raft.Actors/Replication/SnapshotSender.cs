@@ -1,9 +1,6 @@
-using Akka.Actor;
 using Akka.Event;
 using Akka.Persistence;
 using Raft.Actors.Dispatch;
-using Raft.Actors.Model;
-using Raft.Actors.Protocol;
 using Raft.Actors.Settings;
 using Raft.Actors.Snapshots;
 

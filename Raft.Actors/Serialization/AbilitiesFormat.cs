@@ -1,5 +1,4 @@
 using System.Runtime.InteropServices;
-using Raft.Actors.Protocol;
 
 namespace Raft.Actors.Serialization;
 

@@ -1,5 +1,3 @@
-using Raft.Actors.Protocol;
-
 namespace Raft.Actors.Serialization;
 
 /// <summary>The messages between servers before there is a group; see <see cref="PeerFormat"/>.</summary>

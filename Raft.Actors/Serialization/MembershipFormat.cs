@@ -1,6 +1,4 @@
-using System.Collections.Immutable;
 using System.Runtime.InteropServices;
-using Raft.Actors.Protocol;
 
 namespace Raft.Actors.Serialization;
 

@@ -1,6 +1,3 @@
-using Raft.Actors.Model;
-using Raft.Actors.Protocol;
-
 namespace Raft.Actors.Serialization;
 
 internal delegate void WriteMessage<in T>(ref WireWriter writer, T message);

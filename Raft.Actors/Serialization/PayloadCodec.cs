@@ -1,7 +1,4 @@
-using System.Collections.Immutable;
 using Akka.Configuration;
-using Raft.Actors.Model;
-using Raft.Actors.Protocol;
 using Raft.Actors.Settings;
 
 namespace Raft.Actors.Serialization;

@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Text;
-using Raft.Actors.Model;
 
 namespace Raft.Actors.Serialization;
 

@@ -1,6 +1,4 @@
-using Akka.Actor;
 using Akka.Serialization;
-using Raft.Actors.Protocol;
 
 namespace Raft.Actors.Serialization;
 

@@ -1,5 +1,3 @@
-using Raft.Actors.Protocol;
-
 namespace Raft.Actors.Serialization;
 
 /// <summary>The messages by which a follower gets a read index from its leader.</summary>

@@ -1,6 +1,3 @@
-using Raft.Actors.Model;
-using Raft.Actors.Protocol;
-
 namespace Raft.Actors.Serialization;
 
 /// <summary>

@@ -1,6 +1,3 @@
-using Raft.Actors.Model;
-using Raft.Actors.Protocol;
-
 namespace Raft.Actors.Serialization;
 
 /// <summary>The steps of a restore by hand: as requests, as the data of log entries, and their answers.</summary>

@@ -1,5 +1,3 @@
-using Raft.Actors.Model;
-
 namespace Raft.Actors.Serialization;
 
 /// <summary>A command's session, in its request and in its entry.</summary>

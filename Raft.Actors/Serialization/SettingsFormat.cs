@@ -1,5 +1,3 @@
-using Raft.Actors.Protocol;
-
 namespace Raft.Actors.Serialization;
 
 /// <summary>The settings that change at run time, in the request and in its answer.</summary>

@@ -1,6 +1,4 @@
 using System.Runtime.InteropServices;
-using Raft.Actors.Model;
-using Raft.Actors.Protocol;
 
 namespace Raft.Actors.Serialization;
 

@@ -1,7 +1,3 @@
-using System.Collections.Immutable;
-using Raft.Actors.Model;
-using Raft.Actors.Protocol;
-
 namespace Raft.Actors.Serialization;
 
 /// <summary>The changes that a watcher of keys is told.</summary>

@@ -1,7 +1,6 @@
 using System.Buffers.Binary;
 using System.Text;
 using Raft.Actors.LogLines;
-using Raft.Actors.Model;
 using Raft.Actors.Telemetry;
 
 namespace Raft.Actors.Serialization;

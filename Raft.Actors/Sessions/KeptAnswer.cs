@@ -1,4 +1,3 @@
-using Raft.Actors.Model;
 using Raft.Actors.Serialization;
 
 namespace Raft.Actors.Sessions;

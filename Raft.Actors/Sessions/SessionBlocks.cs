@@ -1,5 +1,4 @@
 using System.Buffers;
-using System.Collections.Immutable;
 using Raft.Actors.Serialization;
 using Raft.Actors.StateMachine;
 

@@ -1,6 +1,5 @@
 using System.Globalization;
 using Akka.Configuration;
-using Raft.Actors.Model;
 
 namespace Raft.Actors.Settings;
 

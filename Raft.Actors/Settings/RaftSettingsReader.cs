@@ -1,7 +1,5 @@
-using System.Collections.Immutable;
 using System.Diagnostics.CodeAnalysis;
 using Akka.Configuration;
-using Raft.Actors.Model;
 using Hocon = Akka.Configuration.Hocon;
 
 namespace Raft.Actors.Settings;

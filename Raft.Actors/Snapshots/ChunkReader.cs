@@ -1,5 +1,4 @@
 using Akka.Persistence;
-using Raft.Actors.Model;
 using Raft.Actors.Serialization;
 
 namespace Raft.Actors.Snapshots;

@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using Raft.Actors.Model;
 using Raft.Actors.Serialization;
 
 namespace Raft.Actors.Snapshots;

@@ -1,5 +1,4 @@
 using Akka.Persistence;
-using Raft.Actors.Model;
 
 namespace Raft.Actors.Snapshots;
 

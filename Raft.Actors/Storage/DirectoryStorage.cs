@@ -1,5 +1,4 @@
 using System.Data.Common;
-using Raft.Actors.Model;
 using Raft.Actors.Settings;
 using Raft.Actors.Storage.Chunks;
 using Raft.Actors.Storage.Files;

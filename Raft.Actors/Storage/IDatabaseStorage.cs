@@ -1,5 +1,4 @@
 using Akka.Actor.Setup;
-using Raft.Actors.Model;
 using Raft.Actors.Settings;
 using Raft.Actors.Storage.Files;
 

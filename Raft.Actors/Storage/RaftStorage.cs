@@ -1,7 +1,5 @@
-using Akka.Actor;
 using Akka.Actor.Setup;
 using Akka.Configuration;
-using Raft.Actors.Model;
 using Raft.Actors.Settings;
 
 namespace Raft.Actors.Storage;

@@ -1,6 +1,3 @@
-using System.Collections.Immutable;
-using Raft.Actors.Model;
-
 namespace Raft.Actors.Telemetry;
 
 /// <summary>The servers of this process that gauges tell of: those that run.</summary>

@@ -1,6 +1,4 @@
-using System.Collections.Immutable;
 using System.Diagnostics;
-using Raft.Actors.Model;
 
 namespace Raft.Actors.Telemetry;
 

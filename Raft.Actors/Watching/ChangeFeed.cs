@@ -1,5 +1,3 @@
-using Raft.Actors.Model;
-
 namespace Raft.Actors.Watching;
 
 /// <summary>How a look at the feed went.</summary>

@@ -1,5 +1,3 @@
-using Raft.Actors.Model;
-using Raft.Actors.Protocol;
 using Raft.Simulation.Groups;
 using Raft.TestKit.Network;
 using Raft.TestKit.World;

@@ -1,5 +1,3 @@
-using Raft.Actors.Model;
-using Raft.Actors.Protocol;
 using Raft.Simulation.Groups;
 using Raft.Simulation.Registers;
 using Raft.TestKit.Network;

@@ -1,4 +1,3 @@
-using Raft.Actors.Protocol;
 using Raft.Simulation.Invariants;
 using Raft.Simulation.Registers;
 using Raft.TestKit.World;

@@ -1,5 +1,4 @@
 using Raft.Actors.Client;
-using Raft.Actors.Protocol;
 using Raft.Coordination.Client;
 using Raft.Coordination.Messages;
 using Raft.Simulation.Groups;

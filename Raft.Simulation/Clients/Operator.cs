@@ -1,4 +1,3 @@
-using Raft.Actors.Protocol;
 using Raft.Simulation.Groups;
 using Raft.TestKit.Network;
 using Raft.TestKit.Servers;

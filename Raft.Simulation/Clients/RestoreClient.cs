@@ -1,4 +1,3 @@
-using Raft.Actors.Protocol;
 using Raft.Actors.Serialization;
 using Raft.Simulation.Groups;
 using Raft.Simulation.Registers;

@@ -1,5 +1,4 @@
 using System.Globalization;
-using Raft.Actors.Model;
 using Raft.Simulation.Groups;
 using Raft.TestKit.World;
 

@@ -1,6 +1,3 @@
-using System.Collections.Immutable;
-using Raft.Actors.Model;
-
 namespace Raft.Simulation.Faults;
 
 internal sealed partial record FaultKind

@@ -1,5 +1,4 @@
 using System.Globalization;
-using Raft.Actors.Model;
 
 namespace Raft.Simulation.Faults;
 

@@ -1,6 +1,4 @@
-using System.Collections.Immutable;
 using System.Globalization;
-using Raft.Actors.Model;
 
 namespace Raft.Simulation.Faults;
 

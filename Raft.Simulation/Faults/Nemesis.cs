@@ -1,5 +1,3 @@
-using System.Collections.Immutable;
-using Raft.Actors.Model;
 using Raft.Simulation.Clients;
 using Raft.Simulation.Groups;
 using Raft.TestKit.Journal;

@@ -1,6 +1,3 @@
-using System.Collections.Immutable;
-using Raft.Actors.Model;
-
 namespace Raft.Simulation.Faults;
 
 /// <summary>A server dies between two messages.</summary>

@@ -1,6 +1,3 @@
-using System.Collections.Immutable;
-using Raft.Actors.Model;
-using Raft.Actors.Protocol;
 using Raft.TestKit.Servers;
 
 namespace Raft.Simulation.Faults;

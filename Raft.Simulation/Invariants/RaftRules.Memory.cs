@@ -1,4 +1,3 @@
-using Raft.Actors.Model;
 using Raft.Actors.Node;
 
 namespace Raft.Simulation.Invariants;

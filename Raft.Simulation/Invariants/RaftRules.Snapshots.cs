@@ -1,4 +1,3 @@
-using Raft.Actors.Model;
 using Raft.Actors.Snapshots;
 using Raft.TestKit.Servers;
 using Raft.TestKit.World;

@@ -1,6 +1,4 @@
-using Raft.Actors.Model;
 using Raft.Actors.Node;
-using Raft.Actors.Protocol;
 using Raft.TestKit.World;
 
 namespace Raft.Simulation.Invariants;

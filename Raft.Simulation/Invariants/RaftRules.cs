@@ -1,7 +1,5 @@
 using Raft.Actors.Log;
-using Raft.Actors.Model;
 using Raft.Actors.Node;
-using Raft.Actors.Protocol;
 using Raft.Actors.Settings;
 using Raft.TestKit.Journal;
 using Raft.TestKit.Servers;

@@ -1,4 +1,3 @@
-using Raft.Actors.Protocol;
 using Raft.Actors.Settings;
 using Raft.TestKit.Network;
 using Raft.TestKit.World;

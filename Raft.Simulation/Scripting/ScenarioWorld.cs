@@ -1,7 +1,5 @@
-using System.Collections.Immutable;
 using Akka.Configuration;
 using Akka.Event;
-using Raft.Actors.Model;
 using Raft.Actors.Serialization;
 using Raft.Actors.Settings;
 using Raft.Simulation.Clients;

@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using Raft.Actors.StateMachine;
 
 namespace Raft.TestKit.Checking;

@@ -1,5 +1,3 @@
-using System.Collections.Immutable;
-
 namespace Raft.TestKit.Checking;
 
 /// <summary>The visible part of a state machine's state: its answers to queries, its fields, and its snapshot.</summary>

@@ -1,5 +1,4 @@
 using System.Globalization;
-using Raft.Actors.Protocol;
 using Raft.Actors.Settings;
 using Raft.TestKit.Journal;
 using Raft.TestKit.Network;

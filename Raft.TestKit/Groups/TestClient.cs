@@ -1,5 +1,4 @@
 using Raft.Actors.Client;
-using Raft.Actors.Protocol;
 
 namespace Raft.TestKit.Groups;
 

@@ -1,5 +1,3 @@
-using Raft.Actors.Model;
-using Raft.Actors.Protocol;
 using Raft.TestKit.Checking;
 using Raft.TestKit.Groups;
 using Raft.TestKit.World;

@@ -1,4 +1,3 @@
-using Raft.Actors.Model;
 using Raft.Actors.StateMachine;
 
 namespace Raft.TestKit.Histories;

@@ -1,4 +1,3 @@
-using Raft.Actors.Model;
 using Raft.TestKit.World;
 
 namespace Raft.TestKit.Journal;

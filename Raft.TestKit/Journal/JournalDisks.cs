@@ -1,4 +1,3 @@
-using Akka.Actor;
 using Raft.TestKit.World;
 
 namespace Raft.TestKit.Journal;

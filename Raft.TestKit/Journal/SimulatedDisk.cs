@@ -1,7 +1,5 @@
-using System.Collections.Immutable;
 using Akka.Persistence;
 using Akka.Serialization;
-using Raft.Actors.Model;
 using Raft.TestKit.World;
 
 namespace Raft.TestKit.Journal;

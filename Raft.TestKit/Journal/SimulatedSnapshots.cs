@@ -1,7 +1,5 @@
-using Akka.Actor;
 using Akka.Persistence;
 using Akka.Serialization;
-using Raft.Actors.Model;
 using Raft.Actors.Snapshots;
 using Raft.TestKit.World;
 

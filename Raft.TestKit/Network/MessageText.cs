@@ -1,5 +1,3 @@
-using Raft.Actors.Protocol;
-
 namespace Raft.TestKit.Network;
 
 /// <summary>Messages as a reader of a trace wants them: short, and the same in every run.</summary>

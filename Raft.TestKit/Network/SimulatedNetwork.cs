@@ -1,8 +1,5 @@
-using Akka.Actor;
 using Akka.Serialization;
-using Raft.Actors.Model;
 using Raft.Actors.Node;
-using Raft.Actors.Protocol;
 using Raft.TestKit.Servers;
 using Raft.TestKit.World;
 

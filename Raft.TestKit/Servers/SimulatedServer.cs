@@ -1,7 +1,4 @@
-using Akka.Actor;
-using Raft.Actors.Model;
 using Raft.Actors.Node;
-using Raft.Actors.Protocol;
 using Raft.Actors.StateMachine;
 using Raft.TestKit.Journal;
 using Raft.TestKit.World;

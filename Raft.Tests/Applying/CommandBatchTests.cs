@@ -1,6 +1,5 @@
 using Raft.Actors.Applying;
 using Raft.Actors.StateMachine;
-using Xunit;
 
 namespace Raft.Tests.Applying;
 

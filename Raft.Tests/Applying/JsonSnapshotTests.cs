@@ -1,6 +1,5 @@
 using System.Text;
 using Raft.Actors.StateMachine;
-using Xunit;
 
 namespace Raft.Tests.Applying;
 

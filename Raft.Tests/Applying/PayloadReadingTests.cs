@@ -1,9 +1,6 @@
 using Raft.Actors.Applying;
-using Raft.Actors.Model;
-using Raft.Actors.Protocol;
 using Raft.Actors.Serialization;
 using Raft.Tests.Infrastructure;
-using Xunit;
 
 namespace Raft.Tests.Applying;
 

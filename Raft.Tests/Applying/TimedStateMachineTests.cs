@@ -2,7 +2,6 @@ using Raft.Actors.StateMachine;
 using Raft.Coordination;
 using Raft.Coordination.Messages;
 using Raft.TestKit;
-using Xunit;
 
 namespace Raft.Tests.Applying;
 

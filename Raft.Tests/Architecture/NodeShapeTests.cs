@@ -1,7 +1,6 @@
 using System.Reflection;
 using System.Runtime.CompilerServices;
 using Raft.Actors.Node;
-using Xunit;
 
 namespace Raft.Tests.Architecture;
 

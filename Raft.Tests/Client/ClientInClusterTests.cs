@@ -1,11 +1,7 @@
-using Akka.Actor;
 using Akka.Configuration;
 using Raft.Actors.Client;
-using Raft.Actors.Model;
-using Raft.Actors.Protocol;
 using Raft.Actors.Settings;
 using Raft.Tests.Host;
-using Xunit;
 
 namespace Raft.Tests.Client;
 

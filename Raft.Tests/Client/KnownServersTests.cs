@@ -1,8 +1,4 @@
-using System.Collections.Immutable;
-using Akka.Actor;
 using Raft.Actors.Client;
-using Raft.Actors.Protocol;
-using Xunit;
 
 namespace Raft.Tests.Client;
 

@@ -1,11 +1,5 @@
-using System.Collections.Immutable;
-using Akka.Actor;
 using Akka.TestKit;
 using Raft.Actors.Client;
-using Raft.Actors.Model;
-using Raft.Actors.Protocol;
-using Xunit;
-using Xunit.Abstractions;
 
 namespace Raft.Tests.Client;
 

@@ -1,6 +1,4 @@
 using Raft.Actors.Client;
-using Raft.Actors.Protocol;
-using Xunit;
 
 namespace Raft.Tests.Client;
 

@@ -1,5 +1,4 @@
 using System.Threading.Channels;
-using Akka.Actor;
 using Akka.Cluster.Sharding;
 using Akka.Cluster.Tools.Singleton;
 using Akka.Configuration;
@@ -17,7 +16,6 @@ using Raft.Coordination.Messages;
 using Raft.Hosting;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Processes;
-using Xunit;
 
 namespace Raft.Tests.Coordination;
 

@@ -2,7 +2,6 @@ using Raft.Actors.Client;
 using Raft.Coordination.Client;
 using Raft.Coordination.Hosting;
 using Raft.Coordination.Messages;
-using Xunit;
 
 namespace Raft.Tests.Coordination;
 

@@ -1,6 +1,5 @@
 using Microsoft.Extensions.Time.Testing;
 using Raft.Actors.Client;
-using Raft.Actors.Protocol;
 using Raft.Actors.StateMachine;
 using Raft.Coordination;
 using Raft.Coordination.Client;

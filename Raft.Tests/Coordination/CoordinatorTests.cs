@@ -3,7 +3,6 @@ using Raft.Actors.StateMachine;
 using Raft.Coordination;
 using Raft.Coordination.Messages;
 using Raft.TestKit;
-using Xunit;
 
 namespace Raft.Tests.Coordination;
 

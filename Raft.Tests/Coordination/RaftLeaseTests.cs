@@ -2,7 +2,6 @@ using Akka.Configuration;
 using Akka.Coordination;
 using Raft.Coordination.Client;
 using Raft.Coordination.Leases;
-using Xunit;
 
 namespace Raft.Tests.Coordination;
 

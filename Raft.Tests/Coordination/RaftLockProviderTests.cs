@@ -1,6 +1,5 @@
 using Medallion.Threading;
 using Raft.Coordination.DistributedLock;
-using Xunit;
 
 namespace Raft.Tests.Coordination;
 

@@ -1,6 +1,4 @@
 using Raft.Actors.Dispatch;
-using Raft.Actors.Protocol;
-using Xunit;
 
 namespace Raft.Tests.Dispatch;
 

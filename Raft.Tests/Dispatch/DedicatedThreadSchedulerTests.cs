@@ -1,9 +1,7 @@
 using System.Collections.Concurrent;
-using Akka.Actor;
 using Akka.Event;
 using Raft.Actors.Dispatch;
 using Raft.Actors.Settings;
-using Xunit;
 
 namespace Raft.Tests.Dispatch;
 

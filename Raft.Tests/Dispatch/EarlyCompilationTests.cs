@@ -1,6 +1,5 @@
 using Akka.Event;
 using Raft.Actors.Dispatch;
-using Xunit;
 
 namespace Raft.Tests.Dispatch;
 

@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using Akka.Dispatch;
 using Raft.Actors.Dispatch;
-using Xunit;
 
 namespace Raft.Tests.Dispatch;
 

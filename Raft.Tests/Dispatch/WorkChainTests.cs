@@ -1,6 +1,3 @@
-using Akka.Actor;
-using Xunit;
-
 namespace Raft.Tests.Dispatch;
 
 /// <summary>What an actor sets off is done after it by the same thread, if its own work is known to be short.</summary>

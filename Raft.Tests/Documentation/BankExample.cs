@@ -1,6 +1,5 @@
 using Raft.Actors.StateMachine;
 using Raft.TestKit;
-using Xunit;
 
 namespace Raft.Tests.Documentation;
 

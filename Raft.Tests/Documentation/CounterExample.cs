@@ -1,7 +1,5 @@
-using Akka.Actor;
 using Akka.Configuration;
 using Raft.Actors;
-using Raft.Actors.Protocol;
 using Raft.Actors.Remoting;
 using Raft.Actors.Settings;
 using Raft.Actors.StateMachine;

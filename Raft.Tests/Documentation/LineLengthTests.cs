@@ -1,5 +1,3 @@
-using Xunit;
-
 namespace Raft.Tests.Documentation;
 
 /// <summary>No line is too long to read: at most 120 columns in docs and configuration files, 130 in code.</summary>

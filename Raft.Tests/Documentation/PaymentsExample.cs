@@ -1,8 +1,6 @@
 using Raft.Actors.Client;
-using Raft.Actors.Protocol;
 using Raft.TestKit;
 using Raft.Tests.Infrastructure;
-using Xunit;
 
 namespace Raft.Tests.Documentation;
 

@@ -3,7 +3,6 @@ using Microsoft.Extensions.DependencyInjection;
 using Raft.Coordination.Client;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Processes;
-using Xunit;
 
 namespace Raft.Tests.Documentation;
 

@@ -1,8 +1,6 @@
 using CsCheck;
 using Raft.Actors.Elections;
-using Raft.Actors.Model;
 using Raft.Tests.Infrastructure;
-using Xunit;
 using static Raft.Tests.Infrastructure.LogBuilder;
 
 namespace Raft.Tests.Elections;

@@ -1,5 +1,4 @@
 using Raft.Actors.Elections;
-using Xunit;
 using static Raft.Tests.Infrastructure.LogBuilder;
 
 namespace Raft.Tests.Elections;

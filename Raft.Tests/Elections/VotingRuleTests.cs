@@ -1,6 +1,4 @@
 using Raft.Actors.Elections;
-using Raft.Actors.Model;
-using Xunit;
 using static Raft.Tests.Infrastructure.LogBuilder;
 
 namespace Raft.Tests.Elections;

@@ -1,7 +1,5 @@
-using System.Collections.Immutable;
 using System.Globalization;
 using Raft.Actors.Maintenance;
-using Raft.Actors.Model;
 using Raft.Actors.Serialization;
 using Raft.Actors.Settings;
 using Raft.Actors.Snapshots;

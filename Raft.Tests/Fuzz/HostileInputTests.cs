@@ -2,8 +2,6 @@ using Raft.Fuzz.Running;
 using Raft.Fuzz.Targets;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Processes;
-using Xunit;
-using Xunit.Abstractions;
 
 namespace Raft.Tests.Fuzz;
 

@@ -1,7 +1,4 @@
-using System.Collections.Immutable;
-using Akka.Actor;
 using Akka.Configuration;
-using Raft.Actors.Model;
 using Raft.Actors.Settings;
 using Raft.Actors.Storage;
 using Raft.Actors.Storage.Files;

@@ -1,10 +1,4 @@
-using System.Collections.Immutable;
-using Akka.Actor;
-using Raft.Actors.Model;
-using Raft.Actors.Protocol;
 using Raft.Tests.Infrastructure;
-using Xunit;
-using Xunit.Abstractions;
 
 namespace Raft.Tests.Groups;
 

@@ -1,10 +1,6 @@
 using System.Collections.Concurrent;
-using Raft.Actors.Model;
-using Raft.Actors.Protocol;
 using Raft.Actors.StateMachine;
 using Raft.Tests.Infrastructure;
-using Xunit;
-using Xunit.Abstractions;
 
 namespace Raft.Tests.Groups;
 

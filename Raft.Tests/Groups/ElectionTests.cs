@@ -1,11 +1,7 @@
 using System.Text.RegularExpressions;
-using Akka.Actor;
 using Raft.Actors.Node;
-using Raft.Actors.Protocol;
 using Raft.Actors.Settings;
 using Raft.Tests.Infrastructure;
-using Xunit;
-using Xunit.Abstractions;
 
 namespace Raft.Tests.Groups;
 

@@ -1,10 +1,6 @@
-using Akka.Actor;
 using Akka.Persistence;
 using Raft.Actors.Node;
-using Raft.Actors.Protocol;
 using Raft.Tests.Infrastructure;
-using Xunit;
-using Xunit.Abstractions;
 
 namespace Raft.Tests.Groups;
 

@@ -1,12 +1,8 @@
 using System.Collections.Concurrent;
-using Akka.Actor;
 using Raft.Actors.Node;
-using Raft.Actors.Protocol;
 using Raft.Actors.Settings;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Processes;
-using Xunit;
-using Xunit.Abstractions;
 
 namespace Raft.Tests.Groups;
 

@@ -1,9 +1,5 @@
 using Akka.Event;
-using Raft.Actors.Model;
-using Raft.Actors.Protocol;
 using Raft.Tests.Infrastructure;
-using Xunit;
-using Xunit.Abstractions;
 
 namespace Raft.Tests.Groups;
 

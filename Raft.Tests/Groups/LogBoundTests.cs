@@ -1,8 +1,5 @@
-using Raft.Actors.Protocol;
 using Raft.Actors.Settings;
 using Raft.Tests.Infrastructure;
-using Xunit;
-using Xunit.Abstractions;
 
 namespace Raft.Tests.Groups;
 

@@ -1,11 +1,6 @@
-using Akka.Actor;
-using Raft.Actors.Model;
 using Raft.Actors.Observation;
-using Raft.Actors.Protocol;
 using Raft.Actors.Settings;
 using Raft.Tests.Infrastructure;
-using Xunit;
-using Xunit.Abstractions;
 
 namespace Raft.Tests.Groups;
 

@@ -1,12 +1,8 @@
 using System.Collections.Concurrent;
 using System.Globalization;
-using Raft.Actors.Model;
-using Raft.Actors.Protocol;
 using Raft.Actors.Settings;
 using Raft.Actors.StateMachine;
 using Raft.Tests.Infrastructure;
-using Xunit;
-using Xunit.Abstractions;
 
 namespace Raft.Tests.Groups;
 

@@ -1,7 +1,4 @@
-using Raft.Actors.Protocol;
 using Raft.Tests.Infrastructure;
-using Xunit;
-using Xunit.Abstractions;
 
 namespace Raft.Tests.Groups;
 

@@ -1,11 +1,7 @@
 using Akka.Event;
-using Raft.Actors.Model;
-using Raft.Actors.Protocol;
 using Raft.Actors.Serialization;
 using Raft.Actors.Settings;
 using Raft.Tests.Infrastructure;
-using Xunit;
-using Xunit.Abstractions;
 
 namespace Raft.Tests.Groups;
 

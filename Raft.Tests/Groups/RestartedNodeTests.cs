@@ -1,13 +1,8 @@
 using System.Collections.Concurrent;
-using Akka.Actor;
 using Akka.Configuration;
 using Raft.Actors;
-using Raft.Actors.Model;
-using Raft.Actors.Protocol;
 using Raft.Actors.Settings;
 using Raft.Tests.Infrastructure;
-using Xunit;
-using Xunit.Abstractions;
 
 namespace Raft.Tests.Groups;
 

@@ -1,9 +1,5 @@
 using Akka.Serialization;
-using Raft.Actors.Model;
-using Raft.Actors.Protocol;
 using Raft.Tests.Infrastructure;
-using Xunit;
-using Xunit.Abstractions;
 
 namespace Raft.Tests.Groups;
 

@@ -1,8 +1,5 @@
 using Raft.Actors.Health;
-using Raft.Actors.Model;
-using Raft.Actors.Protocol;
 using Raft.Tests.Host;
-using Xunit;
 
 namespace Raft.Tests.Health;
 

@@ -3,7 +3,6 @@ using System.Security.Cryptography.X509Certificates;
 using Raft.Actors.Remoting.Identity;
 using Raft.Host.CommandLine;
 using Raft.Tests.Infrastructure;
-using Xunit;
 
 namespace Raft.Tests.Host;
 

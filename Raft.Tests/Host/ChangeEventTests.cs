@@ -1,8 +1,6 @@
 using System.Buffers;
 using System.Text;
-using Raft.Actors.Model;
 using Raft.Host.Http;
-using Xunit;
 
 namespace Raft.Tests.Host;
 

@@ -1,8 +1,6 @@
 using System.Net;
-using Akka.Actor;
 using Raft.Actors.Node.Leading;
 using Raft.Host.Http;
-using Xunit;
 
 namespace Raft.Tests.Host;
 

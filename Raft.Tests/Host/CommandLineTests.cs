@@ -4,7 +4,6 @@ using Raft.Host.CommandLine;
 using Raft.Host.Hosting;
 using Raft.Host.Running;
 using Raft.Tests.Infrastructure;
-using Xunit;
 
 namespace Raft.Tests.Host;
 

@@ -6,7 +6,6 @@ using Raft.Host.Http;
 using Raft.Host.KeyValue;
 using Raft.Host.Running;
 using Raft.Tests.Infrastructure;
-using Xunit;
 
 namespace Raft.Tests.Host;
 

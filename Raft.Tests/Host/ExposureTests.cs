@@ -1,7 +1,6 @@
 using Akka.Configuration;
 using Raft.Actors.Remoting;
 using Raft.Host.Hosting;
-using Xunit;
 
 namespace Raft.Tests.Host;
 

@@ -1,6 +1,3 @@
-using Akka.Actor;
-using Raft.Actors.Protocol;
-
 namespace Raft.Tests.Host;
 
 /// <summary>Stands for the raft actor: answers each request with what a test says; null stays silent.</summary>

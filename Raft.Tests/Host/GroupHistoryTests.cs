@@ -1,9 +1,5 @@
-using Akka.Actor;
 using Microsoft.Extensions.Time.Testing;
-using Raft.Actors.Model;
-using Raft.Actors.Protocol;
 using Raft.Host.Dashboard;
-using Xunit;
 
 namespace Raft.Tests.Host;
 

@@ -1,11 +1,9 @@
 using System.Diagnostics;
 using System.Text.Json;
-using Akka.Actor;
 using Raft.Coordination;
 using Raft.Host.Http;
 using Raft.Tests.Documentation;
 using Raft.Tests.Processes;
-using Xunit;
 
 namespace Raft.Tests.Host;
 

@@ -1,7 +1,6 @@
 using Raft.Actors.Settings;
 using Raft.Host.Hosting;
 using Raft.Tests.Infrastructure;
-using Xunit;
 
 namespace Raft.Tests.Host;
 

@@ -2,7 +2,6 @@ using Raft.Actors.Settings;
 using Raft.Host.Hosting;
 using Raft.Host.Running;
 using Raft.Tests.Infrastructure;
-using Xunit;
 
 namespace Raft.Tests.Host;
 

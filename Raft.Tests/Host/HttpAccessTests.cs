@@ -1,9 +1,6 @@
-using System.Collections.Immutable;
 using System.Net;
 using System.Net.Http.Headers;
-using Akka.Actor;
 using Akka.Configuration;
-using Raft.Actors.Protocol;
 using Raft.Actors.Settings;
 using Raft.Coordination;
 using Raft.Host.Access;
@@ -12,7 +9,6 @@ using Raft.Host.Hosting;
 using Raft.Host.Http;
 using Raft.Tests.Documentation;
 using Raft.Tests.Infrastructure;
-using Xunit;
 
 namespace Raft.Tests.Host;
 

@@ -1,14 +1,11 @@
 using System.Net;
 using System.Text.Json;
-using Akka.Actor;
 using Akka.Actor.Dsl;
 using Akka.Configuration;
-using Raft.Actors.Model;
 using Raft.Actors.Settings;
 using Raft.Host.Dashboard;
 using Raft.Host.Hosting;
 using Raft.Host.Http;
-using Xunit;
 
 namespace Raft.Tests.Host;
 

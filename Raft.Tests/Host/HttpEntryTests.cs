@@ -1,9 +1,6 @@
 using System.Net;
 using System.Text.Json;
-using Raft.Actors.Model;
-using Raft.Actors.Protocol;
 using Raft.Tests.Infrastructure;
-using Xunit;
 
 namespace Raft.Tests.Host;
 

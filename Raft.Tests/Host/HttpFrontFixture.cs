@@ -1,15 +1,11 @@
-using System.Collections.Immutable;
 using System.Net;
 using System.Net.Sockets;
-using Akka.Actor;
 using Akka.Actor.Dsl;
 using Akka.Configuration;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting.Server;
 using Microsoft.AspNetCore.Hosting.Server.Features;
 using Microsoft.Extensions.DependencyInjection;
-using Raft.Actors.Model;
-using Raft.Actors.Protocol;
 using Raft.Actors.StateMachine;
 using Raft.Actors.Watching;
 using Raft.Host.Dashboard;

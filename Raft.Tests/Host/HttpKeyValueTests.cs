@@ -2,9 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text;
 using System.Text.Json;
-using Raft.Actors.Protocol;
 using Raft.Host.KeyValue;
-using Xunit;
 
 namespace Raft.Tests.Host;
 

@@ -1,12 +1,9 @@
 using System.Net;
 using System.Text;
 using System.Text.Json;
-using Akka.Actor;
-using Raft.Actors.Protocol;
 using Raft.Coordination;
 using Raft.Host.Http;
 using Raft.Tests.Infrastructure;
-using Xunit;
 
 namespace Raft.Tests.Host;
 

@@ -1,10 +1,7 @@
 using System.Net;
 using System.Text.Json;
-using Raft.Actors.Model;
-using Raft.Actors.Protocol;
 using Raft.Host.Hosting;
 using Raft.Tests.Infrastructure;
-using Xunit;
 
 namespace Raft.Tests.Host;
 

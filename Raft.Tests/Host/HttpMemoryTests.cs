@@ -2,13 +2,10 @@ using System.Net;
 using System.Net.Sockets;
 using System.Runtime.CompilerServices;
 using System.Text;
-using Raft.Actors.Model;
-using Raft.Actors.Protocol;
 using Raft.Actors.Watching;
 using Raft.Host.Hosting;
 using Raft.Host.Http;
 using Raft.Tests.Infrastructure;
-using Xunit;
 
 namespace Raft.Tests.Host;
 

@@ -1,7 +1,5 @@
 using System.Net;
 using System.Text.Json;
-using Raft.Actors.Protocol;
-using Xunit;
 
 namespace Raft.Tests.Host;
 

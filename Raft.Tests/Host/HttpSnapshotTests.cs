@@ -1,12 +1,9 @@
 using System.Net;
 using System.Text.Json;
-using Raft.Actors.Model;
-using Raft.Actors.Protocol;
 using Raft.Actors.Serialization;
 using Raft.Actors.Snapshots;
 using Raft.Host.Hosting;
 using Raft.Tests.Infrastructure;
-using Xunit;
 
 namespace Raft.Tests.Host;
 

@@ -1,6 +1,5 @@
 using Akka.Configuration;
 using Raft.Host.Http;
-using Xunit;
 
 namespace Raft.Tests.Host;
 

@@ -1,10 +1,7 @@
 using System.Net;
 using System.Text;
-using Raft.Actors.Model;
-using Raft.Actors.Protocol;
 using Raft.Actors.Watching;
 using Raft.Host.Hosting;
-using Xunit;
 
 namespace Raft.Tests.Host;
 

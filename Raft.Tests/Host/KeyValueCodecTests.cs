@@ -1,8 +1,6 @@
-using System.Collections.Immutable;
 using CsCheck;
 using Raft.Host.KeyValue;
 using Raft.Tests.Infrastructure;
-using Xunit;
 
 namespace Raft.Tests.Host;
 

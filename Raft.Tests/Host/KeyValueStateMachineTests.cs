@@ -3,7 +3,6 @@ using CsCheck;
 using Raft.Actors.StateMachine;
 using Raft.Host.KeyValue;
 using Raft.Tests.Infrastructure;
-using Xunit;
 
 namespace Raft.Tests.Host;
 

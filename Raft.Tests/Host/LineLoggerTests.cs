@@ -1,6 +1,5 @@
 using Akka.Event;
 using Raft.Host.Hosting;
-using Xunit;
 
 namespace Raft.Tests.Host;
 

@@ -4,7 +4,6 @@ using Microsoft.AspNetCore.Hosting;
 using Raft.Host.Telemetry;
 using Raft.Tests.Documentation;
 using Raft.Tests.Telemetry;
-using Xunit;
 
 namespace Raft.Tests.Host;
 

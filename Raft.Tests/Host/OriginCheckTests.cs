@@ -1,6 +1,5 @@
 using Raft.Host.Hosting;
 using Raft.Host.Http;
-using Xunit;
 
 namespace Raft.Tests.Host;
 

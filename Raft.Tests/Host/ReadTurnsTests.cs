@@ -1,6 +1,4 @@
-using Raft.Actors.Protocol;
 using Raft.Host.Http;
-using Xunit;
 
 namespace Raft.Tests.Host;
 

@@ -1,6 +1,5 @@
 using System.Net;
 using Raft.Host.Http;
-using Xunit;
 
 namespace Raft.Tests.Host;
 

@@ -1,13 +1,11 @@
 using System.Net;
 using System.Text.Json;
-using Akka.Actor;
 using Akka.Configuration;
 using Raft.Actors.Settings;
 using Raft.Actors.Watching;
 using Raft.Host.CommandLine;
 using Raft.Host.Hosting;
 using Raft.Host.Http;
-using Xunit;
 
 namespace Raft.Tests.Host;
 

@@ -1,4 +1,3 @@
-using Akka.Actor;
 using Akka.Configuration;
 using Akka.Hosting;
 using Microsoft.Extensions.DependencyInjection;
@@ -7,7 +6,6 @@ using Raft.Actors.Node;
 using Raft.Hosting;
 using Raft.Tests.Documentation;
 using Raft.Tests.Infrastructure;
-using Xunit;
 
 namespace Raft.Tests.Hosting;
 

@@ -1,14 +1,11 @@
-using Akka.Actor;
 using Akka.Configuration;
 using Akka.Hosting;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Raft.Actors.Client;
-using Raft.Actors.Protocol;
 using Raft.Hosting;
 using Raft.Tests.Documentation;
 using Raft.Tests.Infrastructure;
-using Xunit;
 
 namespace Raft.Tests.Hosting;
 

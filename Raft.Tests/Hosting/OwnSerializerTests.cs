@@ -1,9 +1,7 @@
-using Akka.Actor;
 using Akka.Configuration;
 using Akka.Serialization;
 using Raft.Actors;
 using Raft.Actors.Settings;
-using Xunit;
 
 namespace Raft.Tests.Hosting;
 

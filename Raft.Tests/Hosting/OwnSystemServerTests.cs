@@ -1,15 +1,12 @@
-using Akka.Actor;
 using Akka.Configuration;
 using Akka.Hosting;
 using Microsoft.Extensions.Hosting;
 using Raft.Actors.Client;
-using Raft.Actors.Protocol;
 using Raft.Actors.Remoting;
 using Raft.Actors.Settings;
 using Raft.Hosting;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Processes;
-using Xunit;
 
 namespace Raft.Tests.Hosting;
 

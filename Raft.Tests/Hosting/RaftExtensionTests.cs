@@ -1,15 +1,11 @@
-using Akka.Actor;
 using Akka.Configuration;
 using Raft.Actors;
-using Raft.Actors.Model;
-using Raft.Actors.Protocol;
 using Raft.Actors.Remoting;
 using Raft.Actors.Settings;
 using Raft.Actors.StateMachine;
 using Raft.Actors.Storage;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Serialization;
-using Xunit;
 
 namespace Raft.Tests.Hosting;
 

@@ -2,7 +2,6 @@ using Microsoft.Extensions.Configuration;
 using Raft.Actors.Settings;
 using Raft.Actors.Storage;
 using Raft.Hosting;
-using Xunit;
 
 namespace Raft.Tests.Hosting;
 

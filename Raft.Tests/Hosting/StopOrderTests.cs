@@ -8,7 +8,6 @@ using Raft.Coordination.Hosting;
 using Raft.Hosting;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Processes;
-using Xunit;
 
 namespace Raft.Tests.Hosting;
 

@@ -1,15 +1,11 @@
 using System.Diagnostics;
-using Akka.Actor;
 using Akka.Configuration;
 using Raft.Actors;
 using Raft.Actors.Client;
-using Raft.Actors.Protocol;
 using Raft.Actors.Remoting;
 using Raft.Actors.Settings;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Processes;
-using Xunit;
-using Xunit.Abstractions;
 
 namespace Raft.Tests.Hosting;
 

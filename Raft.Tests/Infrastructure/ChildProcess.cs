@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using System.Reflection;
-using Raft.Actors.Model;
 using Raft.Actors.Storage;
 
 namespace Raft.Tests.Infrastructure;

@@ -1,5 +1,3 @@
-using Xunit;
-
 namespace Raft.Tests.Infrastructure;
 
 /// <summary>Holds whoever comes while a test keeps it closed.</summary>

@@ -1,19 +1,13 @@
 using System.Collections.Concurrent;
-using System.Collections.Immutable;
 using System.Globalization;
 using System.Text;
-using Akka.Actor;
 using Akka.Event;
 using Raft.Actors;
-using Raft.Actors.Model;
 using Raft.Actors.Node;
-using Raft.Actors.Protocol;
 using Raft.Actors.Serialization;
 using Raft.Actors.Settings;
 using Raft.Actors.StateMachine;
 using Raft.Actors.Watching;
-using Xunit;
-using Xunit.Abstractions;
 
 namespace Raft.Tests.Infrastructure;
 

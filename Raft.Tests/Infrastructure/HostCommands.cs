@@ -1,5 +1,4 @@
 using Raft.Host.CommandLine;
-using Xunit;
 
 namespace Raft.Tests.Infrastructure;
 

@@ -1,5 +1,3 @@
-using Akka.Actor;
-
 namespace Raft.Tests.Infrastructure;
 
 /// <summary>Keeps the tasks of a test's journal and snapshot store off .NET's thread pool: virtual time has one thread.</summary>

@@ -1,7 +1,4 @@
-using System.Collections.Immutable;
-using Akka.Actor;
 using Akka.Persistence;
-using Raft.Actors.Model;
 
 namespace Raft.Tests.Infrastructure;
 

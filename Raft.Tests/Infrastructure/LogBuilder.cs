@@ -1,6 +1,4 @@
-using System.Collections.Immutable;
 using Raft.Actors.Log;
-using Raft.Actors.Model;
 using Raft.Actors.Serialization;
 
 namespace Raft.Tests.Infrastructure;

@@ -1,8 +1,3 @@
-using Raft.Actors.Model;
-using Raft.Actors.Protocol;
-using Xunit;
-using Xunit.Abstractions;
-
 namespace Raft.Tests.Infrastructure;
 
 /// <summary>A <see cref="GroupTest"/> whose servers come and go: what its tests say in one line each.</summary>

@@ -1,7 +1,5 @@
 using System.Collections.Concurrent;
-using Akka.Actor;
 using Akka.Dispatch.SysMsg;
-using Xunit;
 
 namespace Raft.Tests.Infrastructure;
 

@@ -1,5 +1,4 @@
 using Raft.Actors.Node;
-using Xunit.Abstractions;
 
 namespace Raft.Tests.Infrastructure;
 

@@ -1,11 +1,5 @@
-using System.Collections.Immutable;
-using Akka.Actor;
 using Akka.Persistence;
-using Raft.Actors.Model;
-using Raft.Actors.Protocol;
 using Raft.Actors.Settings;
-using Xunit;
-using Xunit.Abstractions;
 
 namespace Raft.Tests.Infrastructure;
 

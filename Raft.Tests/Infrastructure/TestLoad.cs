@@ -1,8 +1,4 @@
 using System.Collections.Concurrent;
-using System.Collections.Immutable;
-using Akka.Actor;
-using Raft.Actors.Model;
-using Raft.Actors.Protocol;
 
 namespace Raft.Tests.Infrastructure;
 

@@ -1,9 +1,5 @@
-using System.Collections.Immutable;
-using Akka.Actor;
 using Akka.Serialization;
-using Raft.Actors.Model;
 using Raft.Actors.Node;
-using Raft.Actors.Protocol;
 
 namespace Raft.Tests.Infrastructure;
 

@@ -1,12 +1,9 @@
 using System.Collections.Concurrent;
-using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
-using Akka.Actor;
 using Akka.Configuration;
 using Akka.Persistence;
 using Akka.Persistence.Snapshot;
 using Akka.Serialization;
-using Raft.Actors.Model;
 using Raft.Actors.Snapshots;
 
 namespace Raft.Tests.Infrastructure;

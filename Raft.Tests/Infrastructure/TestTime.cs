@@ -1,4 +1,3 @@
-using Akka.Actor;
 using Raft.Actors.Node;
 
 namespace Raft.Tests.Infrastructure;

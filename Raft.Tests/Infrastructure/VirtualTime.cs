@@ -1,7 +1,5 @@
-using Akka.Actor;
 using Raft.Actors.Node;
 using Raft.TestKit.World;
-using Xunit.Abstractions;
 
 namespace Raft.Tests.Infrastructure;
 

@@ -1,5 +1,4 @@
 using Raft.Actors.Log;
-using Xunit;
 
 namespace Raft.Tests.Log;
 

@@ -1,6 +1,4 @@
 using Raft.Actors.Log;
-using Raft.Actors.Model;
-using Xunit;
 
 namespace Raft.Tests.Log;
 

@@ -1,11 +1,9 @@
-using System.Collections.Immutable;
 using Raft.Actors.Storage;
 using Raft.Actors.Storage.Files;
 using Raft.Host.CommandLine;
 using Raft.Tests.Fuzz;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Storage;
-using Xunit;
 
 namespace Raft.Tests.Maintenance;
 

@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using Raft.Actors.Maintenance;
 using Raft.Actors.Settings;
 using Raft.Actors.Storage;
@@ -8,7 +7,6 @@ using Raft.Host.CommandLine;
 using Raft.Sql.Sqlite;
 using Raft.Tests.Fuzz;
 using Raft.Tests.Infrastructure;
-using Xunit;
 
 namespace Raft.Tests.Maintenance;
 

@@ -1,8 +1,6 @@
 using Raft.Actors.Maintenance;
-using Raft.Actors.Model;
 using Raft.Actors.Serialization;
 using Raft.Actors.Storage.Files;
-using Xunit;
 using static Raft.Tests.Infrastructure.LogBuilder;
 
 namespace Raft.Tests.Maintenance;

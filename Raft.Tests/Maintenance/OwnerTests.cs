@@ -3,7 +3,6 @@ using Raft.Actors.Storage.Files;
 using Raft.Host.CommandLine;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Processes;
-using Xunit;
 
 namespace Raft.Tests.Maintenance;
 

@@ -1,11 +1,9 @@
 using Npgsql;
 using Raft.Actors.Maintenance;
-using Raft.Actors.Model;
 using Raft.Actors.Settings;
 using Raft.Actors.Storage;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Storage;
-using Xunit;
 using static Raft.Tests.Maintenance.StoppedServerContract;
 
 namespace Raft.Tests.Maintenance;

@@ -1,7 +1,5 @@
 using Raft.Actors.Maintenance;
-using Raft.Actors.Model;
 using Raft.Actors.Serialization;
-using Xunit;
 using static Raft.Tests.Infrastructure.LogBuilder;
 using static Raft.Tests.Maintenance.JournalAuditTests;
 

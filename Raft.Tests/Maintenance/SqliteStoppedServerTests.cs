@@ -1,12 +1,10 @@
 using System.Text.Json;
 using Microsoft.Data.Sqlite;
 using Raft.Actors.Maintenance;
-using Raft.Actors.Model;
 using Raft.Actors.Settings;
 using Raft.Actors.Storage;
 using Raft.Host.CommandLine;
 using Raft.Tests.Infrastructure;
-using Xunit;
 using static Raft.Tests.Maintenance.StoppedServerContract;
 
 namespace Raft.Tests.Maintenance;

@@ -1,11 +1,7 @@
-using System.Collections.Immutable;
-using Akka.Actor;
 using Raft.Actors.Maintenance;
-using Raft.Actors.Model;
 using Raft.Actors.Settings;
 using Raft.Actors.Storage;
 using Raft.Tests.Infrastructure;
-using Xunit;
 using static Raft.Tests.Infrastructure.LogBuilder;
 using static Raft.Tests.Maintenance.JournalAuditTests;
 

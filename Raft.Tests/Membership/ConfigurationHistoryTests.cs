@@ -1,7 +1,5 @@
 using Raft.Actors.Membership;
-using Raft.Actors.Model;
 using Raft.Actors.Serialization;
-using Xunit;
 using static Raft.Tests.Infrastructure.LogBuilder;
 
 namespace Raft.Tests.Membership;

@@ -1,9 +1,6 @@
 using CsCheck;
 using Raft.Actors.Membership;
-using Raft.Actors.Model;
-using Raft.Actors.Protocol;
 using Raft.Tests.Infrastructure;
-using Xunit;
 
 namespace Raft.Tests.Membership;
 

@@ -1,6 +1,4 @@
 using Raft.Actors.Membership;
-using Raft.Actors.Model;
-using Xunit;
 
 namespace Raft.Tests.Membership;
 

@@ -1,7 +1,5 @@
 using CsCheck;
-using Raft.Actors.Model;
 using Raft.Tests.Infrastructure;
-using Xunit;
 
 namespace Raft.Tests.Model;
 

@@ -1,5 +1,4 @@
 using Raft.Actors.Dispatch;
-using Xunit;
 using static Raft.Tests.Infrastructure.LogBuilder;
 
 namespace Raft.Tests.Node;

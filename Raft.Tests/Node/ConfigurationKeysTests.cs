@@ -1,7 +1,6 @@
 using Akka.Configuration;
 using Raft.Actors;
 using Raft.Actors.Settings;
-using Xunit;
 
 namespace Raft.Tests.Node;
 

@@ -1,6 +1,5 @@
 using Akka.Configuration;
 using Raft.Actors.Settings;
-using Xunit;
 
 namespace Raft.Tests.Node;
 

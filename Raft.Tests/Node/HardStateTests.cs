@@ -1,5 +1,4 @@
 using Raft.Actors.Node.State;
-using Xunit;
 using static Raft.Tests.Infrastructure.LogBuilder;
 
 namespace Raft.Tests.Node;

@@ -1,13 +1,9 @@
-using Akka.Actor;
 using Akka.Configuration;
 using Akka.Dispatch.MessageQueues;
 using Akka.TestKit;
 using Raft.Actors;
 using Raft.Actors.Node;
-using Raft.Actors.Protocol;
 using Raft.Actors.Settings;
-using Xunit;
-using Xunit.Abstractions;
 
 namespace Raft.Tests.Node;
 

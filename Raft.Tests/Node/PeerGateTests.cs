@@ -1,9 +1,6 @@
 using Raft.Actors.Elections;
 using Raft.Actors.LogLines;
-using Raft.Actors.Model;
 using Raft.Actors.Node;
-using Raft.Actors.Protocol;
-using Xunit;
 using static Raft.Tests.Infrastructure.LogBuilder;
 
 namespace Raft.Tests.Node;

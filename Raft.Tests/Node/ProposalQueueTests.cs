@@ -1,8 +1,5 @@
-using Akka.Actor;
-using Raft.Actors.Model;
 using Raft.Actors.Node.Leading;
 using Raft.Actors.Settings;
-using Xunit;
 using static Raft.Tests.Infrastructure.LogBuilder;
 
 namespace Raft.Tests.Node;

@@ -1,7 +1,5 @@
 using Akka.Configuration;
-using Raft.Actors.Model;
 using Raft.Actors.Settings;
-using Xunit;
 using static Raft.Tests.Infrastructure.LogBuilder;
 
 namespace Raft.Tests.Node;

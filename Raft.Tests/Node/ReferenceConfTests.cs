@@ -3,7 +3,6 @@ using System.Globalization;
 using System.Reflection;
 using Akka.Configuration.Hocon;
 using Raft.Actors.Settings;
-using Xunit;
 using static Raft.Tests.Infrastructure.LogBuilder;
 
 namespace Raft.Tests.Node;

@@ -1,7 +1,4 @@
 using System.Runtime.CompilerServices;
-using Raft.Actors.Model;
-using Raft.Actors.Protocol;
-using Xunit;
 
 namespace Raft.Tests.Node;
 

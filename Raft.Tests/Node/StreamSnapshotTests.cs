@@ -1,5 +1,4 @@
 using Raft.Actors.StateMachine;
-using Xunit;
 
 namespace Raft.Tests.Node;
 

@@ -1,5 +1,4 @@
 using Raft.Actors.LogLines;
-using Xunit;
 
 namespace Raft.Tests.Observation;
 

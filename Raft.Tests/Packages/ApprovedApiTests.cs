@@ -2,7 +2,6 @@ using System.Reflection;
 using System.Xml.Linq;
 using PublicApiGenerator;
 using Raft.Tests.Documentation;
-using Xunit;
 
 namespace Raft.Tests.Packages;
 

@@ -1,6 +1,5 @@
 using Raft.Tests.Documentation;
 using Raft.Tests.Processes;
-using Xunit;
 
 namespace Raft.Tests.Packages;
 

@@ -1,6 +1,5 @@
 using Raft.Actors.Serialization;
 using Raft.Actors.Settings;
-using Xunit;
 
 namespace Raft.Tests.Packages;
 

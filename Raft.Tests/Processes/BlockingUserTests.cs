@@ -1,15 +1,12 @@
 using System.Diagnostics;
-using Akka.Actor;
 using Akka.Configuration;
 using Raft.Actors;
 using Raft.Actors.Client;
-using Raft.Actors.Protocol;
 using Raft.Actors.Settings;
 using Raft.Actors.StateMachine;
 using Raft.Actors.Storage;
 using Raft.Host.Hosting;
 using Raft.Tests.Infrastructure;
-using Xunit;
 
 namespace Raft.Tests.Processes;
 

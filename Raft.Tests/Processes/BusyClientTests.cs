@@ -1,11 +1,8 @@
 using System.Diagnostics;
-using Akka.Actor;
 using Akka.Configuration;
 using Raft.Actors.Client;
 using Raft.Actors.Remoting;
 using Raft.Coordination.Client;
-using Xunit;
-using Xunit.Abstractions;
 
 namespace Raft.Tests.Processes;
 

@@ -1,7 +1,6 @@
 using System.Globalization;
 using System.Text.Json;
 using Raft.Tests.Infrastructure;
-using Xunit;
 
 namespace Raft.Tests.Processes;
 

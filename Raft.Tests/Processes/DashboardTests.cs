@@ -2,8 +2,6 @@ using System.Diagnostics;
 using System.Globalization;
 using PuppeteerSharp;
 using Raft.Tests.Infrastructure;
-using Xunit;
-using Xunit.Abstractions;
 
 namespace Raft.Tests.Processes;
 

@@ -1,8 +1,5 @@
-using System.Collections.Immutable;
 using System.Globalization;
 using Raft.Tests.Infrastructure;
-using Xunit;
-using Xunit.Abstractions;
 
 namespace Raft.Tests.Processes;
 

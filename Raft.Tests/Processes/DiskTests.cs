@@ -1,6 +1,3 @@
-using Xunit;
-using Xunit.Abstractions;
-
 namespace Raft.Tests.Processes;
 
 /// <summary>Disks that are full, and disks that do not hold what was written.</summary>

@@ -1,7 +1,5 @@
-using System.Collections.Immutable;
 using System.Globalization;
 using Raft.Tests.Infrastructure;
-using Xunit;
 
 namespace Raft.Tests.Processes;
 

@@ -1,11 +1,8 @@
-using System.Collections.Immutable;
 using System.Diagnostics;
 using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
 using Raft.Tests.Infrastructure;
-using Xunit;
-using Xunit.Abstractions;
 
 namespace Raft.Tests.Processes;
 

@@ -1,11 +1,7 @@
 using System.Globalization;
-using Akka.Actor;
-using Raft.Actors.Protocol;
 using Raft.Actors.Remoting;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Remoting.Door;
-using Xunit;
-using Xunit.Abstractions;
 
 namespace Raft.Tests.Processes;
 

@@ -1,7 +1,5 @@
-using Akka.Actor;
 using Akka.Configuration;
 using Microsoft.Data.Sqlite;
-using Raft.Actors.Model;
 using Raft.Actors.Serialization;
 using Raft.Actors.Settings;
 using Raft.Actors.Storage.Segments;

@@ -2,8 +2,6 @@ using System.Diagnostics;
 using System.Globalization;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Processes.Members;
-using Xunit;
-using Xunit.Abstractions;
 
 namespace Raft.Tests.Processes;
 

@@ -1,6 +1,3 @@
-using Xunit;
-using Xunit.Abstractions;
-
 namespace Raft.Tests.Processes;
 
 /// <summary>A whole group that comes back elsewhere: an orchestrator has given out other ports, or a network has moved.</summary>

@@ -1,7 +1,5 @@
 using System.Diagnostics;
 using System.Text.Json;
-using Xunit;
-using Xunit.Abstractions;
 
 namespace Raft.Tests.Processes;
 

@@ -1,15 +1,10 @@
 using System.Collections.Concurrent;
 using System.Text;
-using Akka.Actor;
 using Raft.Actors;
-using Raft.Actors.Model;
-using Raft.Actors.Protocol;
 using Raft.Actors.Settings;
 using Raft.Actors.Storage;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Storage;
-using Xunit;
-using Xunit.Abstractions;
 
 namespace Raft.Tests.Processes;
 

@@ -3,8 +3,6 @@ using System.IO.Compression;
 using System.Text.Json;
 using Raft.Tests.Documentation;
 using Raft.Tests.Infrastructure;
-using Xunit;
-using Xunit.Abstractions;
 
 namespace Raft.Tests.Processes;
 

@@ -4,8 +4,6 @@ using System.Text.Json;
 using Raft.Actors.Serialization;
 using Raft.Tests.Documentation;
 using Raft.Tests.Serialization;
-using Xunit;
-using Xunit.Abstractions;
 
 namespace Raft.Tests.Processes;
 

@@ -1,7 +1,5 @@
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Processes.Shop;
-using Xunit;
-using Xunit.Abstractions;
 
 namespace Raft.Tests.Processes;
 

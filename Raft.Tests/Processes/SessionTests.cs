@@ -1,7 +1,5 @@
 using System.Diagnostics;
 using Raft.Tests.Infrastructure;
-using Xunit;
-using Xunit.Abstractions;
 
 namespace Raft.Tests.Processes;
 

@@ -1,6 +1,3 @@
-using Xunit;
-using Xunit.Abstractions;
-
 namespace Raft.Tests.Processes;
 
 /// <summary>A backup of a running group, and what operators do with it.</summary>

@@ -1,12 +1,8 @@
 using System.Diagnostics;
-using Raft.Actors.Model;
-using Raft.Actors.Protocol;
 using Raft.Actors.Serialization;
 using Raft.Fuzz.Inputs;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Serialization;
-using Xunit;
-using Xunit.Abstractions;
 
 namespace Raft.Tests.Processes;
 

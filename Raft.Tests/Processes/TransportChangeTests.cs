@@ -1,6 +1,3 @@
-using Xunit;
-using Xunit.Abstractions;
-
 namespace Raft.Tests.Processes;
 
 /// <summary>A group whose hosts use different transports, and take up the other one, one after the other.</summary>

@@ -1,6 +1,4 @@
 using System.Text.Json;
-using Xunit;
-using Xunit.Abstractions;
 
 namespace Raft.Tests.Processes;
 

@@ -2,7 +2,6 @@ using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Globalization;
 using Raft.Tests.Infrastructure;
-using Xunit;
 
 namespace Raft.Tests.Processes;
 

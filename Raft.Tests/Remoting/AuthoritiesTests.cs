@@ -3,7 +3,6 @@ using Akka.Event;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Processes;
 using Remoting.Sockets.Tls;
-using Xunit;
 
 namespace Raft.Tests.Remoting;
 

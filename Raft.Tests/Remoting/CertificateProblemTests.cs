@@ -2,7 +2,6 @@ using System.Net.Security;
 using System.Security.Cryptography.X509Certificates;
 using Raft.Tests.Processes;
 using Remoting.Sockets.Tls;
-using Xunit;
 
 namespace Raft.Tests.Remoting;
 

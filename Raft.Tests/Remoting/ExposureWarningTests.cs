@@ -1,12 +1,10 @@
 using System.Collections.Concurrent;
-using Akka.Actor;
 using Akka.Configuration;
 using Akka.Event;
 using Raft.Actors;
 using Raft.Actors.Remoting;
 using Raft.Actors.Settings;
 using Raft.Tests.Infrastructure;
-using Xunit;
 
 namespace Raft.Tests.Remoting;
 

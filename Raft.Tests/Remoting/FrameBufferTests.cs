@@ -2,7 +2,6 @@ using CsCheck;
 using Google.Protobuf;
 using Raft.Tests.Infrastructure;
 using Remoting.Sockets;
-using Xunit;
 
 namespace Raft.Tests.Remoting;
 

@@ -1,15 +1,12 @@
-using Akka.Actor;
 using Akka.Configuration;
 using Akka.Hosting;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Raft.Actors.Client;
-using Raft.Actors.Protocol;
 using Raft.Actors.Remoting;
 using Raft.Actors.Serialization;
 using Raft.Hosting;
 using Raft.Tests.Processes;
-using Xunit;
 
 namespace Raft.Tests.Remoting;
 

@@ -1,10 +1,8 @@
 using System.Security.Cryptography.X509Certificates;
-using Akka.Actor;
 using Akka.Actor.Setup;
 using Akka.Remote.Transport.DotNetty;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Processes;
-using Xunit;
 
 namespace Raft.Tests.Remoting;
 

@@ -1,13 +1,9 @@
 using System.Collections.Concurrent;
-using Akka.Actor;
-using Raft.Actors.Model;
-using Raft.Actors.Protocol;
 using Raft.Actors.Remoting;
 using Raft.Actors.Remoting.Shortcut;
 using Raft.Actors.Serialization;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Serialization;
-using Xunit;
 
 namespace Raft.Tests.Remoting;
 

@@ -1,7 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
 using Remoting.Sockets;
-using Xunit;
 
 namespace Raft.Tests.Remoting;
 

@@ -1,11 +1,9 @@
 using System.Net;
 using System.Net.Sockets;
-using Akka.Actor;
 using Akka.Configuration;
 using Akka.Remote.Transport;
 using Google.Protobuf;
 using Remoting.Sockets;
-using Xunit;
 
 namespace Raft.Tests.Remoting;
 

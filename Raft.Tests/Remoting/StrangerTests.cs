@@ -3,7 +3,6 @@ using System.Threading.Channels;
 using Akka.Event;
 using Akka.Remote.Transport;
 using Remoting.Sockets;
-using Xunit;
 
 namespace Raft.Tests.Remoting;
 

@@ -1,10 +1,8 @@
 using System.Threading.Channels;
-using Akka.Actor;
 using Akka.Configuration;
 using Akka.Remote.Transport;
 using Google.Protobuf;
 using Remoting.Sockets;
-using Xunit;
 
 namespace Raft.Tests.Remoting;
 

@@ -1,5 +1,4 @@
 using Remoting.Sockets.Troubles;
-using Xunit;
 
 namespace Raft.Tests.Remoting;
 

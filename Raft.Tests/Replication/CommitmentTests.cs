@@ -1,9 +1,6 @@
-using System.Collections.Immutable;
 using CsCheck;
-using Raft.Actors.Model;
 using Raft.Actors.Replication;
 using Raft.Tests.Infrastructure;
-using Xunit;
 using static Raft.Tests.Infrastructure.LogBuilder;
 
 namespace Raft.Tests.Replication;

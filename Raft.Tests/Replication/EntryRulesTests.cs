@@ -1,8 +1,5 @@
 using Raft.Actors.Log;
-using Raft.Actors.Model;
-using Raft.Actors.Protocol;
 using Raft.Actors.Replication;
-using Xunit;
 using static Raft.Tests.Infrastructure.LogBuilder;
 
 namespace Raft.Tests.Replication;

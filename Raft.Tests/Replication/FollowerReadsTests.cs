@@ -1,7 +1,6 @@
 using CsCheck;
 using Raft.Actors.Replication;
 using Raft.Tests.Infrastructure;
-using Xunit;
 using static Raft.Tests.Infrastructure.LogBuilder;
 
 namespace Raft.Tests.Replication;

@@ -1,11 +1,8 @@
-using System.Collections.Immutable;
 using CsCheck;
 using Raft.Actors.Log;
-using Raft.Actors.Model;
 using Raft.Actors.Replication;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Log;
-using Xunit;
 using static Raft.Tests.Infrastructure.LogBuilder;
 
 namespace Raft.Tests.Replication;

@@ -1,10 +1,6 @@
-using System.Collections.Immutable;
 using CsCheck;
-using Raft.Actors.Model;
-using Raft.Actors.Protocol;
 using Raft.Actors.Serialization;
 using Raft.Tests.Infrastructure;
-using Xunit;
 
 namespace Raft.Tests.Serialization;
 

@@ -1,10 +1,8 @@
 using CsCheck;
-using Raft.Actors.Model;
 using Raft.Actors.Serialization;
 using Raft.Actors.Settings;
 using Raft.Hyperion;
 using Raft.Tests.Infrastructure;
-using Xunit;
 
 namespace Raft.Tests.Serialization;
 

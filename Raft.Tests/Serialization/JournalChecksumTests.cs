@@ -1,6 +1,4 @@
-using Raft.Actors.Model;
 using Raft.Actors.Serialization;
-using Xunit;
 
 namespace Raft.Tests.Serialization;
 

@@ -2,7 +2,6 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using Raft.Actors.Json;
 using Raft.Actors.Serialization;
-using Xunit;
 
 namespace Raft.Tests.Serialization;
 

@@ -1,14 +1,11 @@
 using System.Collections.Frozen;
-using System.Collections.Immutable;
 using System.Collections.ObjectModel;
 using System.Text;
 using System.Text.Json.Serialization;
 using CsCheck;
-using Raft.Actors.Model;
 using Raft.Actors.Serialization;
 using Raft.Actors.Settings;
 using Raft.Tests.Infrastructure;
-using Xunit;
 
 namespace Raft.Tests.Serialization;
 

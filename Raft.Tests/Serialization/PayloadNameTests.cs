@@ -1,7 +1,3 @@
-using Raft.Actors.Model;
-using Raft.Actors.Protocol;
-using Xunit;
-
 namespace Raft.Tests.Serialization;
 
 /// <summary>

@@ -1,5 +1,4 @@
 using Raft.Actors.Serialization;
-using Xunit;
 
 namespace Raft.Tests.Serialization;
 

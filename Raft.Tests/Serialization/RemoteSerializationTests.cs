@@ -1,12 +1,7 @@
-using System.Collections.Immutable;
-using Akka.Actor;
 using Akka.Configuration;
 using Akka.Serialization;
 using Raft.Actors;
-using Raft.Actors.Model;
-using Raft.Actors.Protocol;
 using Raft.Actors.Serialization;
-using Xunit;
 
 namespace Raft.Tests.Serialization;
 

@@ -1,8 +1,5 @@
-using System.Collections.Immutable;
 using System.Text;
 using Raft.Actors.Log;
-using Raft.Actors.Model;
-using Raft.Actors.Protocol;
 using Raft.Actors.Serialization;
 using ApplyBarrier = Raft.Actors.Protocol.ApplyBarrier;
 

@@ -1,7 +1,5 @@
 using System.Text;
-using Raft.Actors.Protocol;
 using Raft.Actors.Serialization;
-using Xunit;
 
 namespace Raft.Tests.Serialization;
 

@@ -1,7 +1,4 @@
-using Raft.Actors.Model;
-using Raft.Actors.Protocol;
 using Raft.Actors.Serialization;
-using Xunit;
 
 namespace Raft.Tests.Serialization;
 

@@ -1,9 +1,6 @@
-using Raft.Actors.Model;
-using Raft.Actors.Protocol;
 using Raft.Actors.Serialization;
 using Raft.Actors.Sessions;
 using Raft.Tests.Serialization;
-using Xunit;
 
 namespace Raft.Tests.Sessions;
 

@@ -1,6 +1,5 @@
 using Raft.Simulation.Commands;
 using Raft.Simulation.Seeds;
-using Xunit;
 using Run = Raft.Simulation.Seeds.Simulation;
 
 namespace Raft.Tests.Simulation;

@@ -2,7 +2,6 @@ using CsCheck;
 using Raft.Simulation.Linearizability;
 using Raft.Simulation.Registers;
 using Raft.Tests.Infrastructure;
-using Xunit;
 
 namespace Raft.Tests.Simulation;
 

@@ -1,7 +1,6 @@
 using Raft.Simulation.Faults;
 using Raft.Simulation.Groups;
 using Raft.Simulation.Seeds;
-using Xunit;
 using Run = Raft.Simulation.Seeds.Simulation;
 
 namespace Raft.Tests.Simulation;

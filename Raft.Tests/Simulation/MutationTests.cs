@@ -1,6 +1,5 @@
 using System.Runtime.CompilerServices;
 using Raft.Simulation.Commands;
-using Xunit;
 
 namespace Raft.Tests.Simulation;
 

@@ -1,7 +1,5 @@
 using Raft.Simulation.Commands;
 using Raft.Simulation.Scripting;
-using Xunit;
-using Xunit.Abstractions;
 
 namespace Raft.Tests.Simulation;
 

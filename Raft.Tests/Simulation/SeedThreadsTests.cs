@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using Raft.Simulation.Seeds;
-using Xunit;
 
 namespace Raft.Tests.Simulation;
 

@@ -3,8 +3,6 @@ using Raft.Simulation.Seeds;
 using Raft.Simulation.Shrinking;
 using Raft.TestKit.Checking;
 using Raft.Tests.Infrastructure;
-using Xunit;
-using Xunit.Abstractions;
 using Run = Raft.Simulation.Seeds.Simulation;
 
 namespace Raft.Tests.Simulation;

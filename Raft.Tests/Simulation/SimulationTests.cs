@@ -4,8 +4,6 @@ using Raft.Simulation.Groups;
 using Raft.Simulation.Seeds;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Processes;
-using Xunit;
-using Xunit.Abstractions;
 using Run = Raft.Simulation.Seeds.Simulation;
 
 namespace Raft.Tests.Simulation;

@@ -1,5 +1,4 @@
 using Raft.TestKit.World;
-using Xunit;
 
 namespace Raft.Tests.Simulation;
 

@@ -1,5 +1,4 @@
 using Raft.Actors.Snapshots;
-using Xunit;
 
 namespace Raft.Tests.Snapshots;
 

@@ -1,11 +1,8 @@
-using System.Collections.Immutable;
 using CsCheck;
-using Raft.Actors.Model;
 using Raft.Actors.Serialization;
 using Raft.Actors.Snapshots;
 using Raft.Actors.StateMachine;
 using Raft.Tests.Infrastructure;
-using Xunit;
 
 namespace Raft.Tests.Snapshots;
 

@@ -1,6 +1,5 @@
 using Raft.Actors.Settings;
 using Raft.Actors.Snapshots;
-using Xunit;
 
 namespace Raft.Tests.Snapshots;
 

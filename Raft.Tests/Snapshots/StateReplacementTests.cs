@@ -1,12 +1,9 @@
 using System.Text;
 using CsCheck;
-using Raft.Actors.Model;
-using Raft.Actors.Protocol;
 using Raft.Actors.Serialization;
 using Raft.Actors.Snapshots;
 using Raft.Actors.StateMachine;
 using Raft.Tests.Infrastructure;
-using Xunit;
 
 namespace Raft.Tests.Snapshots;
 

@@ -1,7 +1,6 @@
 using CsCheck;
 using Raft.Actors.Snapshots;
 using Raft.Tests.Infrastructure;
-using Xunit;
 
 namespace Raft.Tests.Snapshots;
 

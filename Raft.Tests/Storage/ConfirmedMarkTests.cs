@@ -1,6 +1,5 @@
 using Raft.Actors.Storage.Files;
 using Raft.Tests.Infrastructure;
-using Xunit;
 
 namespace Raft.Tests.Storage;
 

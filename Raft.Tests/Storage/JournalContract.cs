@@ -1,7 +1,5 @@
 using Akka.Persistence.Sql.Config;
-using Raft.Actors.Model;
 using Raft.Actors.Storage;
-using Xunit;
 
 namespace Raft.Tests.Storage;
 

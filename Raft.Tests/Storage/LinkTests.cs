@@ -1,8 +1,6 @@
-using Raft.Actors.Model;
 using Raft.Actors.Settings;
 using Raft.Actors.Storage;
 using Raft.Tests.Infrastructure;
-using Xunit;
 
 namespace Raft.Tests.Storage;
 

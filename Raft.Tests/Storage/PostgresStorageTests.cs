@@ -1,12 +1,10 @@
 using System.Net;
 using System.Net.Sockets;
 using Npgsql;
-using Raft.Actors.Model;
 using Raft.Actors.Settings;
 using Raft.Actors.Storage;
 using Raft.Sql.Postgres;
 using Raft.Tests.Infrastructure;
-using Xunit;
 
 namespace Raft.Tests.Storage;
 

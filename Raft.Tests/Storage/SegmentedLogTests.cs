@@ -2,7 +2,6 @@ using System.Text;
 using CsCheck;
 using Raft.Actors.Storage.Segments;
 using Raft.Tests.Infrastructure;
-using Xunit;
 
 namespace Raft.Tests.Storage;
 

@@ -1,15 +1,11 @@
 using System.Collections.Concurrent;
-using Akka.Actor;
 using Akka.Persistence;
 using LinqToDB.Data;
 using Raft.Actors;
-using Raft.Actors.Model;
-using Raft.Actors.Protocol;
 using Raft.Actors.Settings;
 using Raft.Actors.Snapshots;
 using Raft.Actors.Storage;
 using Raft.Tests.Infrastructure;
-using Xunit;
 
 namespace Raft.Tests.Storage;
 

@@ -1,13 +1,10 @@
-using Akka.Actor;
 using Akka.Persistence;
 using Raft.Actors;
-using Raft.Actors.Model;
 using Raft.Actors.Settings;
 using Raft.Actors.Snapshots;
 using Raft.Actors.Storage;
 using Raft.Actors.Storage.Chunks;
 using Raft.Tests.Infrastructure;
-using Xunit;
 
 namespace Raft.Tests.Storage;
 

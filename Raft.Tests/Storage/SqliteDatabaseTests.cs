@@ -2,7 +2,6 @@ using Raft.Actors.Settings;
 using Raft.Sql.Sqlite;
 using Raft.Sql.Tables;
 using Raft.Tests.Infrastructure;
-using Xunit;
 
 namespace Raft.Tests.Storage;
 

@@ -1,17 +1,14 @@
 using System.Diagnostics;
-using Akka.Actor;
 using Akka.Configuration;
 using Akka.Persistence;
 using LinqToDB.Data;
 using Microsoft.Data.Sqlite;
 using Raft.Actors;
-using Raft.Actors.Model;
 using Raft.Actors.Settings;
 using Raft.Actors.Snapshots;
 using Raft.Actors.Storage;
 using Raft.Sql.Sqlite;
 using Raft.Tests.Infrastructure;
-using Xunit;
 
 namespace Raft.Tests.Storage;
 

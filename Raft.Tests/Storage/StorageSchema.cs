@@ -1,4 +1,3 @@
-using Akka.Actor;
 using Akka.Configuration;
 using Akka.Persistence;
 using Akka.Persistence.Sql;
@@ -6,7 +5,6 @@ using Akka.Persistence.Sql.Config;
 using LinqToDB;
 using LinqToDB.Data;
 using Raft.Actors.Storage;
-using Xunit;
 
 namespace Raft.Tests.Storage;
 

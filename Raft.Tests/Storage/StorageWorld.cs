@@ -1,10 +1,7 @@
-using System.Collections.Immutable;
 using System.Threading.Channels;
-using Akka.Actor;
 using Akka.Configuration;
 using LinqToDB;
 using LinqToDB.Data;
-using Raft.Actors.Model;
 using Raft.Actors.Storage;
 
 namespace Raft.Tests.Storage;

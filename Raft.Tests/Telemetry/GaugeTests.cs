@@ -1,7 +1,5 @@
 using Raft.Actors.Settings;
 using Raft.Tests.Infrastructure;
-using Xunit;
-using Xunit.Abstractions;
 
 namespace Raft.Tests.Telemetry;
 

@@ -1,6 +1,5 @@
 using Raft.TestKit;
 using Raft.Tests.TestKit;
-using Xunit;
 
 namespace Raft.Tests.Telemetry;
 

@@ -1,11 +1,7 @@
 using System.Diagnostics.Metrics;
 using System.Globalization;
-using Akka.Actor;
-using Raft.Actors.Model;
-using Raft.Actors.Protocol;
 using Raft.Actors.Telemetry;
 using Raft.Tests.Documentation;
-using Xunit;
 
 namespace Raft.Tests.Telemetry;
 

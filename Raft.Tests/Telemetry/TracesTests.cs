@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using Raft.Actors.Telemetry;
-using Xunit;
 
 namespace Raft.Tests.Telemetry;
 

@@ -1,7 +1,5 @@
 using Raft.Actors.StateMachine;
 using Raft.TestKit;
-using Xunit;
-using Xunit.Abstractions;
 
 namespace Raft.Tests.TestKit;
 

@@ -1,7 +1,6 @@
 using Raft.Actors.Client;
 using Raft.Actors.StateMachine;
 using Raft.TestKit;
-using Xunit;
 
 namespace Raft.Tests.TestKit;
 

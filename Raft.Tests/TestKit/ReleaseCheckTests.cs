@@ -1,6 +1,5 @@
 using Raft.Actors.Serialization;
 using Raft.TestKit;
-using Xunit;
 
 namespace Raft.Tests.TestKit;
 

@@ -1,8 +1,6 @@
 using System.Text;
 using Raft.Actors.StateMachine;
 using Raft.TestKit;
-using Xunit;
-using Xunit.Abstractions;
 
 namespace Raft.Tests.TestKit;
 

@@ -1,9 +1,7 @@
 using System.Text;
-using Raft.Actors.Model;
 using Raft.Actors.StateMachine;
 using Raft.Actors.Watching;
 using Raft.Host.KeyValue;
-using Xunit;
 
 namespace Raft.Tests.Watching;
 

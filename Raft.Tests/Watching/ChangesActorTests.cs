@@ -1,11 +1,6 @@
 using System.Text;
-using Akka.Actor;
-using Raft.Actors.Model;
-using Raft.Actors.Protocol;
 using Raft.Actors.Settings;
 using Raft.Actors.Watching;
-using Xunit;
-using Xunit.Abstractions;
 
 namespace Raft.Tests.Watching;
 

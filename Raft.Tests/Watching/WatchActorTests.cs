@@ -1,11 +1,6 @@
-using Akka.Actor;
 using Akka.TestKit;
 using Raft.Actors.Client;
-using Raft.Actors.Model;
-using Raft.Actors.Protocol;
 using Raft.Tests.Client;
-using Xunit;
-using Xunit.Abstractions;
 
 namespace Raft.Tests.Watching;
 

@@ -1,13 +1,8 @@
 using System.Collections.Concurrent;
-using Akka.Actor;
 using Raft.Actors.Client;
-using Raft.Actors.Model;
-using Raft.Actors.Protocol;
 using Raft.Actors.StateMachine;
 using Raft.Actors.Watching;
 using Raft.Tests.Infrastructure;
-using Xunit;
-using Xunit.Abstractions;
 
 namespace Raft.Tests.Watching;
 

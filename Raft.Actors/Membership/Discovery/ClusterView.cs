@@ -1,5 +1,3 @@
-using System.Collections.Immutable;
-
 namespace Raft.Actors.Membership.Discovery;
 
 /// <summary>A member of the cluster that may be a server of the group.</summary>

@@ -1,6 +1,3 @@
-using System.Collections.Immutable;
-using Akka.Actor;
-using Raft.Actors.Model;
 using Raft.Actors.Node;
 
 namespace Raft.Actors.Membership.Discovery;

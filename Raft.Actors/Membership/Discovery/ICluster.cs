@@ -1,4 +1,3 @@
-using Akka.Actor;
 using Raft.Actors.Settings;
 
 namespace Raft.Actors.Membership.Discovery;

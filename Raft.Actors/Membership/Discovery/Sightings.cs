@@ -1,7 +1,3 @@
-using System.Collections.Immutable;
-using Raft.Actors.Model;
-using Raft.Actors.Protocol;
-
 namespace Raft.Actors.Membership.Discovery;
 
 /// <summary>

@@ -1,6 +1,3 @@
-using Akka.Actor;
-using Raft.Actors.Protocol;
-
 namespace Raft.Actors.Node.Effects;
 
 /// <summary>To a node from one of its boxes: what a server answered to a question of the node's.</summary>

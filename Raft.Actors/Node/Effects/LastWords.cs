@@ -1,5 +1,3 @@
-using Raft.Actors.Protocol;
-
 namespace Raft.Actors.Node.Effects;
 
 /// <summary>The end of a life of the node, and its answers to all who wait for it.</summary>

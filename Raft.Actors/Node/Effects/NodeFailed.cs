@@ -1,5 +1,4 @@
 using Raft.Actors.Applying;
-using Raft.Actors.Protocol;
 
 namespace Raft.Actors.Node.Effects;
 

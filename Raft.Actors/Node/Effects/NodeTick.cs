@@ -1,6 +1,3 @@
-using Raft.Actors.Node.Following;
-using Raft.Actors.Node.Leading;
-
 namespace Raft.Actors.Node.Effects;
 
 /// <summary>The node's timers and its messages to itself.</summary>

@@ -1,6 +1,4 @@
-using Raft.Actors.Model;
 using Raft.Actors.Node.State;
-using Raft.Actors.Protocol;
 
 namespace Raft.Actors.Node.Effects;
 

@@ -1,9 +1,6 @@
-using Akka.Actor;
 using Akka.Event;
 using Raft.Actors.LogLines;
-using Raft.Actors.Model;
 using Raft.Actors.Node.State;
-using Raft.Actors.Protocol;
 
 namespace Raft.Actors.Node.Effects;
 

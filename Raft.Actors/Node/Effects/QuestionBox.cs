@@ -1,4 +1,3 @@
-using Akka.Actor;
 using Raft.Actors.Dispatch;
 using Raft.Actors.Node.State;
 

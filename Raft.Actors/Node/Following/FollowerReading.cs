@@ -1,7 +1,6 @@
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Machine;
 using Raft.Actors.Node.State;
-using Raft.Actors.Protocol;
 using Raft.Actors.Replication;
 
 namespace Raft.Actors.Node.Following;

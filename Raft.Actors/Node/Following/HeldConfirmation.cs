@@ -1,6 +1,3 @@
-using Akka.Actor;
-using Raft.Actors.Protocol;
-
 namespace Raft.Actors.Node.Following;
 
 /// <summary>

@@ -1,12 +1,9 @@
-using Akka.Actor;
 using Akka.Event;
 using Raft.Actors.Log;
-using Raft.Actors.Model;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Machine;
 using Raft.Actors.Node.Snapshotting;
 using Raft.Actors.Node.State;
-using Raft.Actors.Protocol;
 
 namespace Raft.Actors.Node.Following;
 

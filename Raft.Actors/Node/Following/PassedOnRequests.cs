@@ -1,10 +1,7 @@
-using Akka.Actor;
 using Raft.Actors.Dispatch;
-using Raft.Actors.Model;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Leading;
 using Raft.Actors.Node.State;
-using Raft.Actors.Protocol;
 using Raft.Actors.Settings;
 
 namespace Raft.Actors.Node.Following;

@@ -1,10 +1,7 @@
-using Akka.Actor;
 using Akka.Event;
 using Raft.Actors.Elections;
-using Raft.Actors.Model;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.State;
-using Raft.Actors.Protocol;
 using Raft.Actors.Serialization;
 
 namespace Raft.Actors.Node.Identity;

@@ -1,7 +1,6 @@
 using Akka.Event;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.State;
-using Raft.Actors.Protocol;
 
 namespace Raft.Actors.Node.Identity;
 

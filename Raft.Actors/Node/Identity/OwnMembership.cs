@@ -1,6 +1,5 @@
 using Akka.Event;
 using Raft.Actors.Membership;
-using Raft.Actors.Model;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.State;
 

@@ -1,8 +1,6 @@
 using Raft.Actors.Membership;
-using Raft.Actors.Model;
 using Raft.Actors.Node.Machine;
 using Raft.Actors.Node.State;
-using Raft.Actors.Protocol;
 using Raft.Actors.Serialization;
 
 namespace Raft.Actors.Node.Leading;

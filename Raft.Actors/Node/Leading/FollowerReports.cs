@@ -1,9 +1,7 @@
-using Raft.Actors.Model;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Machine;
 using Raft.Actors.Node.State;
 using Raft.Actors.Observation;
-using Raft.Actors.Protocol;
 using Raft.Actors.Replication;
 using Raft.Actors.Telemetry;
 

@@ -1,8 +1,5 @@
-using System.Collections.Immutable;
-using Akka.Actor;
 using Akka.Event;
 using Raft.Actors.Dispatch;
-using Raft.Actors.Model;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.State;
 using Raft.Actors.Replication;

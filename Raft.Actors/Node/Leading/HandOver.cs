@@ -1,9 +1,6 @@
-using Akka.Actor;
 using Raft.Actors.Elections;
-using Raft.Actors.Model;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.State;
-using Raft.Actors.Protocol;
 
 namespace Raft.Actors.Node.Leading;
 

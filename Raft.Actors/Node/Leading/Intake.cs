@@ -1,9 +1,6 @@
-using Akka.Actor;
-using Raft.Actors.Model;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Machine;
 using Raft.Actors.Node.State;
-using Raft.Actors.Protocol;
 using Raft.Actors.Serialization;
 using Raft.Actors.Sessions;
 using Raft.Actors.Telemetry;

@@ -1,5 +1,3 @@
-using Raft.Actors.Protocol;
-
 namespace Raft.Actors.Node.Leading;
 
 /// <summary>How long the latest commands took from the leader's log until they were applied.</summary>

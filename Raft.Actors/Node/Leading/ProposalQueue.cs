@@ -1,8 +1,4 @@
-using System.Collections.Immutable;
-using Akka.Actor;
 using Raft.Actors.Applying;
-using Raft.Actors.Model;
-using Raft.Actors.Protocol;
 using Raft.Actors.Settings;
 using Raft.Actors.Telemetry;
 

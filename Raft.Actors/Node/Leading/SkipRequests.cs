@@ -1,10 +1,8 @@
 using Akka.Event;
 using Raft.Actors.Log;
-using Raft.Actors.Model;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Machine;
 using Raft.Actors.Node.State;
-using Raft.Actors.Protocol;
 
 namespace Raft.Actors.Node.Leading;
 

@@ -1,5 +1,4 @@
 using Raft.Actors.Node.State;
-using Raft.Actors.Protocol;
 using Raft.Actors.Serialization;
 
 namespace Raft.Actors.Node.Machine;

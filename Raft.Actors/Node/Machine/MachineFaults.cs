@@ -1,10 +1,8 @@
-using System.Collections.Immutable;
 using Akka.Event;
 using Raft.Actors.Applying;
 using Raft.Actors.Dispatch;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.State;
-using Raft.Actors.Protocol;
 
 namespace Raft.Actors.Node.Machine;
 

@@ -1,12 +1,7 @@
-using System.Collections.Immutable;
-using Akka.Actor;
 using Akka.Event;
 using Raft.Actors.Applying;
-using Raft.Actors.Dispatch;
-using Raft.Actors.Model;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.State;
-using Raft.Actors.Protocol;
 using Raft.Actors.Replication;
 using Raft.Actors.Serialization;
 using Raft.Actors.Snapshots;

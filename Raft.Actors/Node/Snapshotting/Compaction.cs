@@ -1,7 +1,5 @@
-using System.Collections.Immutable;
 using Akka.Event;
 using Akka.Persistence;
-using Raft.Actors.Model;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Machine;
 using Raft.Actors.Node.State;

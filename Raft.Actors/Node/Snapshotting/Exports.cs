@@ -1,8 +1,6 @@
-using Akka.Actor;
 using Raft.Actors.Dispatch;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.State;
-using Raft.Actors.Protocol;
 using Raft.Actors.Snapshots;
 
 namespace Raft.Actors.Node.Snapshotting;

@@ -1,11 +1,7 @@
-using System.Collections.Immutable;
-using Akka.Actor;
 using Akka.Event;
-using Raft.Actors.Model;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Machine;
 using Raft.Actors.Node.State;
-using Raft.Actors.Protocol;
 using Raft.Actors.Snapshots;
 
 namespace Raft.Actors.Node.Snapshotting;

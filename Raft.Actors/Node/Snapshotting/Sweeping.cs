@@ -1,5 +1,3 @@
-using System.Collections.Immutable;
-using Raft.Actors.Model;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.State;
 using Raft.Actors.Replication;

@@ -1,5 +1,4 @@
 using Raft.Actors.Elections;
-using Raft.Actors.Model;
 
 namespace Raft.Actors.Node.State;
 

@@ -1,5 +1,3 @@
-using Raft.Actors.Model;
-
 namespace Raft.Actors.Node.State;
 
 /// <summary>The leader that a server knows, and when and where it heard it.</summary>

@@ -1,7 +1,5 @@
 using Raft.Actors.Log;
 using Raft.Actors.Membership;
-using Raft.Actors.Model;
-using Raft.Actors.Protocol;
 using Raft.Actors.Settings;
 using Raft.Actors.Telemetry;
 

@@ -1,7 +1,5 @@
-using Akka.Actor;
 using Akka.Event;
 using Raft.Actors.Applying;
-using Raft.Actors.Protocol;
 using Raft.Actors.Snapshots;
 
 namespace Raft.Actors.Node.Supervision;

@@ -1,8 +1,6 @@
-using Akka.Actor;
 using Raft.Actors.Applying;
 using Raft.Actors.Dispatch;
 using Raft.Actors.Node.Effects;
-using Raft.Actors.Protocol;
 using Raft.Actors.Settings;
 
 namespace Raft.Actors.Node.Supervision;

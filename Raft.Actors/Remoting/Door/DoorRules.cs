@@ -1,5 +1,4 @@
 using System.Text;
-using Akka.Actor;
 using Raft.Actors.Remoting.Frames;
 using Raft.Actors.Remoting.Identity;
 

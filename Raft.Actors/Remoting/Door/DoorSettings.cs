@@ -1,6 +1,5 @@
 using System.Collections.Frozen;
 using System.Globalization;
-using Akka.Actor;
 using Akka.Configuration;
 using Raft.Actors.Settings;
 

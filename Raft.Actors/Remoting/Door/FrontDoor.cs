@@ -1,4 +1,3 @@
-using Akka.Actor;
 using Akka.Event;
 using Akka.Remote.Transport;
 using Raft.Actors.LogLines;

@@ -1,7 +1,6 @@
 using System.Buffers.Binary;
 using System.Numerics;
 using System.Text;
-using Akka.Actor;
 using Raft.Actors.Serialization;
 
 namespace Raft.Actors.Remoting.Frames;

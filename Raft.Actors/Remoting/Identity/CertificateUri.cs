@@ -1,5 +1,4 @@
 using System.Diagnostics.CodeAnalysis;
-using Raft.Actors.Model;
 
 namespace Raft.Actors.Remoting.Identity;
 

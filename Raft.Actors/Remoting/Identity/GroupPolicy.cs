@@ -1,6 +1,4 @@
-using System.Collections.Immutable;
 using System.Security.Cryptography.X509Certificates;
-using Akka.Actor;
 using Remoting.Sockets.Tls;
 
 namespace Raft.Actors.Remoting.Identity;

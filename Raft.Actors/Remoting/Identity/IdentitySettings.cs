@@ -1,7 +1,4 @@
-using System.Collections.Immutable;
-using Akka.Actor;
 using Akka.Configuration;
-using Raft.Actors.Model;
 using Raft.Actors.Settings;
 using Hocon = Akka.Configuration.Hocon;
 

@@ -1,6 +1,4 @@
-using Akka.Actor;
 using Raft.Actors.Dispatch;
-using Raft.Actors.Protocol;
 using Raft.Actors.Remoting.Frames;
 using Raft.Actors.Serialization;
 

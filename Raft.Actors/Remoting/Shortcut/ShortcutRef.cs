@@ -1,5 +1,3 @@
-using Akka.Actor;
-using Raft.Actors.Protocol;
 using Raft.Actors.Remoting.Frames;
 using Raft.Actors.Serialization;
 

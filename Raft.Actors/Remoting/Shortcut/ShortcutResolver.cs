@@ -1,5 +1,3 @@
-using Akka.Actor;
-using Raft.Actors.Model;
 using Raft.Actors.Node;
 using Raft.Actors.Serialization;
 

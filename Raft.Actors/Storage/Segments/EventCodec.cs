@@ -1,4 +1,3 @@
-using Akka.Actor;
 using Akka.Persistence;
 using Raft.Actors.Serialization;
 using Raft.Actors.Storage.Files;

@@ -1,11 +1,7 @@
-using Akka.Actor;
 using Akka.TestKit;
 using Raft.Actors.Membership.Discovery;
-using Raft.Actors.Model;
 using Raft.Actors.Node;
-using Raft.Actors.Protocol;
 using Raft.Actors.Settings;
-using Xunit;
 
 namespace Raft.Tests.Membership.Discovery;
 

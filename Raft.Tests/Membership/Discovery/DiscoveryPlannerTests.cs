@@ -1,9 +1,5 @@
-using System.Collections.Immutable;
 using Raft.Actors.Membership.Discovery;
-using Raft.Actors.Model;
-using Raft.Actors.Protocol;
 using Raft.Actors.Settings;
-using Xunit;
 
 namespace Raft.Tests.Membership.Discovery;
 

@@ -1,13 +1,9 @@
-using Akka.Actor;
 using Akka.Configuration;
 using Raft.Actors;
-using Raft.Actors.Model;
-using Raft.Actors.Protocol;
 using Raft.Actors.Settings;
 using Raft.Actors.StateMachine;
 using Raft.Actors.Storage;
 using Raft.Tests.Infrastructure;
-using Xunit;
 
 namespace Raft.Tests.Membership.Discovery;
 

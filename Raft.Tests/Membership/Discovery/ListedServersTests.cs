@@ -1,8 +1,4 @@
-using System.Collections.Immutable;
 using Raft.Actors.Membership.Discovery;
-using Raft.Actors.Model;
-using Raft.Actors.Protocol;
-using Xunit;
 
 namespace Raft.Tests.Membership.Discovery;
 

@@ -1,7 +1,4 @@
 using Raft.Actors.Membership.Discovery;
-using Raft.Actors.Model;
-using Raft.Actors.Protocol;
-using Xunit;
 
 namespace Raft.Tests.Membership.Discovery;
 

@@ -1,12 +1,9 @@
-using System.Collections.Immutable;
 using Raft.Actors.Applying;
-using Raft.Actors.Model;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Identity;
 using Raft.Actors.Node.Machine;
 using Raft.Actors.Node.Snapshotting;
 using Raft.Actors.Node.State;
-using Raft.Actors.Protocol;
 using Raft.Actors.Serialization;
 using Raft.Actors.Settings;
 using Raft.Actors.Snapshots;

@@ -1,9 +1,6 @@
 using Raft.Actors.Applying;
-using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Following;
 using Raft.Actors.Node.State;
-using Raft.Actors.Protocol;
-using Xunit;
 using static Raft.Tests.Infrastructure.LogBuilder;
 
 namespace Raft.Tests.Node.Parts;

@@ -1,15 +1,11 @@
-using Akka.Actor;
 using Raft.Actors.Applying;
 using Raft.Actors.Membership;
-using Raft.Actors.Model;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Leading;
 using Raft.Actors.Node.State;
-using Raft.Actors.Protocol;
 using Raft.Actors.Replication;
 using Raft.Actors.Settings;
 using Raft.Actors.Snapshots;
-using Xunit;
 using static Raft.Tests.Infrastructure.LogBuilder;
 
 namespace Raft.Tests.Node.Parts;

@@ -1,9 +1,6 @@
-using Akka.Actor;
 using Akka.Event;
-using Raft.Actors.Model;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.State;
-using Xunit;
 
 namespace Raft.Tests.Node.Parts;
 

@@ -1,13 +1,10 @@
 using Raft.Actors.Applying;
 using Raft.Actors.Log;
-using Raft.Actors.Model;
 using Raft.Actors.Node;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Identity;
 using Raft.Actors.Node.Leading;
 using Raft.Actors.Node.State;
-using Raft.Actors.Protocol;
-using Xunit;
 using static Raft.Tests.Infrastructure.LogBuilder;
 
 namespace Raft.Tests.Node.Parts;

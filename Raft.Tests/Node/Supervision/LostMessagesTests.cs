@@ -1,12 +1,9 @@
-using Akka.Actor;
 using Akka.Event;
 using Raft.Actors.Applying;
 using Raft.Actors.Node.Supervision;
-using Raft.Actors.Protocol;
 using Raft.Actors.Snapshots;
 using Raft.Actors.StateMachine;
 using Raft.Tests.Infrastructure;
-using Xunit;
 
 namespace Raft.Tests.Node.Supervision;
 

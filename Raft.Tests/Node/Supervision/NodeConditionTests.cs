@@ -1,11 +1,7 @@
-using Akka.Actor;
 using Raft.Actors.Applying;
-using Raft.Actors.Model;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Supervision;
-using Raft.Actors.Protocol;
 using Raft.Actors.Settings;
-using Xunit;
 
 namespace Raft.Tests.Node.Supervision;
 

@@ -1,4 +1,3 @@
-using Akka.Actor;
 using Akka.Configuration;
 using Raft.Actors;
 using Raft.Actors.Remoting;

@@ -1,11 +1,9 @@
-using Akka.Actor;
 using Akka.Cluster.Hosting;
 using Akka.Configuration;
 using Akka.Hosting;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Raft.Actors.Client;
-using Raft.Actors.Protocol;
 using Raft.Coordination;
 using Raft.Coordination.Hosting;
 using Raft.Hosting;

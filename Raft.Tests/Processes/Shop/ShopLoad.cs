@@ -1,8 +1,6 @@
-using Akka.Actor;
 using Akka.Configuration;
 using Raft.Actors.Client;
 using Raft.Actors.Remoting;
-using Xunit;
 
 namespace Raft.Tests.Processes.Shop;
 

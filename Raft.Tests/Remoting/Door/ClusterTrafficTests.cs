@@ -1,6 +1,5 @@
 using System.Text;
 using Raft.Actors.Remoting.Door;
-using Xunit;
 
 namespace Raft.Tests.Remoting.Door;
 

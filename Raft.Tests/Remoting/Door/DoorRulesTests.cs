@@ -1,16 +1,13 @@
 using System.Collections.Frozen;
-using Akka.Actor;
 using Akka.Configuration;
 using Akka.Serialization;
 using CsCheck;
 using Raft.Actors.LogLines;
-using Raft.Actors.Model;
 using Raft.Actors.Remoting.Door;
 using Raft.Actors.Serialization;
 using Raft.Actors.Settings;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Serialization;
-using Xunit;
 using static Raft.Fuzz.Inputs.AkkaFrame;
 using static Raft.Tests.Remoting.Door.ProtobufText;
 

@@ -1,14 +1,11 @@
 using System.Collections.Concurrent;
-using Akka.Actor;
 using Akka.Configuration;
 using Akka.Event;
 using Raft.Actors;
-using Raft.Actors.Protocol;
 using Raft.Actors.Remoting;
 using Raft.Actors.Settings;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Processes;
-using Xunit;
 
 namespace Raft.Tests.Remoting.Door;
 

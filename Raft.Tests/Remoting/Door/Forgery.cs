@@ -1,5 +1,4 @@
 using System.Text;
-using Akka.Actor;
 using Akka.Serialization;
 using static Raft.Fuzz.Inputs.AkkaFrame;
 

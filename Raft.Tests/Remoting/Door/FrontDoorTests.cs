@@ -1,7 +1,3 @@
-using Akka.Actor;
-using Raft.Actors.Protocol;
-using Xunit;
-
 namespace Raft.Tests.Remoting.Door;
 
 /// <summary>What a stranger sends to a server over the real Akka.Remote, and what becomes of it.</summary>

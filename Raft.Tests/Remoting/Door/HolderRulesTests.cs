@@ -1,13 +1,10 @@
 using System.Collections.Frozen;
 using Akka.Configuration;
-using Raft.Actors.Model;
-using Raft.Actors.Protocol;
 using Raft.Actors.Remoting.Door;
 using Raft.Actors.Remoting.Identity;
 using Raft.Actors.Serialization;
 using Raft.Tests.Processes;
 using Raft.Tests.Serialization;
-using Xunit;
 using static Raft.Fuzz.Inputs.AkkaFrame;
 using static Raft.Tests.Remoting.Door.ProtobufText;
 

@@ -1,5 +1,4 @@
 using Raft.Actors.Remoting.Door;
-using Xunit;
 using static Raft.Fuzz.Inputs.AkkaFrame;
 
 namespace Raft.Tests.Remoting.Door;

@@ -1,8 +1,4 @@
-using Akka.Actor;
-using Raft.Actors.Model;
-using Raft.Actors.Protocol;
 using Raft.Actors.Serialization;
-using Xunit;
 
 namespace Raft.Tests.Remoting.Door;
 

@@ -1,9 +1,7 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
-using Raft.Actors.Model;
 using Raft.Actors.Remoting.Identity;
 using Raft.Tests.Processes;
-using Xunit;
 
 namespace Raft.Tests.Remoting.Identity;
 

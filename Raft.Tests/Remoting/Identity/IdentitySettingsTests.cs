@@ -2,7 +2,6 @@ using Akka.Configuration;
 using Raft.Actors.Remoting.Identity;
 using Raft.Actors.Settings;
 using Raft.Tests.Processes;
-using Xunit;
 
 namespace Raft.Tests.Remoting.Identity;
 
