@@ -103,6 +103,25 @@ public sealed class LeadingTests
     }
 
     [Fact]
+    public void A_query_that_could_not_travel_is_refused_here_too()
+    {
+        _leader.Handle(new Read(new Version()));
+        Outbox.One<InvalidRequest>();
+        Assert.Equal(0, _leader.Reads.Count);
+    }
+
+    [Fact]
+    public void The_times_of_commands_are_those_of_the_latest_hundred()
+    {
+        for (var time = 200; time > 0; time--)
+        {
+            _proposals.Passages.Add(Milliseconds(time));
+        }
+
+        Assert.Equal(new CommandTimes(Milliseconds(51), Milliseconds(100)), _proposals.Passages.Times);
+    }
+
+    [Fact]
     public void A_new_voter_answers_first_then_catches_up_and_then_votes()
     {
         var added = new ServerId("n4");
