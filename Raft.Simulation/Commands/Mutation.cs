@@ -152,7 +152,7 @@ internal sealed record Mutation(string Name, string File, string Right, string W
         new("lease outlives a transfer", "Node/Leading/LeaderReads.cs",
             "        && !leadership.HasToldSuccessor\n", string.Empty),
         new("promise forgotten in a restart", "Node/RaftNode.Voting.cs",
-            "_state.Settings.Reads.Lease && _state.Leader", "Now < TimeSpan.Zero && _state.Leader"),
+            "_state.Settings.Reads.Lease && _state.Leader", "_state.Now < TimeSpan.Zero && _state.Leader"),
         new("lease counted from the answer's arrival", "Node/Leading/LeaderRole.cs",
             "_leadership.Lease.Contact(header.From, acknowledged.SentAt)", "_leadership.Lease.Contact(header.From, _state.Now)"),
         new("pledge answered before it is durable", "Node/Identity/GroupFounding.cs",

@@ -95,7 +95,9 @@ public sealed class ShrinkerTests(ITestOutputHelper output)
         {
             var result = Run.Run(seed, Buggy);
             var count = Buggy.ScheduleOf(seed).Faults.Count(fault => fault.At < result.VirtualTime);
-            if (count >= faults && result.Violations.Count > 0)
+
+            // Shrinking runs it hundreds of times.
+            if (count >= faults && result.Violations.Count > 0 && result.Steps < 40_000)
             {
                 return (seed, count);
             }

@@ -76,7 +76,8 @@ internal sealed class ProposalQueue(IntakeSettings settings, ServerMetrics? metr
     /// <summary>Whether there is room for a command of its sender now, and none waits before it.</summary>
     public bool HasRoomFor(Proposal proposal)
     {
-        var sender = Find(proposal.Client);
+        // While nobody waits and all together are within one share, the sender need not be looked up.
+        var sender = _turns.Count == 0 && IsWithinShare(_inFlight) ? null : Find(proposal.Client);
         return !_isReserved && sender is not { Waiting.Count: > 0 } && IsWithinShare(sender?.InFlight) && Fits(proposal);
     }
 
