@@ -128,7 +128,7 @@ public sealed class TlsFaultTests(ITestOutputHelper output)
         {
             Configuration = options.Configuration + """
                 akka {
-                  actor.provider = group
+                  actor.provider = cluster
                   cluster {
                     seed-nodes = ["akka.tcp://raft@127.0.0.1:1"]
                     shutdown-after-unsuccessful-join-seed-nodes = 2s
