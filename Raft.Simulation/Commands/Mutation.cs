@@ -233,6 +233,8 @@ internal sealed record Mutation(string Name, string File, string Right, string W
             "if (message is ForwardedRequest)", "if (message is null)"),
         new("found once: what was passed on to a leader that died is forgotten", "Node/Following/PassedOnRequests.cs",
             "if (_open.Count == 0 || _seen ==", "if (_open.Count >= 0 || _seen =="),
+        new("found once: a removed server waits for the next leader", "Node/Following/PassedOnRequests.cs",
+            "isLeftAlone || ", string.Empty),
         new("found once: an expired session told for a follower's second copy", "Node/Following/PassedOnRequests.cs",
             " or SessionExpired &&", " &&"),
         new("found once: a leader sought where the configuration has it", "Node/State/NodeState.cs",

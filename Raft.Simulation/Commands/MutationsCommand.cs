@@ -17,7 +17,7 @@ internal static partial class MutationsCommand
     {
         var arguments = new Arguments(typed, "--seeds", "--only");
         var seeds = arguments.Number("--seeds") ?? 2000;
-        var only = arguments.Text("--only") ?? string.Empty;
+        var only = (arguments.Text("--only") ?? string.Empty).Split(',');
         var root = Root();
         var copy = Directory.CreateTempSubdirectory("raft-mutations-").FullName;
         var missed = 0;
@@ -27,7 +27,7 @@ internal static partial class MutationsCommand
             Build(copy, "the library as it is", "Raft.Simulation");
             Console.WriteLine("| bug | seeds | found as |\n|---|---|---|");
             foreach (var mutation in Mutation.All.Where(
-                mutation => mutation.Name.Contains(only, StringComparison.OrdinalIgnoreCase)))
+                mutation => only.Any(part => mutation.Name.Contains(part, StringComparison.OrdinalIgnoreCase))))
             {
                 string? verdict;
                 try

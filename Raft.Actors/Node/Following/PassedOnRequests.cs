@@ -154,10 +154,13 @@ internal sealed class PassedOnRequests(NodeState state, Outbox outbox)
         }
 
         _looksSoon = false;
+
+        // No next leader speaks to a server that was removed.
+        var isLeftAlone = state.Leader.Id.IsNone && !state.Configuration.Contains(state.Self);
         foreach (var passed in _open.Values.ToArray())
         {
             var isLeaderGone = state.Leader.Id.IsNone || state.Term != passed.Term;
-            if (state.Now - passed.Since > Longest || (isLeaderGone && !passed.Rules.IsRepeatable))
+            if (isLeftAlone || state.Now - passed.Since > Longest || (isLeaderGone && !passed.Rules.IsRepeatable))
             {
                 End(passed, new LeaderGone(passed.Leader, passed.Term));
             }

@@ -16,7 +16,8 @@ internal static class KnownJournals
             return true;
         }
 
-        if (outbox.ShouldLog(header.From, "journal"))
+        // A server that was just removed still answers, and has lost nothing.
+        if (configuration.Contains(header.From) && outbox.ShouldLog(header.From, "journal"))
         {
             outbox.Logger.Warning(
                 "{0} does not count what {1} says: its journal is {2}, and the group knows {3}. Has it lost its disk? "
