@@ -13,6 +13,13 @@ public sealed class TransferUnderLoadTests(ITestOutputHelper output) : GroupTest
         await Leader();
         for (var time = 0; time < 3; time++)
         {
+            // A transfer takes a millisecond: all three may pass while the writers pause.
+            var before = load.Acknowledged;
+            await Eventually(() =>
+            {
+                Assert.True(load.Acknowledged >= before + 10);
+                return Task.CompletedTask;
+            });
             await Eventually(async () =>
                 Assert.IsType<LeadershipTransferred>(await Ask<object>(await Leader(), new TransferLeadership())));
         }
