@@ -69,6 +69,7 @@ public sealed class RaftExtension : IExtension
         var environment = new RaftEnvironment(settings, resolver, stateMachine, _codec, NewSeed())
         {
             Changes = changes,
+            StateDirectory = () => RaftStorage.CreateStateDirectory(_system.Settings.Config, settings.Group, settings.ServerId),
             ArePeersProven = ArePeersProven(),
             HasGauges = true,
         };

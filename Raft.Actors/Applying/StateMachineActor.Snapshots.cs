@@ -26,13 +26,27 @@ internal sealed partial class StateMachineActor
     /// <summary>From the order to restore until a restore has succeeded, nothing is applied and no query answered.</summary>
     private bool _isWaitingForState;
 
-    protected override void PostStop() => _restoration?.End();
+    protected override void PostStop()
+    {
+        using (_disk)
+        {
+            _restoration?.End();
+            _fetch?.State.Dispose();
+        }
+    }
 
     private void OnTakeView(TakeView take)
     {
-        if (_fault is not null || _isWaitingForState)
+        if (_fault is not null || IsWithoutState)
         {
             Context.Parent.Tell(new SnapshotFailed(take.Number, "the state machine has no state that could be trusted"));
+            return;
+        }
+
+        if (_disk is not null)
+        {
+            Commit();
+            Context.Parent.Tell(new ViewTaken(take.Number, _reported.Index, _reported.Term, [], [], View: null));
             return;
         }
 
@@ -51,8 +65,8 @@ internal sealed partial class StateMachineActor
     private void OnCheck(CheckReplacement check)
     {
         var isWhole = false;
-        var answer = _fault is not null || _isWaitingForState
-            ? new Unavailable("the state machine has no state that could be trusted")
+        var answer = _disk is not null ? new RestoreRefused(StateReplacement.NotOnDisk, Outcome.Unknown)
+            : _fault is not null || IsWithoutState ? new Unavailable("the state machine has no state that could be trusted")
             : _replacement.Check(check.RestoreId, _stateMachine.BeginRestore, out isWhole);
         Context.Parent.Tell(new ReplacementChecked(check.RestoreId, answer, isWhole));
     }
@@ -62,7 +76,10 @@ internal sealed partial class StateMachineActor
     {
         try
         {
-            answer = _replacement.Complete(entry, _stateMachine.BeginRestore);
+            // A leader with its state in memory has taken it in. A bookmark holds no earlier steps, so this server would differ.
+            answer = _disk is null
+                ? _replacement.Complete(entry, _stateMachine.BeginRestore)
+                : throw new NotSupportedException(StateReplacement.NotOnDisk);
             if (answer is SnapshotRestored restored && restored.Index == entry.Index
                 && _stateMachine is IRestoreObserver observer)
             {
@@ -86,9 +103,16 @@ internal sealed partial class StateMachineActor
     private void OnRestore(RestoreState restore)
     {
         _restoration?.End();
+        (_restoration, _isWaitingForState) = (null, true);
+        if (TryRestoreFromDisk(restore.Snapshot))
+        {
+            return;
+        }
+
         _restoration = new StateRestoration(
-            restore, SessionBlocks.BeginRestore(codec, sessions => _sessions = sessions), _stateMachine.BeginRestore);
-        _isWaitingForState = true;
+            restore with { LibraryOnly = restore.LibraryOnly && _disk is null },
+            SessionBlocks.BeginRestore(codec, sessions => _sessions = sessions),
+            _stateMachine.BeginRestore);
         LoadNextChunk();
     }
 
@@ -117,7 +141,7 @@ internal sealed partial class StateMachineActor
         catch (Exception thrown)
         {
             // The user's restore runs here too; after any exception this snapshot cannot be had, and the state is as it was.
-            FailRestore(restoration, thrown.Message);
+            FailRestore(restoration.Snapshot, thrown.Message);
             return;
         }
 
@@ -132,16 +156,27 @@ internal sealed partial class StateMachineActor
         _lastAppliedTerm = restoration.Snapshot.Content.Term;
         _version = restoration.Snapshot.Content.Configuration.StateMachineVersion;
         EndRestoration();
-        _isWaitingForState = false;
         ShowRestored(restoration);
-        Context.Parent.Tell(new StateRestored(restoration.Snapshot));
-        WaitForTimedCommand();
-        foreach (var committed in _held)
-        {
-            OnCommitted(committed);
-        }
+        _overruled = null;
+        CommitSoon();
+        OnRestored(restoration.Snapshot);
+    }
 
+    /// <summary>The state has all that is in a snapshot.</summary>
+    private void OnRestored(StoredSnapshot snapshot)
+    {
+        _isWaitingForState = false;
+        _reported = snapshot.Index > _reported.Index ? (snapshot.Index, snapshot.Content.Term) : _reported;
+        Context.Parent.Tell(new StateRestored(snapshot));
+        WaitForTimedCommand();
+        ApplyHeld();
+    }
+
+    private void ApplyHeld()
+    {
+        ApplyCommitted[] held = [.. _held];
         _held.Clear();
+        Array.ForEach(held, OnReceive);
     }
 
     private void ShowRestored(StateRestoration restoration)
@@ -168,7 +203,7 @@ internal sealed partial class StateMachineActor
 
         if (ChunkReader.IsDamage(failed.Cause))
         {
-            FailRestore(restoration, failed.Cause.Message);
+            FailRestore(restoration.Snapshot, failed.Cause.Message);
             return;
         }
 
@@ -183,7 +218,7 @@ internal sealed partial class StateMachineActor
     /// <summary>
     /// The node sends again, with the next state, what is committed meanwhile. The clients that wait for it are told here.
     /// </summary>
-    private void FailRestore(StateRestoration restoration, string reason)
+    private void FailRestore(StoredSnapshot snapshot, string reason)
     {
         EndRestoration();
         foreach (var pending in _held.SelectMany(static committed => committed.Replies))
@@ -192,7 +227,7 @@ internal sealed partial class StateMachineActor
         }
 
         _held.Clear();
-        Context.Parent.Tell(new RestoreFailed(restoration.Snapshot, reason));
+        Context.Parent.Tell(new RestoreFailed(snapshot, reason));
     }
 
     private void EndRestoration()
@@ -204,7 +239,7 @@ internal sealed partial class StateMachineActor
 
     private void Hold(ApplyCommitted committed)
     {
-        if (_restoration is not null)
+        if (_restoration is not null || _fetch is not null)
         {
             _held.Add(committed);
             return;
@@ -220,5 +255,7 @@ internal sealed partial class StateMachineActor
     {
         Load,
         CommandDue,
+        Commit,
+        Silence,
     }
 }

@@ -30,7 +30,7 @@ internal sealed partial class StateMachineActor
     /// <summary>Until the command is applied, it is asked for again: the leader may have no room, or there may be none.</summary>
     private void OnCommandDue()
     {
-        if (_fault is null && _stateMachine is ITimedStateMachine { Next: { } next })
+        if (_fault is null && _fetch is null && _stateMachine is ITimedStateMachine { Next: { } next })
         {
             var command = new Apply(next.Bytes) { EnqueueTimeout = TimeSpan.Zero };
             Context.Parent.Tell(new CommandDue(command), ActorRefs.Nobody);

@@ -1,6 +1,7 @@
 using Akka.Persistence;
 using Raft.Actors.Serialization;
 using Raft.Actors.Sessions;
+using Raft.Actors.Settings;
 using Raft.Actors.Snapshots;
 using Raft.Actors.StateMachine;
 using Raft.Actors.Telemetry;
@@ -14,25 +15,29 @@ namespace Raft.Actors.Applying;
 /// </summary>
 /// <param name="factory">Makes the state machine.</param>
 /// <param name="codec">Decodes commands.</param>
-/// <param name="maxBatchSize">The longest batch.</param>
+/// <param name="settings">The server's settings.</param>
 /// <param name="snapshots">Where it finds the state that it is to restore.</param>
+/// <param name="directory">Makes the directory of a state on disk.</param>
 /// <param name="failed">The entries at which an earlier state machine threw; null if none threw. They are applied one at a
 /// time, so that it is known which one it is.</param>
 /// <param name="metrics">Is told how long batches take.</param>
 internal sealed partial class StateMachineActor(
-    Func<IStateMachine> factory, PayloadCodec codec, int maxBatchSize, SnapshotSource snapshots, FailedEntries? failed,
-    ServerMetrics metrics)
+    Func<IStateMachine> factory, PayloadCodec codec, RaftSettings settings, SnapshotSource snapshots, Func<string> directory,
+    FailedEntries? failed, ServerMetrics metrics)
     : UntypedActor, IWithTimers
 {
-    private readonly IStateMachine _stateMachine = factory();
     private readonly PayloadReading _reading = new(codec);
-    private readonly CommandBatch _batch = new(maxBatchSize);
-    private readonly IRaftReply?[] _answers = new IRaftReply?[maxBatchSize];
+    private readonly CommandBatch _batch = new(settings.StateMachineMaxBatchSize);
+    private readonly IRaftReply?[] _answers = new IRaftReply?[settings.StateMachineMaxBatchSize];
+    private IStateMachine _stateMachine = factory();
     private SessionTable _sessions = new(codec);
     private long _lastApplied;
     private long _lastAppliedTerm;
     private int _version;
     private StateMachineFault? _fault;
+
+    // The last entry that the node knows to be applied. A state on disk may be ahead of it, and of the node's commit index.
+    private (long Index, long Term) _reported;
 
     /// <inheritdoc />
     public ITimerScheduler Timers { get; set; } = null!;
@@ -41,6 +46,7 @@ internal sealed partial class StateMachineActor(
 
     protected override void PreStart()
     {
+        OpenIfDurable();
         if (SupportedVersion is > 0 and var version)
         {
             Context.Parent.Tell(new VersionSupported(version));
@@ -51,18 +57,14 @@ internal sealed partial class StateMachineActor(
     {
         switch (message)
         {
-            case ApplyCommitted committed when _isWaitingForState:
+            case ApplyCommitted committed when IsWithoutState:
                 Hold(committed);
                 break;
             case ApplyCommitted committed:
                 OnCommitted(committed);
                 break;
             case RunQueries asked:
-                foreach (var query in asked.Queries)
-                {
-                    query.Client.Tell(_isWaitingForState ? new Unavailable("it waits for its state") : Answer(query));
-                }
-
+                OnQueries(asked);
                 break;
             case TellVersion:
                 Context.Parent.Tell(new VersionSupported(SupportedVersion));
@@ -89,13 +91,19 @@ internal sealed partial class StateMachineActor(
                 OnCommandDue();
                 break;
             default:
-                Unhandled(message);
+                OnMessageOfDisk(message);
                 break;
         }
     }
 
     private void OnCommitted(ApplyCommitted committed)
     {
+        if (_disk is not null && _fault is null && !TryMatch(committed))
+        {
+            Hold(committed);
+            return;
+        }
+
         var reply = 0;
         while (_lastApplied < committed.CommitIndex && _fault is null)
         {
@@ -126,7 +134,8 @@ internal sealed partial class StateMachineActor(
             Array.Clear(_answers);
             _lastApplied = lastIndex;
             _lastAppliedTerm = committed.Log[lastIndex].Term;
-            Context.Parent.Tell(new AppliedUpTo(_lastApplied, _replacement.Status));
+            Report(_lastApplied, _lastAppliedTerm);
+            CommitSoon();
             metrics.Applied(took, commands);
             WaitForTimedCommand();
         }
@@ -314,21 +323,9 @@ internal sealed partial class StateMachineActor(
     private void Fault(long index, long term, long lastIndex, Exception cause) =>
         Fault(new StateMachineFault(index, term, lastIndex, cause));
 
-    private object Answer(ClientQuery asked)
+    private void Report(long index, long term)
     {
-        if (_fault is not null)
-        {
-            return new StateMachineFailed(0, _fault.Cause.Message, Outcome.NotDone);
-        }
-
-        try
-        {
-            var result = _stateMachine.Query(_reading.QueryOf(asked.Query));
-            return new ReadResult(_lastApplied, result) { Staleness = asked.Staleness };
-        }
-        catch (Exception thrown)
-        {
-            return new StateMachineFailed(0, thrown.Message, Outcome.NotDone);
-        }
+        _reported = (index, term);
+        Context.Parent.Tell(new AppliedUpTo(index, _replacement.Status));
     }
 }

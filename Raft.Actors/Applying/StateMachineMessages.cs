@@ -9,6 +9,9 @@ internal sealed record ApplyCommitted(LogView Log, long CommitIndex, ImmutableAr
     /// <summary>Entries that are not to be applied.</summary>
     public ImmutableArray<SkippedEntry> Skips { get; init; } = [];
 
+    /// <summary>The group whose log it is.</summary>
+    public GroupIdentity Group { get; init; }
+
     /// <summary>Whether an entry is not to be applied.</summary>
     public bool IsSkipped(LogEntry entry)
     {

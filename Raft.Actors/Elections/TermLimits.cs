@@ -14,6 +14,12 @@ internal static class TermLimits
     /// </summary>
     public const long LargestStep = 1L << 32;
 
+    /// <summary>
+    /// A recovery raises the part of the term above these bits. An election raises the term by one: there will not be a million
+    /// of them that the recovered server has missed.
+    /// </summary>
+    public const int ElectionBits = 20;
+
     /// <summary>Why a term cannot be true for a server; null if it can.</summary>
     /// <param name="term">The term that a message says.</param>
     /// <param name="current">The receiver's.</param>

@@ -22,8 +22,7 @@ public sealed class RecoveryRefusedException(string message) : Exception(message
 /// </remarks>
 public sealed record RecoveryPlan
 {
-    // An election raises the term by one: there will not be a million of them that this server has missed.
-    private const int TermBits = 20;
+    private const int TermBits = TermLimits.ElectionBits;
 
     private RecoveryPlan()
     {

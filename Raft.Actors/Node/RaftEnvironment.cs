@@ -27,6 +27,10 @@ internal sealed record RaftEnvironment(
     /// <summary>The state machine's changes, for those who watch; null where it does not tell.</summary>
     public Watching.ChangeFeed? Changes { get; init; }
 
+    /// <summary>Makes the directory of a state on disk, and returns its path. Only such a state machine needs one.</summary>
+    public Func<string> StateDirectory { get; init; } =
+        static () => throw new InvalidOperationException("this server has no directory for a state on disk");
+
     /// <summary>
     /// Draws the identities of groups and journals, and the secrets in the names of actors that wait for other servers'
     /// answers; no number twice, and none that others can guess. By default from the system's random numbers.

@@ -1,5 +1,6 @@
 using Akka.Persistence;
 using Raft.Actors.Applying;
+using Raft.Actors.Durable;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.State;
 using Raft.Actors.Replication;
@@ -103,6 +104,9 @@ internal sealed partial class RaftNode
             case InstallSnapshot install:
                 OnInstallSnapshot(install);
                 return true;
+            case StatePiece piece:
+                _installation.OnStatePiece(piece);
+                return true;
             case AppliedUpTo applied:
                 _machine.Advance(applied);
                 return true;
@@ -130,6 +134,15 @@ internal sealed partial class RaftNode
                 return true;
             case SnapshotStored stored when _installation.Awaits(stored.Snapshot):
                 _installation.OnStored(stored.Snapshot);
+                return true;
+            case CheckpointReached reached when _installation.Awaits(reached.Checkpoint):
+                _installation.Install(reached.Checkpoint);
+                return true;
+            case StateOpened opened:
+                _machine.OnOpened(opened);
+                return true;
+            case StateOverruled overruled:
+                OnOverruled(overruled);
                 return true;
             case ReadingEnded ended:
                 _exports.End(ended);

@@ -55,7 +55,7 @@ internal sealed partial class RaftNode
                 _faults.OnFault(fault);
                 break;
             case Snapshots.ViewTaken view:
-                view.View.Dispose();
+                view.View?.Dispose();
                 break;
             case Shutdown { CameOverTheWire: false }:
                 BecomeStopping();

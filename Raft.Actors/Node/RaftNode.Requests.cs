@@ -1,4 +1,6 @@
+using Akka.Event;
 using Raft.Actors.Applying;
+using Raft.Actors.Durable;
 using Raft.Actors.Node.Machine;
 using Raft.Actors.Replication;
 
@@ -110,6 +112,19 @@ internal sealed partial class RaftNode
         if (_machine.StoppedInWords is { } stopped)
         {
             RefuseWaiting(new Unavailable(stopped));
+        }
+    }
+
+    /// <summary>Only a leader can give this server a state, so it must not be the leader itself.</summary>
+    private void OnOverruled(StateOverruled overruled)
+    {
+        _logger.Error(
+            "{0} gives up its state on disk and waits for the leader's: {1} (docs/durable-state.md, Failures)",
+            PersistenceId, overruled.Reason);
+        _machine.Lack();
+        if (_state.Role != RaftRole.Follower)
+        {
+            StepDownTo(_state.Term);
         }
     }
 

@@ -67,7 +67,7 @@ internal sealed partial class RaftNode
                 _faults.OnFault(fault);
                 break;
             case Snapshots.ViewTaken view:
-                view.View.Dispose();
+                view.View?.Dispose();
                 break;
             case NodeTick.StopDeadline:
                 _logger.Warning("{0} stops without waiting for its journal any longer", PersistenceId);

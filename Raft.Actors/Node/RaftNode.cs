@@ -131,9 +131,10 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
         var source = new SnapshotSource(_kept.Store, _kept.Keys, shortest, longest, _state.Random.Next());
 
         // Akka.NET compiles whatever is computed inside of the expression, each time.
-        var (make, codec, batch) = (_environment.StateMachine, _environment.Codec, _state.Settings.StateMachineMaxBatchSize);
-        var (failedBefore, metrics) = (_environment.FailedBefore, _environment.Metrics);
-        var props = Akka.Actor.Props.Create(() => new StateMachineActor(make, codec, batch, source, failedBefore, metrics));
+        var (make, codec, settings) = (_environment.StateMachine, _environment.Codec, _state.Settings);
+        var (directory, failedBefore, metrics) = (_environment.StateDirectory, _environment.FailedBefore, _environment.Metrics);
+        var props = Akka.Actor.Props.Create(
+            () => new StateMachineActor(make, codec, settings, source, directory, failedBefore, metrics));
         _machine.Start(Context.Watch(Context.ActorOf(props.On(_state.Settings.StateMachineDispatcher), "state-machine")));
         base.PreStart();
     }

@@ -66,11 +66,11 @@ internal sealed record InstallSnapshotResponse(PeerHeader Header, long Sequence,
 /// <summary>A snapshot on its way to a follower.</summary>
 /// <param name="Index">The snapshot's index.</param>
 /// <param name="BytesSent">How many of its bytes the follower has acknowledged.</param>
-/// <param name="Bytes">How many it has.</param>
+/// <param name="Bytes">How many it has; 0 for a state on disk, whose length is not known beforehand.</param>
 public sealed record SnapshotTransfer(long Index, long BytesSent, long Bytes)
 {
-    /// <summary>How much of it the follower has, in percent.</summary>
-    public int Percent => Bytes == 0 ? 100 : (int)(100 * BytesSent / Bytes);
+    /// <summary>How much of it the follower has, in percent; 0 if its length is not known.</summary>
+    public int Percent => Bytes == 0 ? 0 : (int)(100 * BytesSent / Bytes);
 }
 
 /// <summary>The latest complete snapshot of a node.</summary>

@@ -9,6 +9,7 @@ internal sealed class Commitment
 {
     private readonly Dictionary<ServerId, long> _matchIndexes = [];
     private ImmutableArray<ServerId> _voters = [];
+    private long _limit = long.MaxValue;
 
     /// <summary>Begins the count of a term.</summary>
     /// <param name="voters">The voters of the configuration in force.</param>
@@ -64,6 +65,13 @@ internal sealed class Commitment
         return Recount();
     }
 
+    /// <summary>From now on no entry beyond an index commits, whoever holds it.</summary>
+    public void LimitTo(long index)
+    {
+        _limit = index;
+        Recount();
+    }
+
     private bool Recount()
     {
         if (_voters.IsEmpty)
@@ -77,7 +85,7 @@ internal sealed class Commitment
             matched[i] = _matchIndexes.GetValueOrDefault(_voters[i]);
         }
 
-        var quorumIndex = Quorum.ReachedBy(matched);
+        var quorumIndex = Math.Min(Quorum.ReachedBy(matched), _limit);
         if (quorumIndex < StartIndex || quorumIndex <= CommitIndex)
         {
             return false;

@@ -64,3 +64,13 @@ internal sealed record FollowerFinished(ServerId Follower, long Term) : IFollowe
 
 /// <summary>From a probe to its node: whether a server answers at the address at which it will be a member.</summary>
 internal sealed record ServerProbed(long Term, bool HasAnswered) : IFollowerReport;
+
+/// <summary>From a checkpoint's sender to its node, and on to the state machine: the follower wants the state on disk.</summary>
+/// <param name="Link">The way to the follower.</param>
+/// <param name="Wanted">Its wish.</param>
+/// <param name="Transfer">The checkpoint's sender. The stream ends with it.</param>
+internal sealed record SendState(FollowerLink Link, StateWanted Wanted, IActorRef Transfer) : IFollowerReport
+{
+    /// <inheritdoc />
+    public long Term => Link.Term;
+}

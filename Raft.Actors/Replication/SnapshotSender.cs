@@ -30,6 +30,7 @@ internal sealed class SnapshotSender : UntypedActor, IWithTimers
     private int? _loading;
     private int _loadFailures;
     private int _silences;
+    private long _stateBytes;
     private TimeSpan _beganAt;
     private TimeSpan _loggedAt;
 
@@ -67,6 +68,9 @@ internal sealed class SnapshotSender : UntypedActor, IWithTimers
         {
             case InstallSnapshotResponse response when _link.IsAnswer(response.Header):
                 OnResponse(response);
+                break;
+            case StateWanted wanted when _link.IsAnswer(wanted.Header):
+                OnStateWanted(wanted);
                 break;
             case LoadSnapshotResult loaded:
                 OnLoaded(loaded);
@@ -110,7 +114,7 @@ internal sealed class SnapshotSender : UntypedActor, IWithTimers
                 _logger.Info(
                     "{0}: {1} has installed the snapshot of entry {2} after {3} ({4:F1} MiB/s)",
                     _name, _link.Follower, _snapshot.Index, took,
-                    _snapshot.Content.Bytes / 1048576.0 / Math.Max(took.TotalSeconds, 0.001));
+                    (_snapshot.Content.Bytes + _stateBytes) / 1048576.0 / Math.Max(took.TotalSeconds, 0.001));
                 End(null, isUnreadable: false);
                 break;
             case InstallStatus.Refused:
@@ -124,6 +128,17 @@ internal sealed class SnapshotSender : UntypedActor, IWithTimers
 
                 SendWhatIsDue();
                 break;
+        }
+    }
+
+    /// <summary>The follower has a checkpoint, and installs it only with a state that reaches it.</summary>
+    private void OnStateWanted(StateWanted wanted)
+    {
+        if (Checkpoint.Is(_snapshot.Content) && _link.IsOfTerm(wanted.Header, Context.Parent))
+        {
+            (_silences, _stateBytes) = (0, wanted.Offset);
+            Context.Parent.Tell(new SendState(_link, wanted, Self));
+            Report();
         }
     }
 
@@ -234,15 +249,17 @@ internal sealed class SnapshotSender : UntypedActor, IWithTimers
 
     private void Report()
     {
-        var transfer = new SnapshotTransfer(_snapshot.Index, _window.Acknowledged, _snapshot.Content.Bytes);
+        var transfer = Checkpoint.Is(_snapshot.Content)
+            ? new SnapshotTransfer(_snapshot.Index, Math.Max(_window.Acknowledged, _stateBytes), 0)
+            : new SnapshotTransfer(_snapshot.Index, _window.Acknowledged, _snapshot.Content.Bytes);
         Context.Parent.Tell(new TransferProgress(_link.Follower, _link.Term, transfer));
         if (Now - _loggedAt >= LogInterval)
         {
             _loggedAt = Now;
             _logger.Info(
-                "{0}: {1} has {2} % of the snapshot of entry {3} ({4:F1} MiB/s)",
-                _name, _link.Follower, transfer.Percent, _snapshot.Index,
-                transfer.BytesSent / 1048576.0 / (Now - _beganAt).TotalSeconds);
+                "{0}: {1} has {2} of the snapshot of entry {3} ({4:F1} MiB/s)",
+                _name, _link.Follower, transfer.Bytes > 0 ? $"{transfer.Percent} %" : $"{transfer.BytesSent >> 20} MiB",
+                _snapshot.Index, transfer.BytesSent / 1048576.0 / (Now - _beganAt).TotalSeconds);
         }
     }
 

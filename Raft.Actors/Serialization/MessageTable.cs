@@ -61,6 +61,9 @@ internal static class MessageTable
         Peer<InstallSnapshot>(
             "p.is", SnapshotFormat.Write, SnapshotFormat.ReadInstallSnapshot, static message => message.Bytes.Length + 1024),
         Peer<InstallSnapshotResponse>("p.isr", SnapshotFormat.Write, SnapshotFormat.ReadInstallSnapshotResponse),
+        Peer<StateWanted>("p.sw", SnapshotFormat.Write, SnapshotFormat.ReadStateWanted),
+        Peer<StatePiece>(
+            "p.sp", SnapshotFormat.Write, SnapshotFormat.ReadStatePiece, static message => message.Bytes.Length + 256),
         Peer<RequestReadIndex>("p.ri", ReadFormat.Write, ReadFormat.ReadRequestReadIndex),
         Peer<ReadIndexResponse>("p.rir", ReadFormat.Write, ReadFormat.ReadReadIndexResponse),
 

@@ -127,6 +127,31 @@ internal static class SnapshotFormat
             (InstallStatus)reader.Choice((byte)InstallStatus.Refused, "status of an installation"),
             reader.Index());
 
+    public static void Write(ref WireWriter writer, StateWanted message)
+    {
+        writer.Index(message.Stream);
+        writer.Index(message.Offset);
+        writer.Bool(message.IsRepeated);
+        writer.Index(message.Lineage.Recovery);
+        writer.Index(message.Lineage.LastSkip);
+        writer.Bytes(message.Mark.Span);
+    }
+
+    public static StateWanted ReadStateWanted(ref WireReader reader, PeerHeader header) =>
+        new(header, reader.Index(), reader.Index(), reader.Bool(), new Lineage(reader.Index(), reader.Index()), reader.Bytes());
+
+    public static void Write(ref WireWriter writer, StatePiece message)
+    {
+        writer.Index(message.Stream);
+        writer.Index(message.Offset);
+        writer.Bytes(message.Bytes.Span);
+        writer.Index(message.Checksum);
+        writer.Bool(message.IsLast);
+    }
+
+    public static StatePiece ReadStatePiece(ref WireReader reader, PeerHeader header) =>
+        new(header, reader.Index(), reader.Index(), reader.Bytes(), ReadChecksum(ref reader), reader.Bool());
+
     public static void Write(ref WireWriter writer, SnapshotDescriptor content)
     {
         writer.Index(content.Index);

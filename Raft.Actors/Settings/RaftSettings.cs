@@ -150,6 +150,12 @@ public sealed record RaftSettings
     /// </summary>
     public int StateMachineMaxBatchSize { get; init; } = 1024;
 
+    /// <summary>
+    /// <c>raft.state-machine.commit-interval</c>: a state on disk is committed at most so long after a command. Above zero, at
+    /// most a minute; 100 ms by default. Shorter: more writes. Longer: larger transactions. No answer waits for it.
+    /// </summary>
+    public TimeSpan StateMachineCommitInterval { get; init; } = TimeSpan.FromMilliseconds(100);
+
     /// <summary>How often a leader sends heartbeats: a tenth of the heartbeat timeout, as hashicorp/raft does.</summary>
     public TimeSpan HeartbeatInterval => HeartbeatTimeout / 10;
 
@@ -245,6 +251,9 @@ public sealed record RaftSettings
             RestartMaxBackoff >= RestartMinBackoff, "raft.restart.max-backoff", RestartMaxBackoff,
             "must not be below raft.restart.min-backoff");
         Positive(StateMachineMaxBatchSize, "raft.state-machine.max-batch-size");
+        Check(
+            StateMachineCommitInterval > TimeSpan.Zero && StateMachineCommitInterval <= TimeSpan.FromMinutes(1),
+            "raft.state-machine.commit-interval", StateMachineCommitInterval, "must be above zero and at most a minute");
         return this;
     }
 

@@ -132,6 +132,7 @@ internal static class RaftSettingsReader
             Dispatcher = Text(raft, "dispatcher"),
             StateMachineDispatcher = Text(raft, "state-machine.dispatcher"),
             StateMachineMaxBatchSize = Number(raft, "state-machine.max-batch-size"),
+            StateMachineCommitInterval = Duration(raft, "state-machine.commit-interval"),
         }.Validate();
     }
 

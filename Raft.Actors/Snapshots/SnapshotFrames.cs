@@ -18,6 +18,9 @@ internal enum SnapshotSection : byte
 
     /// <summary>A restore by hand that is under way, or was the last; before the state machine's blocks.</summary>
     Replacement = 3,
+
+    /// <summary>The state is on the state machine's own disk. No state can be read from such a snapshot.</summary>
+    Checkpoint = 4,
 }
 
 /// <summary>

@@ -1,4 +1,5 @@
 using Raft.Actors.Serialization;
+using Raft.Actors.StateMachine;
 
 namespace Raft.Actors.Snapshots;
 
@@ -35,7 +36,10 @@ internal sealed class ViewInput : SnapshotInput
         : base(write.View.Number, chunkBytes)
     {
         _write = write;
-        _pieces = SnapshotFrames.Write(write.View.Library, write.View.Replacement, Blocks(write)).GetEnumerator();
+        var pieces = write.View.View is { } view
+            ? SnapshotFrames.Write(write.View.Library, write.View.Replacement, Blocks(view))
+            : [Checkpoint.Content];
+        _pieces = pieces.GetEnumerator();
     }
 
     public override bool IsAtEnd => _isExhausted && !Packer.HasRest;
@@ -64,14 +68,14 @@ internal sealed class ViewInput : SnapshotInput
     public override void Dispose()
     {
         _pieces.Dispose();
-        _write.View.View.Dispose();
+        _write.View.View?.Dispose();
         base.Dispose();
     }
 
     // Asked for as late as possible: an exception of the user's Blocks() is then caught where the pieces are pulled.
-    private static IEnumerable<ReadOnlyMemory<byte>> Blocks(WriteSnapshot write)
+    private static IEnumerable<ReadOnlyMemory<byte>> Blocks(IStateMachineSnapshot view)
     {
-        foreach (var block in write.View.View.Blocks())
+        foreach (var block in view.Blocks())
         {
             yield return block;
         }

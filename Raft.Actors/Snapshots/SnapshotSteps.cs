@@ -5,14 +5,17 @@ namespace Raft.Actors.Snapshots;
 /// <summary>From the node to its state machine: take a view, for the snapshot of this number.</summary>
 internal sealed record TakeView(long Number);
 
-/// <summary>To the node: the view of the state as it was at an index, and with it the library's own blocks.</summary>
+/// <summary>
+/// To the node: the view of the state as it was at an index, and with it the library's own blocks. A <see cref="Checkpoint"/> has
+/// neither.
+/// </summary>
 internal sealed record ViewTaken(
     long Number,
     long Index,
     long Term,
     ImmutableArray<ReadOnlyMemory<byte>> Library,
     ImmutableArray<ReadOnlyMemory<byte>> Replacement,
-    IStateMachineSnapshot View);
+    IStateMachineSnapshot? View);
 
 /// <summary>From the node to its state machine: could a restore by hand be completed? Changes nothing.</summary>
 internal sealed record CheckReplacement(long RestoreId);

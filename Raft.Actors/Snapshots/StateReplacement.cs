@@ -15,6 +15,10 @@ namespace Raft.Actors.Snapshots;
 /// </remarks>
 internal sealed class StateReplacement
 {
+    /// <summary>The reason why a state on disk takes no part in it.</summary>
+    public const string NotOnDisk =
+        "a state on disk cannot be restored by hand, which holds it in memory; bring its content in by commands";
+
     /// <summary>After this many milliseconds of the log's time without a step, a restore is given up.</summary>
     public const long IdleTime = 60_000;
 

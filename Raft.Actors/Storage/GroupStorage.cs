@@ -7,6 +7,12 @@ namespace Raft.Actors.Storage;
 /// <summary>The open storage of one group: its lock, and what its two plugins need.</summary>
 internal abstract class GroupStorage(string group, ServerId server) : IDisposable
 {
+    /// <summary>The name of <see cref="StateRoot"/> beside the group's plugins.</summary>
+    public const string StateRootKey = "state-root";
+
+    /// <summary>A state on disk goes below this directory, wherever the journal is.</summary>
+    public string StateRoot { get; set; } = string.Empty;
+
     public string Group => group;
 
     public ServerId Server => server;
@@ -27,6 +33,7 @@ internal abstract class GroupStorage(string group, ServerId server) : IDisposabl
     {
         var (journal, snapshots) = (RaftStorage.JournalPlugin(group), RaftStorage.SnapshotPlugin(group));
         return ConfigurationFactory.ParseString($$"""
+            {{RaftStorage.PluginId(group, StateRootKey)}} = "{{PluginText.Quoted(StateRoot)}}"
             {{journal}} {
             {{SetUpJournal(journal)}}
             }

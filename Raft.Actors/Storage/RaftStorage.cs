@@ -1,6 +1,7 @@
 using Akka.Actor.Setup;
 using Akka.Configuration;
 using Raft.Actors.Settings;
+using Raft.Actors.Storage.Files;
 
 namespace Raft.Actors.Storage;
 
@@ -169,6 +170,17 @@ public sealed class RaftStorage : IDisposable
         return $"raft-storage.{group.Replace('.', '~')}.{kind}";
     }
 
+    /// <summary>
+    /// Makes <c>{directory}/{group}/{server}/state</c> for a state on disk. The directory is that of the group's storage; for a
+    /// group with plugins of its own it is <c>raft.storage.directory</c>.
+    /// </summary>
+    internal static string CreateStateDirectory(Config system, string group, ServerId server)
+    {
+        var root = system.GetString(PluginId(group, GroupStorage.StateRootKey), null)
+            ?? GroupSections.Read(system, group, RaftStorageSettings.Read).Directory;
+        return DurableDirectory.Create(Path.Combine(Path.GetFullPath(root), group), server.Value, "state");
+    }
+
     /// <summary>Opens one group after the other, and none if one fails.</summary>
     /// <param name="groups">The groups' names.</param>
     /// <param name="open">Opens a group with the databases that all of them share.</param>
@@ -194,8 +206,12 @@ public sealed class RaftStorage : IDisposable
         }
     }
 
-    private static GroupStorage Open(RaftStorageSettings settings, Databases databases, string group, ServerId server) =>
-        settings.Provider == StorageProvider.Postgres
+    private static GroupStorage Open(RaftStorageSettings settings, Databases databases, string group, ServerId server)
+    {
+        var storage = settings.Provider == StorageProvider.Postgres
             ? databases.For(Postgres).OpenPostgres(settings, group, server, isToExist: false)
             : DirectoryStorage.Open(settings, databases, group, server);
+        storage.StateRoot = settings.Directory;
+        return storage;
+    }
 }

@@ -20,6 +20,7 @@ internal sealed class LeaderRole
     private readonly Outbox _outbox;
     private readonly ProposalQueue _proposals;
     private readonly HandOver _handOver;
+    private readonly MachineState _machine;
     private readonly Leadership _leadership;
     private readonly MemberJournals _journals;
     private readonly CommandVersion _version;
@@ -33,7 +34,7 @@ internal sealed class LeaderRole
         MachineState machine, KeptSnapshots kept, LocalSnapshots snapshots, Compaction compaction, Observing observing,
         DateTimeOffset wallClock)
     {
-        (_state, _outbox, _proposals, _handOver) = (state, outbox, proposals, handOver);
+        (_state, _outbox, _proposals, _handOver, _machine) = (state, outbox, proposals, handOver, machine);
         _leadership = new Leadership(state, wallClock);
         _lastTick = state.Now;
         Followers = new Followers(state, outbox, _leadership);
@@ -86,6 +87,7 @@ internal sealed class LeaderRole
 
         // Only an entry of its own term tells the leader what is committed (6.4); clients may be slow to bring one.
         _state.Append(Intake.NewEntry(EntryKind.Noop, EncodedPayload.None));
+        WaitForOwnLog(_state.Journal.DurableIndex);
         Followers.Start();
         Reads.TakeOver(readsTakenBefore);
         StartTimer();
@@ -147,7 +149,11 @@ internal sealed class LeaderRole
     }
 
     /// <summary>The leader counts its own log only as far as it is durable.</summary>
-    public void OnLogDurable(long durableIndex) => _leadership.Commitment.Match(_state.Self, durableIndex);
+    public void OnLogDurable(long durableIndex)
+    {
+        WaitForOwnLog(durableIndex);
+        _leadership.Commitment.Match(_state.Self, durableIndex);
+    }
 
     /// <summary>The pace of heartbeats has changed.</summary>
     public void OnSettingsChanged()
@@ -180,6 +186,17 @@ internal sealed class LeaderRole
         Reads.RefuseAll(new LeadershipLost(0, term));
     }
 
+    /// <summary>
+    /// A state on disk stays within its server's durable log. Otherwise a group could not be recovered from its last leader.
+    /// </summary>
+    private void WaitForOwnLog(long durableIndex)
+    {
+        if (_machine.IsDurable)
+        {
+            _leadership.Commitment.LimitTo(durableIndex);
+        }
+    }
+
     private void StartTimer() =>
         _outbox.Timers.StartPeriodicTimer(NodeTick.Leadership, NodeTick.Leadership, _state.Settings.HeartbeatInterval);
 
@@ -208,6 +225,9 @@ internal sealed class LeaderRole
                 break;
             case TransferEnded ended:
                 Transfers.OnEnded(ended);
+                break;
+            case SendState:
+                _machine.Tell(report);
                 break;
             case ServerProbed probed:
                 Changes.OnServerProbed(probed);

@@ -21,6 +21,9 @@ internal sealed class RestoreRequests(NodeState state, Outbox outbox, MachineSta
         var (sender, settings) = (outbox.Sender, state.Settings);
         switch (request)
         {
+            case BeginRestore when machine.IsDurable:
+                outbox.Tell(sender, new RestoreRefused(StateReplacement.NotOnDisk, Outcome.NotDone));
+                break;
             case BeginRestore { Bytes: <= 0 } or RestoreBlock { Bytes.IsEmpty: true }:
                 outbox.Tell(sender, new InvalidRequest("there is nothing to restore"));
                 break;

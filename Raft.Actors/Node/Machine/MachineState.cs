@@ -1,5 +1,6 @@
 using Akka.Event;
 using Raft.Actors.Applying;
+using Raft.Actors.Durable;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.State;
 using Raft.Actors.Replication;
@@ -25,6 +26,9 @@ internal sealed class MachineState(NodeState state, Outbox outbox, VersionSuppor
 
     /// <summary>Reads and writes its commands and queries.</summary>
     public PayloadCodec Codec => codec;
+
+    /// <summary>Whether the state machine has said that it keeps its state on disk.</summary>
+    public bool IsDurable { get; private set; }
 
     /// <summary>False while the state machine is to have the state of a snapshot and does not have it yet.</summary>
     public bool HasState { get; private set; } = true;
@@ -67,10 +71,18 @@ internal sealed class MachineState(NodeState state, Outbox outbox, VersionSuppor
         : StoppedInWords is { } stopped ? stopped
         : HasState ? null
         : Loading is { } snapshot ? $"it still reads its state from the snapshot of entry {snapshot.Index}"
+        : IsDurable ? "its state on disk does not fit its log; it waits for the leader's state"
         : "it has no state, for its snapshot cannot be read or holds what the group skips; it waits for a snapshot of the leader";
 
     /// <summary>The node has started its state machine's actor.</summary>
     public void Start(IActorRef actor) => _actor = actor;
+
+    /// <summary>The state machine has opened its state on disk.</summary>
+    public void OnOpened(StateOpened opened)
+    {
+        IsDurable = true;
+        outbox.Logger.Info("{0} has opened its state on disk, at entry {1}", state.Name, opened.Index);
+    }
 
     /// <summary>Whether an actor is the state machine's.</summary>
     public bool Is(IActorRef actor) => actor.Equals(_actor);
@@ -157,7 +169,11 @@ internal sealed class MachineState(NodeState state, Outbox outbox, VersionSuppor
             var skips = state.Log.Skips;
             var limit = version.LimitOf(skips.Limit(state.CommitIndex));
             HandedOut = Math.Max(HandedOut, limit);
-            Tell(new ApplyCommitted(state.Log.View, limit, replies) { Skips = skips.Committed(state.CommitIndex) });
+            Tell(new ApplyCommitted(state.Log.View, limit, replies)
+            {
+                Skips = skips.Committed(state.CommitIndex),
+                Group = state.Identity.Group,
+            });
         }
     }
 

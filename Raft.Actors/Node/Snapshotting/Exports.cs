@@ -30,6 +30,13 @@ internal sealed class Exports(NodeState state, Outbox outbox, KeptSnapshots kept
                 return;
             }
 
+            if (Checkpoint.Is(snapshot.Content))
+            {
+                outbox.Reply(new SnapshotNotFound(
+                    "the state machine keeps its state on disk, so snapshots hold none; back it up by its own means"));
+                return;
+            }
+
             var (store, keys, maxPiece) = (kept.Store, kept.Keys, state.Settings.Replication.MaxBytesPerMessage);
             var props = Props.Create(() => new SnapshotReader(snapshot, store, keys, maxPiece));
             reader = outbox.Spawn(props.On(state.Settings.StateMachineDispatcher), $"export-{number}-{++_started}");

@@ -1,4 +1,5 @@
 using Akka.Event;
+using Raft.Actors.Durable;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Identity;
 using Raft.Actors.Node.Machine;
@@ -148,10 +149,35 @@ internal sealed class Installation(
         snapshots.UnderWay is { IsReceived: true, IsStored: false } underWay && underWay.Number == snapshot.Number;
 
     /// <summary>
-    /// All of the snapshot is in the store. Where the log has its last entry, the log goes on as it is; otherwise all of the log
-    /// goes (rules 6 to 8).
+    /// All of the snapshot is in the store. A checkpoint holds no state: it counts only once the state on disk has reached it.
     /// </summary>
     public void OnStored(StoredSnapshot snapshot)
+    {
+        if (Checkpoint.Is(snapshot.Content))
+        {
+            machine.Tell(new ReachCheckpoint(snapshot, state.HeaderTo(_latest.Piece.Header.From), _latest.Sender));
+        }
+        else
+        {
+            Install(snapshot);
+        }
+    }
+
+    /// <summary>A piece of a leader's state on disk. It counts only while that leader's checkpoint is being received.</summary>
+    public void OnStatePiece(StatePiece piece)
+    {
+        if (snapshots.UnderWay?.First?.Header is { } leader
+            && (leader.From, leader.Term) == (piece.Header.From, piece.Header.Term))
+        {
+            _latest.At = state.Now;
+            machine.Tell(piece);
+        }
+    }
+
+    /// <summary>
+    /// Where the log has the snapshot's last entry, the log goes on as it is; otherwise all of the log goes (rules 6 to 8).
+    /// </summary>
+    public void Install(StoredSnapshot snapshot)
     {
         var content = snapshot.Content;
         var (message, leader, _) = _latest;

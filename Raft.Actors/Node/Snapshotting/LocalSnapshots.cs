@@ -1,4 +1,5 @@
 using Akka.Event;
+using Raft.Actors.Durable;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Machine;
 using Raft.Actors.Node.State;
@@ -43,12 +44,14 @@ internal sealed class LocalSnapshots(
             case ViewTaken view:
                 OnViewTaken(view);
                 return true;
-            case SnapshotStored { Snapshot: var stored }:
-                if (UnderWay is { IsReceived: false, IsStored: false } underWay && underWay.Number == stored.Number)
-                {
-                    Complete(stored, discardsLog: false, whenDurable: OnTaken);
-                }
-
+            case SnapshotStored { Snapshot: var stored } when IsBeingTaken(stored) && Checkpoint.Is(stored.Content):
+                machine.Tell(new SyncCheckpoint(stored));
+                return true;
+            case SnapshotStored stored:
+                CompleteIfBeingTaken(stored.Snapshot);
+                return true;
+            case CheckpointReached reached:
+                CompleteIfBeingTaken(reached.Checkpoint);
                 return true;
             case SnapshotFailed failed:
                 OnFailed(failed.Number, failed.Reason);
@@ -147,13 +150,13 @@ internal sealed class LocalSnapshots(
     {
         if (UnderWay?.Number != view.Number)
         {
-            view.View.Dispose();
+            view.View?.Dispose();
             return;
         }
 
         if (state.Log.Skips.Cover(view.Index))
         {
-            view.View.Dispose();
+            view.View?.Dispose();
             OnFailed(view.Number, "an entry is being skipped");
             return;
         }
@@ -161,6 +164,17 @@ internal sealed class LocalSnapshots(
         var (index, configuration) = state.Configurations.At(view.Index);
         outbox.Logger.Debug("{0} writes a snapshot of entry {1}", state.Name, view.Index);
         outbox.Tell(kept.Keeper, new WriteSnapshot(view, configuration, index));
+    }
+
+    private bool IsBeingTaken(StoredSnapshot snapshot) =>
+        UnderWay is { IsReceived: false, IsStored: false } underWay && underWay.Number == snapshot.Number;
+
+    private void CompleteIfBeingTaken(StoredSnapshot snapshot)
+    {
+        if (IsBeingTaken(snapshot))
+        {
+            Complete(snapshot, discardsLog: false, whenDurable: OnTaken);
+        }
     }
 
     /// <summary>Has the journal say that a snapshot is complete, and so that it counts.</summary>
@@ -220,6 +234,11 @@ internal sealed class LocalSnapshots(
         {
             GiveUp(underWay);
             outbox.Tell(kept.Keeper, new AbandonSnapshot(underWay.Number));
+            if (underWay.First is { } first && Checkpoint.Is(first.Content))
+            {
+                machine.Tell(new AbandonSnapshot(underWay.Number));
+            }
+
             AnswerAwaiting(new SnapshotNotTaken(reason));
         }
     }

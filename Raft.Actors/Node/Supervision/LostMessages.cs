@@ -1,5 +1,6 @@
 using Akka.Event;
 using Raft.Actors.Applying;
+using Raft.Actors.Durable;
 using Raft.Actors.Snapshots;
 
 namespace Raft.Actors.Node.Supervision;
@@ -26,10 +27,10 @@ internal sealed class LostMessages(ActorPath node)
                 lost.Sender.Tell(notDone, self);
                 break;
             case ViewTaken view when IsOfNode(lost.Recipient):
-                view.View.Dispose();
+                view.View?.Dispose();
                 break;
             case WriteSnapshot write when IsOfNode(lost.Recipient):
-                write.View.View.Dispose();
+                write.View.View?.Dispose();
                 break;
             case RunQueries asked when IsOfNode(lost.Recipient):
                 foreach (var query in asked.Queries)
@@ -37,6 +38,9 @@ internal sealed class LostMessages(ActorPath node)
                     query.Client.Tell(notDone, self);
                 }
 
+                break;
+            case DiskWork { IsQuery: true } work when node.Equals(lost.Recipient.Path.Parent.Parent):
+                work.Receiver.Tell(notDone, self);
                 break;
             case ApplyCommitted committed when IsOfNode(lost.Recipient):
                 foreach (var pending in committed.Replies)

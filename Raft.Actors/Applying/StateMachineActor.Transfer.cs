@@ -1,0 +1,216 @@
+using Akka.Event;
+using Raft.Actors.Dispatch;
+using Raft.Actors.Durable;
+using Raft.Actors.Replication;
+using Raft.Actors.Snapshots;
+using Raft.Actors.StateMachine;
+
+namespace Raft.Actors.Applying;
+
+/// <summary>
+/// A state on disk goes from the leader's state machine into a follower's, with no copy between them. The follower asks, sets the
+/// pace, and gives up. It gets the leader's present state, which is at the leader's checkpoint or beyond.
+/// </summary>
+internal sealed partial class StateMachineActor
+{
+    private const string NotDurable =
+        "the snapshot stands for a state on disk, and this server's state machine is no IDurableStateMachine";
+
+    private readonly List<(ServerId Follower, long Stream, IActorRef Actor)> _senders = [];
+    private long _sendersStarted;
+    private bool _isReopened;
+    private Fetch? _fetch;
+
+    /// <summary>Whether nothing is applied and no query is answered.</summary>
+    private bool IsWithoutState => _isWaitingForState || _fetch is not null;
+
+    private void OnSend(SendState send)
+    {
+        var (follower, wanted) = (send.Link.Follower, send.Wanted);
+        var sender = _senders.Find(known => known.Follower == follower && known.Stream == wanted.Stream).Actor;
+        if (sender is null && wanted.Offset == 0 && _disk is not null && !IsWithoutState && TryGoToCommit())
+        {
+            _senders.FindAll(known => known.Follower == follower).ForEach(static known => Context.Stop(known.Actor));
+            sender = StartSender(send);
+        }
+
+        sender?.Tell(wanted);
+    }
+
+    private IActorRef? StartSender(SendState send)
+    {
+        var (link, wanted, _) = send;
+        IStateMachineSnapshot view;
+        try
+        {
+            var leadsHere = !wanted.Mark.IsEmpty && wanted.Lineage == Bookmark.Lineage;
+            view = leadsHere ? _disk!.TakeChanges(wanted.Mark) : _disk!.TakeSnapshot();
+        }
+        catch (Exception thrown)
+        {
+            Context.GetLogger().Warning(
+                "{0} gets no view of its state for {1}: {2}", settings.PersistenceId, link.Follower, thrown.Message);
+            return null;
+        }
+
+        var own = settings;
+        var state = new OutgoingState(
+            link.Header, wanted.Stream, Bookmark.Write(_sessions), view,
+            own.Replication.MaxBytesPerMessage, own.Snapshots.MaxMessagesInFlight);
+        var props = Props.Create(() => new StateSender(send, state, own)).On(DiskWorkers.Dispatcher);
+        var sender = Context.Watch(Context.ActorOf(props, $"sender-{++_sendersStarted}"));
+        _senders.Add((link.Follower, wanted.Stream, sender));
+        return sender;
+    }
+
+    /// <summary>
+    /// Makes the state that of its last commit. After an exception that takes a new state machine. It applies nothing either, but
+    /// it can give its state to a follower, and take a leader's.
+    /// </summary>
+    /// <returns>False while other threads use the state machine that has thrown.</returns>
+    private bool TryGoToCommit()
+    {
+        if (_fault is null || _isReopened)
+        {
+            Commit();
+            return true;
+        }
+
+        if (!_workers.AreIdle || _senders.Count > 0)
+        {
+            return false;
+        }
+
+        _disk!.Dispose();
+        (_disk, _isReopened) = (null, true);
+        _stateMachine = factory();
+        OpenIfDurable();
+        return true;
+    }
+
+    private void OnReach(ReachCheckpoint order)
+    {
+        var (number, content) = (order.Checkpoint.Number, order.Checkpoint.Content);
+        EndFetch();
+        if (_disk is null || _restoration is not null || !TryGoToCommit())
+        {
+            Context.Parent.Tell(new SnapshotFailed(number, _disk is null ? NotDurable : "the state machine is busy"));
+            return;
+        }
+
+        Join(content.Configuration.Identity);
+        if (Has(content.Index, content.Term))
+        {
+            Sync(order.Checkpoint);
+            return;
+        }
+
+        var mark = _overruled is null ? _disk.Mark().ToArray() : [];
+        if (mark.Length > StateWanted.MaxMarkBytes)
+        {
+            var reason = $"the state machine's mark has {mark.Length} bytes; keep it within {StateWanted.MaxMarkBytes}";
+            Context.Parent.Tell(new SnapshotFailed(number, reason));
+            return;
+        }
+
+        var wanted = new StateWanted(order.Header, _random.NextInt64(), 0, IsRepeated: false, Bookmark.Lineage, mark);
+        _fetch = new Fetch(order, wanted, new IncomingState(bookmark => BeginRestore(Read(bookmark).Bookmark, content)));
+        Ask(_fetch);
+    }
+
+    /// <summary>Begins to take a leader's state, unless its bookmark speaks against it.</summary>
+    private IStateMachineRestore BeginRestore(Bookmark offered, SnapshotDescriptor checkpoint)
+    {
+        var needed = Math.Max(checkpoint.Index, _reported.Index);
+        var flaw = offered.Group != _group ? $"is of group {offered.Group}, not of {_group}"
+            : offered.Index < needed ? $"ends with entry {offered.Index}, before entry {needed}"
+            : offered.Version > SupportedVersion
+                ? $"is of version {offered.Version}, and this server supports {SupportedVersion}; upgrade this server"
+            : null;
+        return flaw is null ? _stateMachine.BeginRestore() : throw new InvalidDataException($"the leader's state {flaw}");
+    }
+
+    private void Ask(Fetch fetch)
+    {
+        var wanted = fetch.Wanted with { Offset = fetch.State.Offset, IsRepeated = fetch.Silence > TimeSpan.Zero };
+        fetch.Order.Leader.Tell(wanted, Context.Parent);
+        Timers.StartSingleTimer(Tick.Silence, Tick.Silence, settings.Replication.ResponseTimeout);
+    }
+
+    private void OnSilence()
+    {
+        var fetch = _fetch!;
+        fetch.Silence += settings.Replication.ResponseTimeout;
+        if (fetch.Silence < settings.Replication.TransferSilence)
+        {
+            Ask(fetch);
+        }
+        else
+        {
+            FailFetch($"the leader has sent nothing of its state for {fetch.Silence}; its log may say why");
+        }
+    }
+
+    private void OnPiece(StatePiece piece)
+    {
+        if (_fetch is not { } fetch || piece.Stream != fetch.Wanted.Stream)
+        {
+            return;
+        }
+
+        try
+        {
+            if (!fetch.State.Take(piece))
+            {
+                return;
+            }
+        }
+        catch (Exception thrown)
+        {
+            // The user's restore runs here too. After any exception the state is as it was.
+            FailFetch(thrown.Message);
+            return;
+        }
+
+        if (!fetch.State.IsComplete)
+        {
+            fetch.Silence = TimeSpan.Zero;
+            Ask(fetch);
+            return;
+        }
+
+        _disk!.Commit(fetch.State.Bookmark);
+        _overruled = null;
+        GoOnFrom(fetch.State.Bookmark);
+        Sync(fetch.Order.Checkpoint);
+        EndFetch();
+    }
+
+    private void FailFetch(string reason)
+    {
+        if (_fetch is { } fetch)
+        {
+            Context.Parent.Tell(new SnapshotFailed(fetch.Order.Checkpoint.Number, reason));
+            EndFetch();
+        }
+    }
+
+    private void EndFetch()
+    {
+        if (_fetch is { } fetch)
+        {
+            _fetch = null;
+            Timers.Cancel(Tick.Silence);
+            fetch.State.Dispose();
+            WaitForTimedCommand();
+            ApplyHeld();
+        }
+    }
+
+    /// <summary>One attempt to get the leader's state.</summary>
+    private sealed record Fetch(ReachCheckpoint Order, StateWanted Wanted, IncomingState State)
+    {
+        /// <summary>For so long the stream has not come further.</summary>
+        public TimeSpan Silence { get; set; }
+    }
+}
