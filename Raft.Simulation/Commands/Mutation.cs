@@ -12,6 +12,9 @@ internal sealed record Mutation(string Name, string File, string Right, string W
     /// <summary>The project that it changes.</summary>
     public string Project { get; init; } = "Raft.Actors";
 
+    /// <summary>Whether it shows only in the seeds with a state on disk.</summary>
+    public bool IsDurable { get; init; }
+
     /// <summary>Each of them breaks a promise that the simulation must see broken.</summary>
     public static IReadOnlyList<Mutation> All { get; } =
     [
@@ -264,6 +267,18 @@ internal sealed record Mutation(string Name, string File, string Right, string W
             "first.Header.Term != state.Term", "first.Header.Term != state.Term && state.VotedFor != state.Self"),
         new("found once: each late look at the lease is excused", "Node/Leading/LeaderRole.cs",
             "!_hasExcusedTick && now - _lastTick", "now - _lastTick"),
+        OnDisk("on disk: compaction beyond what was synced", "Applying/StateMachineActor.Disk.cs",
+            "Sync(own.Checkpoint)", "Context.Parent.Tell(new CheckpointReached(own.Checkpoint))"),
+        OnDisk("on disk: replay from the snapshot's index", "Applying/StateMachineActor.Disk.cs",
+            "OnRestored(snapshot);", "(_lastApplied, _lastAppliedTerm) = (content.Index, content.Term); OnRestored(snapshot);"),
+        OnDisk("on disk: a leader's state counts before it is synced", "Applying/StateMachineActor.Transfer.cs",
+            "Sync(fetch.Order.Checkpoint)", "Context.Parent.Tell(new CheckpointReached(fetch.Order.Checkpoint))"),
+        OnDisk("on disk: sessions are not committed with the state", "Applying/StateMachineActor.Disk.cs",
+            "Bookmark.Write(_sessions)", "Bookmark.Write(new SessionTable(codec))"),
+        OnDisk("on disk: a query reads an earlier commit", "Applying/StateMachineActor.Queries.cs", "Commit();", string.Empty),
+        OnDisk("on disk: a state with a skipped entry stays", "Durable/Bookmark.cs", "skip.At > LastSkip &&", "false &&"),
+        OnDisk("on disk: a difference mends a state with a skipped entry", "Applying/StateMachineActor.Transfer.cs",
+            " && wanted.Lineage == Bookmark.Lineage", string.Empty),
         OfLocks("locks: time to live counted from the answer's arrival", "Client/OwnerLife.cs",
             "Interlocked.Exchange(ref _confirmedFrom, sent);", "Interlocked.Exchange(ref _confirmedFrom, _time.GetTimestamp());"),
         OfLocks("locks: owners expire by the leaders' wall clocks", "Coordinator.cs",
@@ -291,6 +306,9 @@ internal sealed record Mutation(string Name, string File, string Right, string W
             "Math.Max(Math.Max(_lastToken, _replaced.LastToken), timestamp * TokensPerMillisecond)",
             "_lastToken + (0 * timestamp)"),
     ];
+
+    private static Mutation OnDisk(string name, string file, string right, string wrong) =>
+        new(name, file, right, wrong) { IsDurable = true };
 
     private static Mutation OfLocks(string name, string file, string right, string wrong) =>
         new(name, file, right, wrong) { Project = "Raft.Coordination" };

@@ -1,5 +1,7 @@
 using System.Diagnostics;
+using System.Globalization;
 using System.Text.RegularExpressions;
+using Raft.Simulation.Groups;
 
 namespace Raft.Simulation.Commands;
 
@@ -76,7 +78,8 @@ internal static partial class MutationsCommand
 
             // The cheapest first. A situation that chance seldom brings about may have a scenario.
             var first = Math.Min(seeds, FirstSeeds);
-            return BySeeds(copy, 1, first) ?? ByScenario(copy) ?? BySeeds(copy, first + 1, seeds - first);
+            var from = 1 + (mutation.IsDurable ? (long)Swarm.FirstDurableSeed : 0);
+            return BySeeds(copy, from, first) ?? ByScenario(copy) ?? BySeeds(copy, from + first, seeds - first);
         }
         finally
         {
@@ -91,7 +94,10 @@ internal static partial class MutationsCommand
             ? Match.Empty
             : FirstViolation().Match(
                 Dotnet(copy, Program, "run", "--until-violation", "--from", $"{from}", "--seeds", $"{seeds}").Output);
-        return found.Success ? $"{found.Groups["seed"].Value} | {Shorten(found.Groups["violation"].Value)}" : null;
+        return found.Success
+            ? $"{ulong.Parse(found.Groups["seed"].Value, CultureInfo.InvariantCulture) % Swarm.FirstDurableSeed} | "
+                + Shorten(found.Groups["violation"].Value)
+            : null;
     }
 
     private static string? ByScenario(string copy)

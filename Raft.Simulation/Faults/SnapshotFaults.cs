@@ -15,7 +15,7 @@ internal sealed record AskForSnapshot(ServerId Server) : Fault
 /// </summary>
 /// <param name="Server">The server.</param>
 /// <param name="Where">Which of its chunks, and which byte, from 0 to 1.</param>
-/// <param name="IsLost">Whether the chunk is gone; else a byte of it is another.</param>
+/// <param name="IsLost">Whether the chunk is gone, and a state on disk with it; else a byte of it is another.</param>
 internal sealed record SnapshotDamage(ServerId Server, double Where, bool IsLost) : Fault
 {
     protected override string What => $"a chunk of a snapshot of {Server} is {(IsLost ? "lost" : "damaged")}";
@@ -24,7 +24,12 @@ internal sealed record SnapshotDamage(ServerId Server, double Where, bool IsLost
     {
         if (!nemesis.Group.HasLostDisk)
         {
-            nemesis.Group.Server(Server).Disk.Snapshots.Damage(Where, IsLost);
+            var disk = nemesis.Group.Server(Server).Disk;
+            disk.Snapshots.Damage(Where, IsLost);
+            if (IsLost && disk.Snapshots.WasDamaged)
+            {
+                disk.State.Delete();
+            }
         }
     }
 }

@@ -1,5 +1,6 @@
 using Raft.Actors.Node;
 using Raft.Actors.Serialization;
+using Raft.Actors.StateMachine;
 using Raft.Simulation.Invariants;
 using Raft.Simulation.Registers;
 using Raft.TestKit.Journal;
@@ -134,11 +135,12 @@ internal sealed class CheckedGroup
                     : Configuration.Empty,
             },
             Network.ResolverOf(server, life),
-            () => NewStateMachine(server, life, version),
+            () => OnDiskIfWanted(server, NewStateMachine(server, life, version)),
             _codec,
             SeededRandom.Stream(_world.Seed, life.Name).Next(int.MaxValue))
         {
             ArePeersProven = _arePeersProven,
+            StateDirectory = static () => "simulated",
         });
     }
 
@@ -230,7 +232,10 @@ internal sealed class CheckedGroup
     {
         foreach (var server in Servers)
         {
-            if (Observe(server) is { Configuration.StateMachineVersion: var version } && version > server.SupportedVersion)
+            // A server refuses a state on disk of a later version, and so may never get the configuration that names it.
+            var least = _swarm.IsDurable && Rules.Configuration.Contains(server.Id) ? Rules.Configuration.StateMachineVersion : 0;
+            if (Observe(server) is { } seen && Math.Max(seen.Configuration.StateMachineVersion, least) is var version
+                && version > server.SupportedVersion)
             {
                 server.SupportedVersion = version;
                 Crash(server, TimeSpan.FromMilliseconds(50));
@@ -285,6 +290,12 @@ internal sealed class CheckedGroup
             }
         });
     }
+
+    private IStateMachine OnDiskIfWanted(SimulatedServer server, RegisterMachine machine) => _swarm.IsDurable
+        ? new DurableRegisters(
+            machine, server.Disk.State, () => _random.Chance(10 * StateMachineFaultRate),
+            broken => Rules.Report($"at the state on disk of {server.Id}, {broken}"))
+        : machine;
 
     private RegisterMachine NewStateMachine(SimulatedServer server, Life life, int version)
     {

@@ -11,6 +11,14 @@ namespace Raft.Simulation.Groups;
 /// </summary>
 internal sealed record Swarm
 {
+    /// <summary>The seeds from here on keep their state on disk. So the number alone still tells a world.</summary>
+    public const ulong FirstDurableSeed = 1_000_000_000_000_000;
+
+    public const string SnapshotPlugin = "akka.persistence.snapshot-store.simulated";
+
+    /// <summary>Whether the state machines keep their state on disk.</summary>
+    public bool IsDurable { get; init; }
+
     public int Servers { get; init; } = 3;
 
     /// <summary>How many of the servers do not vote.</summary>
@@ -58,7 +66,25 @@ internal sealed record Swarm
     /// <summary>A world without faults, in which everything must go well.</summary>
     public static Swarm Calm(int servers) => new() { Servers = servers };
 
-    public static Swarm Draw(ulong seed)
+    public static Swarm Draw(ulong seed) => seed < FirstDurableSeed ? DrawInMemory(seed) : DrawDurable(seed);
+
+    /// <summary>A state on disk is not restored by hand, and has little to show without snapshots.</summary>
+    private static Swarm DrawDurable(ulong seed)
+    {
+        var (swarm, random) = (DrawInMemory(seed), SeededRandom.Stream(seed, "durable"));
+        return swarm with
+        {
+            IsDurable = true,
+            Load = swarm.Load with { Restores = false, LockClients = random.Chance(0.2) ? swarm.Load.LockClients : 0 },
+            Settings = swarm.Settings with
+            {
+                Snapshots = swarm.Settings.Snapshots with { Plugin = SnapshotPlugin },
+                StateMachineCommitInterval = Milliseconds(random.Pick(1, 100, 2000)),
+            },
+        };
+    }
+
+    private static Swarm DrawInMemory(ulong seed)
     {
         var random = SeededRandom.Stream(seed, "swarm");
         var servers = random.Pick(1, 2, 3, 3, 3, 3, 5, 5, 5, 4, 6, 7);
@@ -180,7 +206,7 @@ internal sealed record Swarm
     /// <summary>Small thresholds, so that snapshots are taken all the time; in some seeds there are none.</summary>
     private static SnapshotSettings DrawSnapshots(SeededRandom random) => new()
     {
-        Plugin = random.Chance(0.15) ? SnapshotSettings.NoPlugin : "akka.persistence.snapshot-store.simulated",
+        Plugin = random.Chance(0.15) ? SnapshotSettings.NoPlugin : SnapshotPlugin,
         Interval = Milliseconds(random.Pick(20, 200, 2000)),
         ThresholdEntries = random.Pick(1, 5, 20, 50),
         ThresholdBytes = random.Pick(1000, 64 * 1024 * 1024),

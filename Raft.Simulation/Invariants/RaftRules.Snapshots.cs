@@ -1,3 +1,4 @@
+using Raft.Actors.Durable;
 using Raft.Actors.Snapshots;
 using Raft.TestKit.Servers;
 using Raft.TestKit.World;
@@ -66,6 +67,12 @@ internal sealed partial class RaftRules
             Report(
                 $"{server.Id} has a snapshot of {newest.Index} with the configuration {newest.Content.Configuration}, but "
                     + $"{ConfigurationAt(newest.Index)} is committed there");
+        }
+
+        var synced = server.Disk.State.Synced is { } commit ? Bookmark.Read(commit.Bookmark, out _).Index : 0;
+        if (Checkpoint.Is(newest.Content) && synced < newest.Index && !server.Disk.Snapshots.WasDamaged)
+        {
+            Report($"{server.Id} may compact its log up to {newest.Index}, but its state is synced up to {synced}");
         }
 
         for (var chunk = 1; chunk <= newest.Chunks; chunk++)

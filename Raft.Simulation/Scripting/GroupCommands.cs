@@ -31,6 +31,7 @@ internal static class GroupCommands
             world.BeginInTerm(server, words.TakeNumber("a term"));
         }) { IsBeginning = true },
         new("founded", static (world, _) => world.IsFounded = true) { IsBeginning = true },
+        new("durable", static (world, _) => world.IsDurable = true) { IsBeginning = true },
         new("late-writes", static (world, _) => world.WritesMayComeLate = true) { IsBeginning = true },
         new("advance TIME", static (world, words) => world.Advance(words.TakeTime())),
         new("elect SERVER", Elect),

@@ -21,7 +21,6 @@ internal sealed class ScenarioWorld
 {
     private const ulong Seed = 1;
     private const int SeededKey = 25;
-    private const string SnapshotPlugin = "akka.persistence.snapshot-store.simulated";
 
     private readonly List<string> _settings = [];
     private readonly Dictionary<int, long[]> _logs = [];
@@ -40,6 +39,9 @@ internal sealed class ScenarioWorld
     /// Whether a write of more than 10 s, which is told as failed, is made all the same, when the journal has been read anew.
     /// </summary>
     public bool WritesMayComeLate { get; set; }
+
+    /// <summary>Whether the state machines keep their state on disk.</summary>
+    public bool IsDurable { get; set; }
 
     public Trace Trace { get; } = new(keepsText: true);
 
@@ -77,7 +79,7 @@ internal sealed class ScenarioWorld
     private Parts Build()
     {
         var settings = RaftSettings.Create(ConfigurationFactory.ParseString(
-            $"raft {{ group = {CheckedGroup.Group}, server-id = n1, snapshots.plugin = \"{SnapshotPlugin}\" "
+            $"raft {{ group = {CheckedGroup.Group}, server-id = n1, snapshots.plugin = \"{Swarm.SnapshotPlugin}\" "
                 + $"}}\n{string.Join('\n', _settings)}"));
         var world = new SimulatedWorld(Seed, Trace) { LatestTimer = TimeSpan.Zero };
         var millisecond = TimeSpan.FromMilliseconds(1);
@@ -88,6 +90,7 @@ internal sealed class ScenarioWorld
             Settings = settings,
             WritesMayComeLate = WritesMayComeLate,
             IsFounded = IsFounded,
+            IsDurable = IsDurable,
             Network = new NetworkFaults { MinDelay = millisecond, MaxDelay = millisecond },
             Disk = new DiskFaults { WriteTime = millisecond, LosesWritesInACrash = true },
         });

@@ -33,6 +33,7 @@ internal static class ServerCommands
             var server = world.Server(words.TakeServer(), words.Line);
             server.Disk.FailingUntil = world.World.Now + (words.IsAtEnd ? Forever : words.TakeTime()).Ticks;
         }),
+        new("lose-state SERVER", static (world, words) => world.Server(words.TakeServer(), words.Line).Disk.State.Delete()),
         new("lose-chunk SERVER NUMBER", static (world, words) =>
         {
             var snapshots = world.Server(words.TakeServer(), words.Line).Disk.Snapshots;

@@ -48,6 +48,7 @@ internal sealed class SimulatedDisk
     {
         _world = world;
         _name = name;
+        State = new SimulatedState(SeededRandom.Stream(world.Seed, $"state of {name}"));
         _random = SeededRandom.Stream(world.Seed, $"disk {name}");
     }
 
@@ -71,6 +72,9 @@ internal sealed class SimulatedDisk
 
     /// <summary>The server's snapshot store, in another file.</summary>
     public required SimulatedSnapshots Snapshots { get; init; }
+
+    /// <summary>The state of a state machine that keeps it on disk.</summary>
+    public SimulatedState State { get; }
 
     /// <summary>The entries that were committed up to an index, which a snapshot stands for.</summary>
     public required Func<long, IEnumerable<EntryIdentity>> CommittedUpTo { get; init; }
@@ -240,6 +244,7 @@ internal sealed class SimulatedDisk
         _pending.Clear();
         _busyUntil = _world.Now;
         Snapshots.OnCrash();
+        State.OnCrash(Faults.LosesWritesInACrash);
     }
 
     /// <summary>Reads the events of a range, each made anew from its bytes.</summary>

@@ -1,0 +1,193 @@
+using Raft.Actors.StateMachine;
+using Raft.TestKit.Journal;
+
+namespace Raft.Simulation.Registers;
+
+/// <summary>
+/// The registers as a state on disk. It also holds the library to what <see cref="IDurableStateMachine"/> promises.
+/// </summary>
+/// <param name="machine">The open transaction.</param>
+/// <param name="disk">The commits.</param>
+/// <param name="fails">Whether the disk fails just now.</param>
+/// <param name="report">Is told of a broken promise.</param>
+internal sealed class DurableRegisters(RegisterMachine machine, SimulatedState disk, Func<bool> fails, Action<string> report)
+    : IDurableStateMachine, IVersionedStateMachine, IRestoreObserver
+{
+    private const int RegisterBytes = sizeof(int) + sizeof(long);
+
+    private byte[][] _committed = [];
+    private bool _isOpen;
+    private bool _isChanged;
+    private bool _isRestoring;
+    private bool _isMidway;
+
+    public int SupportedVersion => machine.SupportedVersion;
+
+    public ReadOnlyMemory<byte> Open(string directory)
+    {
+        var commit = disk.Open();
+        if (commit is not null)
+        {
+            Load((byte[][])commit.Content);
+        }
+
+        (_isOpen, _committed) = (true, Blocks());
+        return commit?.Bookmark ?? default;
+    }
+
+    public object? Apply(in Command command)
+    {
+        RequireSound("a command");
+        _isChanged = _isMidway = true;
+        var result = machine.Apply(in command);
+        _isMidway = false;
+        return result;
+    }
+
+    public object? Query(object query)
+    {
+        RequireSound("a query");
+        return machine.Query(query);
+    }
+
+    /// <summary>Each second register is read from the last commit, as another connection would.</summary>
+    public Func<object?>? BeginQuery(object query)
+    {
+        RequireSound("a query");
+        if ((ReadOnlyMemory<byte>)query is not { Length: sizeof(int) } asked || BitConverter.ToInt32(asked.Span) % 2 == 1)
+        {
+            return null;
+        }
+
+        var key = BitConverter.ToInt32(asked.Span);
+        return () =>
+        {
+            Require(_isOpen, "a query runs after the disposal");
+            return _committed.Where(IsRegister).FirstOrDefault(block => KeyOf(block) == key)?[sizeof(int)..] ?? new byte[8];
+        };
+    }
+
+    public void Commit(ReadOnlyMemory<byte> bookmark)
+    {
+        RequireSound("a commit");
+        FailSometimes();
+        (_committed, _isChanged) = (_isChanged ? Blocks() : _committed, false);
+        disk.Commit(new StateCommit(bookmark, _committed));
+    }
+
+    public void Sync()
+    {
+        Require(_isOpen, "a sync runs after the disposal");
+        FailSometimes();
+        disk.Sync();
+    }
+
+    public ReadOnlyMemory<byte> Mark() => _committed.Where(IsRegister).SelectMany(static block => block).ToArray();
+
+    public IStateMachineSnapshot TakeSnapshot() => TakeView(_committed);
+
+    /// <summary>An empty block begins a difference. The registers that the follower has right are left out.</summary>
+    public IStateMachineSnapshot TakeChanges(ReadOnlyMemory<byte> mark)
+    {
+        var known = mark.ToArray().Chunk(RegisterBytes).ToArray();
+        return TakeView([[], .. _committed.Where(block => !known.Any(block.SequenceEqual))]);
+    }
+
+    public IStateMachineRestore BeginRestore()
+    {
+        RequireSound("a restore");
+        Require(!_isChanged, "a restore begins before the commit");
+        _isRestoring = true;
+        return new Restore(this);
+    }
+
+    public void OnRestored(long index) => machine.OnRestored(index);
+
+    public void Dispose() => _isOpen = false;
+
+    private static int KeyOf(byte[] block) => BitConverter.ToInt32(block);
+
+    private static bool IsRegister(byte[] block) => block.Length == RegisterBytes && KeyOf(block) >= 0;
+
+    private View TakeView(byte[][] blocks)
+    {
+        RequireSound("a view");
+        Require(!_isChanged, "a view is taken before the commit");
+        return new View(this, blocks);
+    }
+
+    private byte[][] Blocks()
+    {
+        using var snapshot = machine.TakeSnapshot();
+        return [.. snapshot.Blocks().Select(static block => block.ToArray())];
+    }
+
+    private void Load(IEnumerable<byte[]> blocks)
+    {
+        using var restore = machine.BeginRestore();
+        foreach (var block in blocks)
+        {
+            restore.Add(block);
+        }
+
+        restore.Complete();
+    }
+
+    private void FailSometimes()
+    {
+        if (fails())
+        {
+            throw new SimulatedFaultException("the disk of the state fails");
+        }
+    }
+
+    private void RequireSound(string call)
+    {
+        if (!_isOpen || _isMidway || _isRestoring)
+        {
+            report($"{call} comes {(!_isOpen ? "to a closed state" : _isMidway ? "after an exception" : "during a restore")}");
+        }
+    }
+
+    private void Require(bool holds, string otherwise)
+    {
+        if (!holds)
+        {
+            report(otherwise);
+        }
+    }
+
+    private sealed class View(DurableRegisters owner, byte[][] blocks) : IStateMachineSnapshot
+    {
+        public IEnumerable<ReadOnlyMemory<byte>> Blocks()
+        {
+            foreach (var block in blocks)
+            {
+                owner.FailSometimes();
+                yield return block;
+            }
+        }
+
+        public void Dispose() => owner.Require(owner._isOpen, "a view outlives its state machine");
+    }
+
+    private sealed class Restore(DurableRegisters owner) : IStateMachineRestore
+    {
+        private readonly List<byte[]> _blocks = [];
+
+        public void Add(ReadOnlyMemory<byte> block)
+        {
+            owner.FailSometimes();
+            _blocks.Add(block.ToArray());
+        }
+
+        public void Complete()
+        {
+            var kept = owner._committed.Where(IsRegister).ExceptBy(_blocks.Where(IsRegister).Select(KeyOf), KeyOf);
+            owner.Load(_blocks[0].Length == 0 ? [.. _blocks.Skip(1), .. kept] : _blocks);
+            (owner._isChanged, owner._isRestoring) = (true, false);
+        }
+
+        public void Dispose() => owner._isRestoring = false;
+    }
+}
