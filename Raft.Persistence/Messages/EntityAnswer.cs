@@ -73,4 +73,5 @@ internal sealed record EntityPage(ImmutableArray<string> Entities, long Total) :
 /// <param name="Entities">How many persistence ids it knows.</param>
 /// <param name="LastPosition">How many events were ever stored.</param>
 /// <param name="Bytes">The size of this server's database.</param>
-internal sealed record EntityStatistics(long Entities, long LastPosition, long Bytes) : EntityAnswer;
+/// <param name="Changes">Counts all other changes than new events. With the last position it tells how far a state is.</param>
+internal sealed record EntityStatistics(long Entities, long LastPosition, long Bytes, long Changes) : EntityAnswer;

@@ -58,12 +58,7 @@ internal static class EntityCodec
                 break;
             case SaveSnapshotPart save:
                 writer.Byte(3);
-                writer.Text(save.Entity);
-                writer.Id(save.Change);
-                writer.Index(save.Revision);
-                writer.Header(save.Header);
-                writer.Index(save.Part);
-                writer.Bytes(save.Bytes.Span);
+                writer.Save(save);
                 break;
             case DeleteSnapshotRange delete:
                 writer.Byte(4);
@@ -71,6 +66,26 @@ internal static class EntityCodec
                 writer.Id(delete.Change);
                 writer.Index(delete.Revision);
                 writer.Range(delete.Range);
+                break;
+            case ImportEvents import:
+                writer.Byte(5);
+                writer.Text(import.Entity);
+                writer.Index(import.After);
+                writer.List(import.Events, EntityFields.Stored);
+                writer.Index(import.Highest);
+                break;
+            case ImportSnapshotPart import:
+                writer.Byte(6);
+                writer.Save(import.Save);
+                break;
+            case RestoreItems items:
+                writer.Byte(7);
+                writer.Id(items.Backup);
+                writer.Index(items.After);
+                writer.List(items.Entities, EntityFields.Restored);
+                writer.List(items.Events, EntityFields.Stored);
+                writer.List(items.Parts, EntityFields.Save);
+                writer.Signed(items.EndPosition);
                 break;
             default:
                 throw new ArgumentException($"{command.GetType().Name} has no bytes.", nameof(command));
@@ -81,8 +96,17 @@ internal static class EntityCodec
     {
         1 => new AppendEvents(reader.List(EntityFields.Write)),
         2 => new DeleteEvents(reader.Text(), reader.Signed()),
-        3 => new SaveSnapshotPart(reader.Text(), reader.Id(), reader.Index(), reader.Header(), reader.Int(), reader.Bytes()),
+        3 => reader.Save(),
         4 => new DeleteSnapshotRange(reader.Text(), reader.Id(), reader.Index(), reader.Range()),
+        5 => new ImportEvents(reader.Text(), reader.Index(), reader.List(EntityFields.Stored), reader.Index()),
+        6 => new ImportSnapshotPart(reader.Save()),
+        7 => new RestoreItems(
+            reader.Id(),
+            reader.Index(),
+            reader.List(EntityFields.Restored),
+            reader.List(EntityFields.Stored),
+            reader.List(EntityFields.Save),
+            reader.Signed()),
         var kind => throw new MalformedMessageException($"{kind} is no kind of command"),
     };
 
@@ -216,6 +240,16 @@ internal static class EntityCodec
                 writer.Index(statistics.Entities);
                 writer.Index(statistics.LastPosition);
                 writer.Index(statistics.Bytes);
+                writer.Index(statistics.Changes);
+                break;
+            case WrittenOn written:
+                writer.Byte(76);
+                writer.Index(written.ImportedTo);
+                break;
+            case RestoreProgress progress:
+                writer.Byte(77);
+                writer.Index(progress.Items);
+                writer.Bool(progress.IsComplete);
                 break;
             default:
                 throw new ArgumentException($"{answer.GetType().Name} has no bytes.", nameof(answer));
@@ -235,7 +269,9 @@ internal static class EntityCodec
         72 => new EventPage(reader.List(EntityFields.Stored), reader.Index(), reader.Index()),
         73 => new StartFound(reader.Index(), reader.Index()),
         74 => new EntityPage(reader.List((ref items) => items.Text()), reader.Index()),
-        75 => new EntityStatistics(reader.Index(), reader.Index(), reader.Index()),
+        75 => new EntityStatistics(reader.Index(), reader.Index(), reader.Index(), reader.Index()),
+        76 => new WrittenOn(reader.Index()),
+        77 => new RestoreProgress(reader.Index(), reader.Bool()),
         var kind => throw new MalformedMessageException($"{kind} is no kind of answer"),
     };
 }

@@ -109,6 +109,28 @@ internal static class EntityFields
     public static SnapshotRange Range(this ref WireReader reader) => new(
         reader.Signed(), reader.Signed(), reader.Signed(), reader.Signed());
 
+    public static void Save(this ref WireWriter writer, SaveSnapshotPart save)
+    {
+        writer.Text(save.Entity);
+        writer.Id(save.Change);
+        writer.Index(save.Revision);
+        writer.Header(save.Header);
+        writer.Index(save.Part);
+        writer.Bytes(save.Bytes.Span);
+    }
+
+    public static SaveSnapshotPart Save(this ref WireReader reader) => new(
+        reader.Text(), reader.Id(), reader.Index(), reader.Header(), reader.Int(), reader.Bytes());
+
+    public static void Restored(this ref WireWriter writer, RestoredEntity entity)
+    {
+        writer.Text(entity.Entity);
+        writer.Index(entity.DeletedTo);
+        writer.Index(entity.Highest);
+    }
+
+    public static RestoredEntity Restored(this ref WireReader reader) => new(reader.Text(), reader.Index(), reader.Index());
+
     public static void Result(this ref WireWriter writer, WriteResult result)
     {
         writer.Byte((byte)result.Fate);

@@ -58,6 +58,10 @@ internal static class EntityLimits
         return problem ?? (write.Events.IsEmpty ? "a write has no event" : null);
     }
 
+    /// <summary>What is wrong with an event from elsewhere that follows a number; null if nothing is.</summary>
+    public static string? ProblemOf(StoredEvent stored, long after) =>
+        ProblemOf(new EntityWrite(stored.Entity, stored.Writer, after, [stored.Data]));
+
     /// <summary>What is wrong with a part of a snapshot; null if nothing is.</summary>
     public static string? ProblemOf(SaveSnapshotPart save) =>
         ProblemOfEntity(save.Entity)

@@ -1,0 +1,126 @@
+using Raft.Actors.Model;
+using Raft.Actors.Serialization;
+using Raft.Actors.StateMachine;
+using Raft.Actors.Watching;
+using Raft.Persistence.Messages;
+using Raft.Persistence.Rules;
+using Raft.Persistence.Store;
+using Raft.Persistence.Store.Sqlite;
+using Raft.Persistence.Transfer;
+
+namespace Raft.Persistence;
+
+/// <summary>
+/// The state machine of a group that stores the events and snapshots of persistent actors. Each server keeps them in a SQLite
+/// file, as bytes: it needs none of the application's types (docs/entities-operations.md).
+/// </summary>
+public sealed class EntityLog : IDurableStateMachine, IRestoreObserver
+{
+    private readonly IEventStore _store;
+    private readonly ChangeFeed? _changes;
+
+    /// <summary>Makes one. The library opens and disposes it.</summary>
+    /// <param name="changes">The feed that the server was started with. Live queries wait on it; null if there are none.</param>
+    public EntityLog(ChangeFeed? changes = null)
+        : this(new SqliteEventStore(new StoreLimits()), changes)
+    {
+    }
+
+    internal EntityLog(IEventStore store, ChangeFeed? changes = null) => (_store, _changes) = (store, changes);
+
+    /// <inheritdoc />
+    /// <exception cref="InvalidDataException">The file is of a newer version, or of another program.</exception>
+    public ReadOnlyMemory<byte> Open(string directory) => _store.Open(directory);
+
+    /// <inheritdoc />
+    public object? Apply(in Command command)
+    {
+        var before = _store.Totals;
+        var asked = Decode(command.Bytes, EntityCodec.DecodeCommand, out var problem);
+        var answer = asked is null ? new NotAccepted(problem) : Decide(asked);
+        var hasNews = _store.Totals.LastPosition != before.LastPosition || _store.Totals.Entities != before.Entities;
+        _changes?.Applied(command.Index, hasNews ? new KeyChange(command.Index, default, null) : null);
+        return EntityCodec.Encode(answer);
+    }
+
+    /// <inheritdoc />
+    public object? Query(object query) => EntityCodec.Encode(
+        Decode(BytesOf(query), EntityCodec.DecodeQuery, out var problem) is { } asked
+            ? QueryRules.Answer(_store.Rows, asked)
+            : new NotAccepted(problem));
+
+    /// <inheritdoc />
+    public Func<object?>? BeginQuery(object query)
+    {
+        var asked = Decode(BytesOf(query), EntityCodec.DecodeQuery, out _);
+        if (asked is null || QueryRules.IsQuick(_store.Rows, asked))
+        {
+            return null;
+        }
+
+        var takeView = _store.PrepareView((asked as ReadHistory)?.Entity);
+        return () =>
+        {
+            using var view = takeView();
+            return EntityCodec.Encode(QueryRules.Answer(view.Rows, asked));
+        };
+    }
+
+    /// <inheritdoc />
+    public void Commit(ReadOnlyMemory<byte> bookmark) => _store.Commit(bookmark);
+
+    /// <inheritdoc />
+    public void Sync() => _store.Sync();
+
+    /// <inheritdoc />
+    public ReadOnlyMemory<byte> Mark() => StateMark.Of(_store.Totals).ToBytes();
+
+    /// <inheritdoc />
+    public IStateMachineSnapshot TakeSnapshot() => new OutgoingState(_store.TakeView(), default);
+
+    /// <inheritdoc />
+    public IStateMachineSnapshot TakeChanges(ReadOnlyMemory<byte> mark)
+    {
+        var from = StateMark.Read(mark.Span);
+        return new OutgoingState(_store.TakeView(), StateMark.Of(_store.Totals).Reaches(from) ? from : default);
+    }
+
+    /// <inheritdoc />
+    public IStateMachineRestore BeginRestore() => new IncomingState(_store);
+
+    /// <inheritdoc />
+    public void OnRestored(long index) => _changes?.Restored(index);
+
+    /// <summary>Closes the file, and drops what is not committed.</summary>
+    public void Dispose() => _store.Dispose();
+
+    private static ReadOnlyMemory<byte> BytesOf(object query) => query as ReadOnlyMemory<byte>? ?? query as byte[];
+
+    private static T? Decode<T>(ReadOnlyMemory<byte> bytes, Func<ReadOnlyMemory<byte>, T> decode, out string problem)
+        where T : class
+    {
+        try
+        {
+            problem = string.Empty;
+            return decode(bytes);
+        }
+        catch (MalformedMessageException malformed)
+        {
+            problem = $"this is no request of Raft.Persistence: {malformed.Message}";
+            return null;
+        }
+    }
+
+    private EntityAnswer Decide(EntityCommand command) => command switch
+    {
+        RestoreItems items => RestoreRules.Restore(_store, items),
+        _ when _store.Totals.IsRestoring => RestoreRules.Unfinished,
+        AppendEvents append => EventRules.Append(_store, append),
+        DeleteEvents delete => EventRules.Delete(_store, delete),
+        SaveSnapshotPart save => SnapshotRules.Save(_store, save),
+        DeleteSnapshotRange delete => SnapshotRules.Delete(_store, delete),
+        ImportEvents import => ImportRules.Import(_store, import),
+        ImportSnapshotPart import => ImportRules.Import(_store, import.Save),
+        _ => new NotAccepted($"no rule applies {command.GetType().Name}"),
+    };
+}

@@ -1,0 +1,77 @@
+using Raft.Persistence.Messages;
+using Raft.Persistence.Store;
+
+namespace Raft.Persistence.Rules;
+
+/// <summary>Who may append events, and what a deletion does.</summary>
+internal static class EventRules
+{
+    public static EventsAppended Append(IEventStore store, AppendEvents append) =>
+        new(ImmutableArray.CreateRange(append.Writes, Write, store));
+
+    public static EntityState Delete(IEventStore store, DeleteEvents delete)
+    {
+        var head = store.Rows.HeadOf(delete.Entity);
+        if (head is not null && Math.Min(delete.To, head.Highest) is var to && to > head.DeletedTo)
+        {
+            var shortened = head with { DeletedTo = to, HasWritten = true };
+            store.Change(head, shortened);
+            return shortened.ToState();
+        }
+
+        return head.ToState();
+    }
+
+    /// <summary>A compare-and-set on the highest number: only a writer that knows all events may add one.</summary>
+    private static WriteResult Write(EntityWrite write, IEventStore store)
+    {
+        var before = store.Rows.HeadOf(write.Entity);
+        var highest = before?.Highest ?? 0;
+        if (EntityLimits.ProblemOf(write) is not null)
+        {
+            return new(WriteFate.Invalid, highest);
+        }
+
+        if (highest != write.After)
+        {
+            return new(FateOfEarlierCopy(store.Rows, before, write), highest);
+        }
+
+        var head = before ?? store.NewHead(write.Entity);
+        foreach (var data in write.Events)
+        {
+            head = store.Append(head, write.Writer, data);
+        }
+
+        if (head.HasWritten)
+        {
+            store.Advance(head);
+        }
+        else
+        {
+            store.Change(before, head with { HasWritten = true });
+        }
+
+        return new(WriteFate.Stored, head.Highest);
+    }
+
+    /// <summary>A writer uses each number once. So a write is stored if the event with its last number is this writer's.</summary>
+    private static WriteFate FateOfEarlierCopy(IEventRows rows, EntityHead? head, EntityWrite write)
+    {
+        var last = write.Events[^1].Number;
+        if (head is null || last > head.Highest)
+        {
+            return WriteFate.Refused;
+        }
+
+        // Some servers may still have the row, but all must answer alike.
+        if (last <= head.DeletedTo)
+        {
+            return WriteFate.Unknown;
+        }
+
+        return rows.Stretch(head, last - 1) is [var row, ..] && row.Data.Number == last && row.Writer == write.Writer
+            ? WriteFate.Stored
+            : WriteFate.Refused;
+    }
+}

@@ -1,0 +1,54 @@
+using Raft.Persistence.Messages;
+using Raft.Persistence.Store;
+
+namespace Raft.Persistence.Rules;
+
+/// <summary>Takes what another journal holds of an entity, until the entity itself writes here.</summary>
+internal static class ImportRules
+{
+    public static EntityAnswer Import(IEventStore store, ImportEvents import)
+    {
+        if (ProblemOf(import) is { } problem)
+        {
+            return new NotAccepted(problem);
+        }
+
+        var before = store.Rows.HeadOf(import.Entity);
+        if (before is { HasWritten: true })
+        {
+            return new WrittenOn(before.ImportedTo);
+        }
+
+        if ((before?.Highest ?? 0) != import.After || import.Highest == import.After)
+        {
+            return before.ToState();
+        }
+
+        var head = before ?? store.NewHead(import.Entity);
+        foreach (var stored in import.Events)
+        {
+            head = store.Append(head, stored.Writer, stored.Data);
+        }
+
+        head = head with { Highest = import.Highest, ImportedTo = import.Highest };
+        store.Change(before, head);
+        return head.ToState();
+    }
+
+    public static EntityAnswer Import(IEventStore store, SaveSnapshotPart save) =>
+        store.Rows.HeadOf(save.Entity) is { HasWritten: true } head
+            ? new WrittenOn(head.ImportedTo)
+            : SnapshotRules.Save(store, save, isImport: true);
+
+    private static string? ProblemOf(ImportEvents import)
+    {
+        var (problem, number) = (EntityLimits.ProblemOfEntity(import.Entity), import.After);
+        foreach (var stored in import.Events)
+        {
+            problem ??= stored.Entity == import.Entity ? EntityLimits.ProblemOf(stored, number) : "an event is another entity's";
+            number = stored.Data.Number;
+        }
+
+        return problem ?? (import.Highest < number ? $"the highest number {import.Highest} is below {number}" : null);
+    }
+}

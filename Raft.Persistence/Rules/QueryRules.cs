@@ -1,0 +1,152 @@
+using Raft.Persistence.Messages;
+using Raft.Persistence.Store;
+
+namespace Raft.Persistence.Rules;
+
+/// <summary>Answers queries. Each is a short read: a long one would let SQLite's log grow.</summary>
+internal static class QueryRules
+{
+    private const int MaxRowsLookedAt = 10_000;
+
+    /// <summary>
+    /// Whether the answer needs an entity's head at most, as most of what a starting entity asks does. That is cheaper than the
+    /// commit that another thread would need.
+    /// </summary>
+    public static bool IsQuick(IEventRows rows, EntityQuery query) => query switch
+    {
+        ReadHistory read => read.MaxCount <= 0 || rows.HeadOf(read.Entity) is not { } head || head.Highest < read.From,
+        FindSnapshot find => rows.HeadOf(find.Entity) is null or { Revision: 0 },
+        ReadEvents read => read.After >= rows.Totals.LastPosition,
+        _ => query is ReadEntity or ReadStatistics,
+    };
+
+    public static EntityAnswer Answer(IEventRows rows, EntityQuery query) => query switch
+    {
+        _ when rows.Totals.IsRestoring => RestoreRules.Unfinished,
+        ReadEntity read => rows.HeadOf(read.Entity).ToState(),
+        ReadHistory read => rows.HeadOf(read.Entity) is { } head ? History(rows, head, read) : new HistoryPage(0, 0, [], false),
+        FindSnapshot { Range: var range } find =>
+            Part(rows, find.Entity, range.MinNumber, range.MaxNumber, 0, row => range.Holds(row.Header)),
+        ReadSnapshotPart read => Part(rows, read.Entity, read.Number, read.Number, read.Part, row => row.Stamp == read.Stamp),
+        ReadEvents read => Events(rows, read),
+        FindStart find => Start(rows, find),
+        ReadEntities read => Entities(rows, read),
+        ReadStatistics => new EntityStatistics(rows.Totals.Entities, rows.Totals.LastPosition, rows.Bytes, rows.Totals.Changes),
+        _ => new NotAccepted($"no rule answers {query.GetType().Name}"),
+    };
+
+    private static HistoryPage History(IEventRows rows, EntityHead head, ReadHistory read)
+    {
+        var page = new Page<StoredEvent>(read.MaxBytes);
+        var (after, to) = (Math.Max(head.DeletedTo, Math.Max(read.From, 1) - 1), Math.Min(head.Highest, read.To));
+        while (after < to && page.Count < read.MaxCount)
+        {
+            // A stretch is read as a whole, so a page rather ends with one than within the next.
+            if (page.IsHalfFull)
+            {
+                return End(hasMore: true);
+            }
+
+            var stretch = rows.Stretch(head, after);
+            foreach (var row in stretch.TakeWhile(row => row.Data.Number <= to && page.Count < read.MaxCount))
+            {
+                var stored = new StoredEvent(row.Position, head.Name, row.Writer, row.Data);
+                if (!page.TryAdd(stored, stored.Size))
+                {
+                    return End(hasMore: true);
+                }
+            }
+
+            after = stretch is [.., var last] ? last.Data.Number : to;
+        }
+
+        return End(hasMore: false);
+
+        HistoryPage End(bool hasMore) => new(head.Highest, head.DeletedTo, page.Items, hasMore);
+    }
+
+    private static EntityAnswer Part(
+        IEventRows rows, string entity, long lowest, long highest, int part, Func<SnapshotRow, bool> isWanted) =>
+        rows.HeadOf(entity) is { } head
+        && rows.Snapshots(head.Id, lowest, highest).FirstOrDefault(isWanted) is { } row
+        && part < row.Header.Parts
+            ? new SnapshotPart(row.Header, row.Stamp, rows.Part(row.Stamp, part))
+            : new NoSnapshot();
+
+    private static EventPage Events(IEventRows rows, ReadEvents read)
+    {
+        var page = new Page<StoredEvent>(read.MaxBytes);
+        var end = Math.Min(read.To, rows.Totals.LastPosition);
+        var lookedAt = 0;
+        foreach (var (position, row) in rows.Events(read.Tag, read.After).TakeWhile(found => found.Position <= end))
+        {
+            var stored = row is null ? null : new StoredEvent(position, rows.NameOf(row.Entity), row.Writer, row.Data);
+            if (++lookedAt > MaxRowsLookedAt || (stored is not null && !page.TryAdd(stored, stored.Size)))
+            {
+                return new EventPage(page.Items, position - 1, rows.Totals.LastPosition);
+            }
+        }
+
+        return new EventPage(page.Items, Math.Max(read.After, end), rows.Totals.LastPosition);
+    }
+
+    private static StartFound Start(IEventRows rows, FindStart find)
+    {
+        if (find.Count == 0)
+        {
+            return new StartFound(Math.Min(find.To, rows.Totals.LastPosition), 0);
+        }
+
+        var (missing, lookedAt) = (find.Count, 0);
+        foreach (var (position, isDeleted) in rows.PositionsDown(find.Tag, find.To))
+        {
+            missing -= isDeleted ? 0 : 1;
+            if (missing == 0 || ++lookedAt == MaxRowsLookedAt)
+            {
+                return new StartFound(position - 1, missing);
+            }
+        }
+
+        return new StartFound(0, 0);
+    }
+
+    private static EntityPage Entities(IEventRows rows, ReadEntities read)
+    {
+        var page = new Page<string>(read.MaxBytes);
+        foreach (var head in rows.Heads(read.After).Take(MaxRowsLookedAt))
+        {
+            if (!page.TryAdd(head.Name, EntityLimits.SizeOf(head.Name)))
+            {
+                break;
+            }
+        }
+
+        return new EntityPage(page.Items, rows.Totals.Entities);
+    }
+
+    /// <summary>Items up to a size; the first one always fits.</summary>
+    private sealed class Page<T>(int maxBytes)
+    {
+        private readonly List<T> _items = [];
+        private readonly int _maxBytes = Math.Min(maxBytes, EntityLimits.MaxPageBytes);
+        private int _bytes;
+
+        public int Count => _items.Count;
+
+        public bool IsHalfFull => _bytes > _maxBytes / 2;
+
+        public ImmutableArray<T> Items => [.. _items];
+
+        public bool TryAdd(T item, int size)
+        {
+            if (_items.Count > 0 && _bytes + size > _maxBytes)
+            {
+                return false;
+            }
+
+            _items.Add(item);
+            _bytes += size;
+            return true;
+        }
+    }
+}

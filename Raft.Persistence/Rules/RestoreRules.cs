@@ -1,0 +1,115 @@
+using Raft.Persistence.Messages;
+using Raft.Persistence.Store;
+
+namespace Raft.Persistence.Rules;
+
+/// <summary>Fills an empty group from a backup, as <see cref="RestoreItems"/> says.</summary>
+internal static class RestoreRules
+{
+    /// <summary>The answer to all else meanwhile: an entity must not recover from half of its events.</summary>
+    public static readonly NotAccepted Unfinished =
+        new("a backup is being restored into this group; wait for its end, or run the restore again if it was interrupted");
+
+    // Later events need positions too.
+    private const long MaxPosition = long.MaxValue / 2;
+
+    public static EntityAnswer Restore(IEventStore store, RestoreItems items)
+    {
+        var totals = store.Totals;
+        var isEmpty = totals == default;
+        if (items.Backup == Guid.Empty || (!isEmpty && totals.Backup != items.Backup))
+        {
+            return new NotAccepted($"the group has {totals.Entities} entities that are not of this backup; take a new group");
+        }
+
+        var isComplete = !isEmpty && !totals.IsRestoring;
+        if (isComplete || totals.RestoredItems != items.After)
+        {
+            return new RestoreProgress(totals.RestoredItems, isComplete);
+        }
+
+        if ((ProblemOfEntities(items) ?? ProblemOfEvents(store.Rows, items) ?? ProblemOfParts(store.Rows, items)) is { } problem)
+        {
+            return new NotAccepted(problem);
+        }
+
+        Take(store, items);
+        store.Totals = store.Totals with
+        {
+            LastPosition = Math.Max(store.Totals.LastPosition, items.EndPosition),
+            Changes = store.Totals.Changes + 1,
+            Backup = items.Backup,
+            RestoredItems = items.After + items.Count,
+            IsRestoring = items.EndPosition < 0,
+        };
+        return new RestoreProgress(store.Totals.RestoredItems, !store.Totals.IsRestoring);
+    }
+
+    private static void Take(IEventStore store, RestoreItems items)
+    {
+        foreach (var entity in items.Entities)
+        {
+            var before = store.Rows.HeadOf(entity.Entity);
+            var head = before ?? store.NewHead(entity.Entity) with { DeletedTo = entity.DeletedTo, HasWritten = true };
+            store.Change(before, head with { Highest = Math.Max(head.Highest, entity.Highest) });
+        }
+
+        foreach (var stored in items.Events)
+        {
+            store.Totals = store.Totals with { LastPosition = stored.Position - 1 };
+            store.Advance(store.Append(store.Rows.HeadOf(stored.Entity)!, stored.Writer, stored.Data));
+        }
+
+        foreach (var part in items.Parts)
+        {
+            SnapshotRules.Save(store, part with { Change = items.Backup, Revision = store.Rows.HeadOf(part.Entity)!.Revision });
+        }
+    }
+
+    private static string? ProblemOfEntities(RestoreItems items) =>
+        items.Count > Math.Max(items.Entities.Length, Math.Max(items.Events.Length, items.Parts.Length))
+            ? "the items are of several kinds"
+            : items.Entities
+                .Select(static entity => entity.DeletedTo > entity.Highest
+                    ? $"events are deleted up to {entity.DeletedTo}, beyond the highest number {entity.Highest}"
+                    : EntityLimits.ProblemOfEntity(entity.Entity))
+                .FirstOrDefault(static problem => problem is not null);
+
+    private static string? ProblemOfEvents(IEventRows rows, RestoreItems items)
+    {
+        var numbers = new Dictionary<string, long>();
+        var position = rows.Totals.LastPosition;
+        foreach (var stored in items.Events)
+        {
+            var highest = numbers.TryGetValue(stored.Entity, out var number) ? number : rows.HeadOf(stored.Entity)?.Highest;
+            var problem = highest is null ? $"the event at {stored.Position} has an unknown entity"
+                : stored.Position <= position ? $"the position {stored.Position} follows {position}; positions must rise"
+                : EntityLimits.ProblemOf(stored, highest.Value);
+            if (problem is not null)
+            {
+                return problem;
+            }
+
+            (numbers[stored.Entity], position) = (stored.Data.Number, stored.Position);
+        }
+
+        return Math.Max(position, items.EndPosition) > MaxPosition ? $"a position is above {MaxPosition}" : null;
+    }
+
+    private static string? ProblemOfParts(IEventRows rows, RestoreItems items)
+    {
+        var nextParts = new Dictionary<string, int>();
+        foreach (var part in items.Parts)
+        {
+            var expected = nextParts.TryGetValue(part.Entity, out var next) ? next : rows.HeadOf(part.Entity)?.NextPart;
+            if ((part.Part == expected ? EntityLimits.ProblemOf(part) : $"part {part.Part} is out of its order") is { } problem)
+            {
+                return problem;
+            }
+
+            nextParts[part.Entity] = (part.Part + 1) % part.Header.Parts;
+        }
+
+        return null;
+    }
+}

@@ -1,0 +1,185 @@
+using Raft.Actors.Storage.Files;
+
+namespace Raft.Persistence.Store.Sqlite;
+
+/// <summary>The tables in one SQLite file: one connection writes, and others read its commits.</summary>
+internal sealed class SqliteEventStore(StoreLimits limits) : IEventStore
+{
+    // The commit of a transfer has gigabytes of new events, and must not clean as much.
+    private const long MaxCleaning = 32 << 20;
+
+    private SqliteRows _rows = null!;
+    private WriteAheadLog _log = null!;
+    private ReaderPool _readers = null!;
+    private Cleaner _cleaner = null!;
+    private bool _isWriting;
+    private long _addedWeight;
+
+    public IEventRows Rows => _rows;
+
+    public Totals Totals
+    {
+        get => _rows.Totals;
+        set => _rows.State = _rows.State with { Totals = value };
+    }
+
+    public ReadOnlyMemory<byte> Open(string directory)
+    {
+        var database = new Database(Path.GetFullPath(Path.Combine(directory, Schema.FileName)), isReadOnly: false);
+        _rows = new SqliteRows(database);
+        database.Execute($"{Schema.Syncing} PRAGMA cache_size = -32768; PRAGMA temp_store = MEMORY");
+        Schema.Prepare(database);
+        _rows.Load();
+        _log = new WriteAheadLog(database, limits.WriteAheadLog);
+        (_readers, _cleaner) = (new ReaderPool(database.Path), new Cleaner(_rows));
+
+        // The log's file may be new, and a sync of it does not cover its name.
+        DurableDirectory.Sync(directory);
+        return StateRow.ReadBookmark(database);
+    }
+
+    public void Commit(ReadOnlyMemory<byte> bookmark)
+    {
+        var database = Writing();
+        _cleaner.Clean(Math.Min(MaxCleaning, limits.Cleaning + (limits.CleaningFactor * _addedWeight)));
+        var state = _rows.State with { Backlog = _rows.State.Backlog + _addedWeight };
+        if (state.Backlog > limits.Backlog || _rows.Recent.Bytes > limits.RecentHeads)
+        {
+            _rows.Recent.MoveTo(database);
+        }
+
+        _rows.State = _rows.Recent.Bytes == 0 ? state with { HeadsTo = Totals.LastPosition, Backlog = 0 } : state;
+        _rows.State.Write(database, bookmark.Span);
+        database["COMMIT"].Run();
+        (_isWriting, _addedWeight) = (false, 0);
+        _log.Shorten();
+    }
+
+    public void Rollback()
+    {
+        // After some errors SQLite has gone back by itself.
+        if (_rows.Database.IsInTransaction)
+        {
+            _rows.Database["ROLLBACK"].Run();
+        }
+
+        (_isWriting, _addedWeight) = (false, 0);
+        _rows.Load();
+        _log.Shorten();
+    }
+
+    public void Sync() => _log.Sync();
+
+    public void Clear()
+    {
+        if (Totals.Entities > 0)
+        {
+            Schema.Retire(Writing(), _rows.State.Generation);
+        }
+
+        (_rows.State, _rows.Recent) = (new StateRow(default, _rows.State.Generation + 1, 0, 0), new RecentHeads());
+    }
+
+    public void Put(EntityHead? before, EntityHead head)
+    {
+        const string Insert = "INSERT INTO entity VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)";
+        const string Update = """
+            UPDATE entity SET last = ?3, highest = ?4, stretch = ?5, deleted_to = ?6, changed = ?7, revision = ?8,
+                last_change = ?9, unfinished = ?10, next_part = ?11, imported_to = ?12, has_written = ?13
+            WHERE id = ?1
+            """;
+        Writing()[before is null ? Insert : Update]
+            .With(head.Id).With(head.Name).With(head.Last).With(head.Highest).With(head.Stretch).With(head.DeletedTo)
+            .With(head.Changed).With(head.Revision).With(head.LastChange).With(head.Unfinished).With(head.NextPart)
+            .With(head.ImportedTo).With(head.HasWritten).Run();
+        _rows.Recent.Remove(head.Name);
+        if (before is not null && head.DeletedTo > before.DeletedTo)
+        {
+            _cleaner.Note(before, head);
+        }
+    }
+
+    public void Advance(EntityHead head) => _rows.Recent.Put(head);
+
+    public void Add(EventRow row)
+    {
+        var (database, words, data) = (Writing(), _rows.Words, row.Data);
+        using var insert = database["INSERT INTO event VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)"];
+        insert.With(row.Position).With(row.Previous).With(row.Entity).With(data.Number).With(row.Stretch)
+            .With(words.Pack(data.Tags)).With(data.Timestamp);
+        (AsGuid(row.Writer) is { } writer ? insert.With(writer) : insert.With(row.Writer))
+            .With(data.Serializer).With(words.FindOrAdd(data.SerializerManifest)).With(words.FindOrAdd(data.AdapterManifest))
+            .With(data.Payload.Span).Next();
+        foreach (var tag in data.Tags)
+        {
+            database["INSERT OR IGNORE INTO tagged VALUES (?, ?)"].With(words.FindOrAdd(tag)).With(row.Position).Run();
+        }
+
+        if (row.Stretch == 0)
+        {
+            database["INSERT INTO milestone VALUES (?, ?, ?)"].With(row.Entity).With(data.Number).With(row.Position).Run();
+        }
+
+        _addedWeight += EventRow.WeightOf(data);
+    }
+
+    public void Add(SnapshotRow row)
+    {
+        using var insert = Writing()["INSERT INTO snapshot VALUES (?, ?, ?, ?, ?, ?, ?)"];
+        insert.With(row.Entity).With(row.Header.Number).With(row.Stamp).With(row.Header.Timestamp).With(row.Header.Serializer)
+            .With(_rows.Words.FindOrAdd(row.Header.Manifest)).With(row.Header.Parts).Next();
+    }
+
+    public void Add(PartRow row) => Writing()["INSERT INTO part VALUES (?, ?, ?, ?)"]
+        .With(row.Stamp).With(row.Snapshot).With(row.Part).With(row.Bytes.Span).Run();
+
+    public void Remove(SnapshotRow row)
+    {
+        Writing()["DELETE FROM snapshot WHERE entity = ? AND number = ?"].With(row.Entity).With(row.Header.Number).Run();
+        RemoveParts(row.Stamp);
+    }
+
+    public void RemoveParts(long snapshot) => Writing()["DELETE FROM part WHERE snapshot = ?"].With(snapshot).Run();
+
+    public EventView TakeView() => _isWriting
+        ? throw new InvalidOperationException("The entities have changed since their last commit. Commit before a view.")
+        : _readers.TakeLong(_rows.Recent.Copy());
+
+    public Func<EventView> PrepareView(string? entity)
+    {
+        var (head, generation) = (entity is null ? null : _rows.Recent.Find(entity), _rows.State.Generation);
+        return () => _readers.TakeShort(head, generation);
+    }
+
+    public void Dispose()
+    {
+        // Each is null if the opening has failed before it.
+        _readers?.Dispose();
+        _log?.Dispose();
+        _rows?.Dispose();
+    }
+
+    /// <summary>Akka's writers are GUIDs, which take 16 bytes instead of 36. Any other spelling stays a text.</summary>
+    private static Guid? AsGuid(string writer)
+    {
+        Span<char> spelling = stackalloc char[36];
+        return Guid.TryParseExact(writer, "D", out var id) && id.TryFormat(spelling, out _) && spelling.SequenceEqual(writer)
+            ? id
+            : null;
+    }
+
+    private Database Writing()
+    {
+        if (!_isWriting)
+        {
+            _rows.Database["BEGIN IMMEDIATE"].Run();
+            _isWriting = true;
+        }
+        else if (!_rows.Database.IsInTransaction)
+        {
+            throw new IOException($"{_rows.Database.Path}: SQLite has dropped the open transaction after an error.");
+        }
+
+        return _rows.Database;
+    }
+}

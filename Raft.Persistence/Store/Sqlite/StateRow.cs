@@ -1,0 +1,34 @@
+namespace Raft.Persistence.Store.Sqlite;
+
+/// <summary>The one row that each commit writes.</summary>
+/// <param name="Totals">The state's counters.</param>
+/// <param name="Generation">How often this server's whole state was replaced.</param>
+/// <param name="HeadsTo">The table of entities knows of all events up to this position.</param>
+/// <param name="Backlog">The weight of the events above it, which a start must read.</param>
+internal readonly record struct StateRow(Totals Totals, long Generation, long HeadsTo, long Backlog)
+{
+    public static StateRow Read(Database database)
+    {
+        using var row = database["""
+            SELECT entities, last_position, changes, backup, restored_items, is_restoring, generation, heads_to, backlog
+            FROM state
+            """];
+        row.Expect("its state");
+        return new(new Totals(row[0], row[1], row[2], row.Id(3), row[4], row[5] != 0), row[6], row[7], row[8]);
+    }
+
+    public static byte[] ReadBookmark(Database database)
+    {
+        using var row = database["SELECT bookmark FROM state"];
+        row.Expect("its state");
+        return row.Bytes(0).ToArray();
+    }
+
+    public void Write(Database database, ReadOnlySpan<byte> bookmark) =>
+        database["""
+            UPDATE state SET entities = ?, last_position = ?, changes = ?, backup = ?, restored_items = ?, is_restoring = ?,
+                generation = ?, heads_to = ?, backlog = ?, bookmark = ?
+            """]
+            .With(Totals.Entities).With(Totals.LastPosition).With(Totals.Changes).With(Totals.Backup).With(Totals.RestoredItems)
+            .With(Totals.IsRestoring).With(Generation).With(HeadsTo).With(Backlog).With(bookmark).Run();
+}

@@ -1,0 +1,97 @@
+using Raft.Actors.Serialization;
+
+namespace Raft.Persistence.Store.Sqlite;
+
+/// <summary>
+/// Numbers for manifests and tags, with a bounded cache. They are this server's own, and a committed one never changes. The empty
+/// text is 0.
+/// </summary>
+internal sealed class Words(Database database)
+{
+    private const int MaxCachedBytes = 2 * 1024 * 1024;
+
+    private readonly Dictionary<string, long> _ids = [];
+    private readonly Dictionary<long, string> _texts = [];
+    private int _cachedBytes;
+
+    /// <summary>The ids in an event's column of tags.</summary>
+    public static List<long> Unpack(ReadOnlySpan<byte> packed)
+    {
+        var ids = new List<long>();
+        for (var reader = WireReader.OfNames(packed); reader.Remaining > 0;)
+        {
+            ids.Add(reader.Index());
+        }
+
+        return ids;
+    }
+
+    public byte[] Pack(ImmutableArray<string> tags)
+    {
+        if (tags.IsEmpty)
+        {
+            return [];
+        }
+
+        var writer = new WireWriter(tags.Length);
+        foreach (var tag in tags)
+        {
+            writer.Index(FindOrAdd(tag));
+        }
+
+        return writer.ToArray();
+    }
+
+    public long? Find(string text) =>
+        text.Length == 0 ? 0
+        : _ids.TryGetValue(text, out var cached) ? cached
+        : database["SELECT id FROM word WHERE text = ?"].With(text).Number() is { } id ? Remember(id, text)
+        : null;
+
+    public long FindOrAdd(string text)
+    {
+        if (Find(text) is { } id)
+        {
+            return id;
+        }
+
+        database["INSERT INTO word (text) VALUES (?)"].With(text).Run();
+        return Remember(database.LastRowId, text);
+    }
+
+    public string TextOf(long id)
+    {
+        if (id == 0)
+        {
+            return string.Empty;
+        }
+
+        if (!_texts.TryGetValue(id, out var text))
+        {
+            using var row = database["SELECT text FROM word WHERE id = ?"].With(id);
+            row.Expect("a manifest or a tag");
+            Remember(id, text = row.Text(0));
+        }
+
+        return text;
+    }
+
+    public void Forget()
+    {
+        _ids.Clear();
+        _texts.Clear();
+        _cachedBytes = 0;
+    }
+
+    private long Remember(long id, string text)
+    {
+        if (_cachedBytes > MaxCachedBytes)
+        {
+            Forget();
+        }
+
+        (_ids[text], _texts[id]) = (id, text);
+        _cachedBytes += 100 + (2 * text.Length);
+        return id;
+    }
+}

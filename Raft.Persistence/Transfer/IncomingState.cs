@@ -1,0 +1,114 @@
+using Raft.Actors.Serialization;
+using Raft.Actors.StateMachine;
+using Raft.Persistence.Store;
+
+namespace Raft.Persistence.Transfer;
+
+/// <summary>
+/// Writes the blocks of an <see cref="OutgoingState"/> into the store's open transaction. So a crash, or a disposal without the
+/// completion, leaves the last commit.
+/// </summary>
+internal sealed class IncomingState(IEventStore store) : IStateMachineRestore
+{
+    private TransferBegin? _begin;
+    private StateMark _own;
+    private SnapshotMerge? _snapshots;
+    private long _items;
+    private bool _hasEnded;
+    private bool _needsRollback;
+
+    public void Add(ReadOnlyMemory<byte> block)
+    {
+        var reader = new WireReader(block);
+        if (reader.Byte() is not TransferFormat.Version and var version)
+        {
+            throw new InvalidDataException(
+                $"The entities come in format {version}, and this software reads {TransferFormat.Version}. Update this server.");
+        }
+
+        for (; reader.Remaining > 0; _items++)
+        {
+            Take(TransferFormat.Read(ref reader));
+        }
+    }
+
+    public void Check()
+    {
+        if (!_hasEnded)
+        {
+            throw new InvalidDataException($"The transfer of entities breaks off after {_items} items.");
+        }
+    }
+
+    public void Complete()
+    {
+        Check();
+        store.Totals = _begin!.Totals;
+        _needsRollback = false;
+    }
+
+    public void Dispose()
+    {
+        if (_needsRollback)
+        {
+            _needsRollback = false;
+            store.Rollback();
+        }
+    }
+
+    private void Take(object item)
+    {
+        if (_hasEnded || (_begin is null) != (item is TransferBegin) || (item is TransferEnd end && end.Items != _items))
+        {
+            throw new InvalidDataException($"Item {_items} of a transfer of entities is a misplaced {item.GetType().Name}.");
+        }
+
+        if (item is SnapshotRow snapshot)
+        {
+            _snapshots?.Take(snapshot);
+            return;
+        }
+
+        _snapshots?.End();
+        _snapshots = null;
+        switch (item)
+        {
+            case TransferBegin begin:
+                Begin(begin);
+                break;
+            case EntityHead head:
+                var before = head.Id <= store.Totals.Entities ? store.Rows.HeadOf(head.Name) : null;
+                store.Put(before, head);
+                _snapshots = head.Revision > (before?.Revision ?? 0) ? new SnapshotMerge(store, before, head) : null;
+                break;
+            case PartRow part when part.Stamp > _own.Stamp:
+                store.Add(part);
+                break;
+            case EventRow row when row.Position > _own.Position:
+                store.Add(row);
+                break;
+            case TransferEnd:
+                _hasEnded = true;
+                break;
+            default:
+                // This server has applied more since it told its mark, and has the row.
+                break;
+        }
+    }
+
+    private void Begin(TransferBegin begin)
+    {
+        (_begin, _needsRollback) = (begin, true);
+        if (begin.From == default)
+        {
+            store.Clear();
+        }
+
+        _own = StateMark.Of(store.Totals);
+        if (!_own.Reaches(begin.From) || !StateMark.Of(begin.Totals).Reaches(_own))
+        {
+            throw new InvalidDataException(
+                $"The changes lead from {begin.From} to {StateMark.Of(begin.Totals)}, but the entities here are at {_own}.");
+        }
+    }
+}

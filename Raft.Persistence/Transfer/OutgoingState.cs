@@ -1,0 +1,81 @@
+using Raft.Actors.Serialization;
+using Raft.Actors.StateMachine;
+using Raft.Persistence.Store;
+
+namespace Raft.Persistence.Transfer;
+
+/// <summary>What a state with a mark lacks of a view, as blocks.</summary>
+internal sealed class OutgoingState(EventView view, StateMark from) : IStateMachineSnapshot
+{
+    private const int BlockBytes = 60 * 1024;
+
+    // A block ends after so many rows even if none of them is sent, so that no call takes long.
+    private const int RowsPerBlock = 20_000;
+
+    public IEnumerable<ReadOnlyMemory<byte>> Blocks()
+    {
+        using var items = Counted(Items(view.Rows)).GetEnumerator();
+        while (items.MoveNext())
+        {
+            yield return NextBlock(items);
+        }
+    }
+
+    public void Dispose() => view.Dispose();
+
+    private static byte[] NextBlock(IEnumerator<object?> items)
+    {
+        var writer = new WireWriter(BlockBytes);
+        writer.Byte(TransferFormat.Version);
+        var rows = 0;
+        do
+        {
+            if (items.Current is { } item)
+            {
+                TransferFormat.Write(ref writer, item);
+            }
+        }
+        while (writer.Length < BlockBytes && ++rows < RowsPerBlock && items.MoveNext());
+
+        return writer.ToArray();
+    }
+
+    private static IEnumerable<object?> Counted(IEnumerable<object?> items)
+    {
+        var count = 0L;
+        foreach (var item in items)
+        {
+            count += item is null ? 0 : 1;
+            yield return item;
+        }
+
+        yield return new TransferEnd(count);
+    }
+
+    /// <summary>Null stands for a row that is not sent.</summary>
+    private IEnumerable<object?> Items(IEventRows rows)
+    {
+        yield return new TransferBegin(from, rows.Totals);
+        foreach (var head in rows.Heads(0))
+        {
+            yield return head.IsNewerThan(from.Position, from.Stamp) ? head : null;
+            if (head.Revision > 0 && head.Changed > from.Stamp)
+            {
+                foreach (var snapshot in rows.Snapshots(head.Id, 0, long.MaxValue))
+                {
+                    yield return snapshot;
+                }
+            }
+        }
+
+        foreach (var part in rows.Parts(from.Stamp))
+        {
+            yield return part;
+        }
+
+        foreach (var (_, row) in rows.Events(null, from.Position))
+        {
+            yield return row;
+        }
+    }
+}

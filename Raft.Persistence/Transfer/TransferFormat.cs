@@ -1,0 +1,108 @@
+using Raft.Actors.Serialization;
+using Raft.Persistence.Messages;
+using Raft.Persistence.Store;
+
+namespace Raft.Persistence.Transfer;
+
+/// <summary>The first item: the rows lead from a state with this mark to one with these totals.</summary>
+internal sealed record TransferBegin(StateMark From, Totals Totals);
+
+/// <summary>The last item, with the number of those before it.</summary>
+internal sealed record TransferEnd(long Items);
+
+/// <summary>
+/// A block is the version and any number of items. Between beginning and end come the changed heads, the new parts, and the new
+/// events that are not deleted. A head with a new stamp is followed by all its snapshots, by falling numbers.
+/// </summary>
+internal static class TransferFormat
+{
+    public const byte Version = 1;
+
+    public static void Write(ref WireWriter writer, object item)
+    {
+        switch (item)
+        {
+            case TransferBegin begin:
+                writer.Byte(1);
+                writer.Index(begin.From.Position);
+                writer.Index(begin.From.Stamp);
+                writer.Index(begin.Totals.Entities);
+                writer.Index(begin.Totals.LastPosition);
+                writer.Index(begin.Totals.Changes);
+                writer.Id(begin.Totals.Backup);
+                writer.Index(begin.Totals.RestoredItems);
+                writer.Bool(begin.Totals.IsRestoring);
+                break;
+            case EntityHead head:
+                writer.Byte(2);
+                writer.Index(head.Id);
+                writer.Text(head.Name);
+                writer.Index(head.Last);
+                writer.Index(head.Highest);
+                writer.Index(head.Stretch);
+                writer.Index(head.DeletedTo);
+                writer.Index(head.Changed);
+                writer.Index(head.Revision);
+                writer.Id(head.LastChange);
+                writer.Index(head.Unfinished);
+                writer.Index(head.NextPart);
+                writer.Index(head.ImportedTo);
+                writer.Bool(head.HasWritten);
+                break;
+            case SnapshotRow row:
+                writer.Byte(3);
+                writer.Index(row.Entity);
+                writer.Index(row.Stamp);
+                writer.Header(row.Header);
+                break;
+            case PartRow row:
+                writer.Byte(4);
+                writer.Index(row.Stamp);
+                writer.Index(row.Snapshot);
+                writer.Index(row.Part);
+                writer.Bytes(row.Bytes.Span);
+                break;
+            case EventRow row:
+                writer.Byte(5);
+                writer.Index(row.Position);
+                writer.Index(row.Previous);
+                writer.Index(row.Entity);
+                writer.Index(row.Stretch);
+                writer.Text(row.Writer);
+                writer.Event(row.Data);
+                break;
+            case TransferEnd end:
+                writer.Byte(6);
+                writer.Index(end.Items);
+                break;
+            default:
+                throw new ArgumentException($"{item.GetType().Name} is no item of a transfer.", nameof(item));
+        }
+    }
+
+    public static object Read(ref WireReader reader) => reader.Byte() switch
+    {
+        1 => new TransferBegin(
+            new StateMark(reader.Index(), reader.Index()),
+            new Totals(reader.Index(), reader.Index(), reader.Index(), reader.Id(), reader.Index(), reader.Bool())),
+        2 => new EntityHead(reader.Index(), reader.Text())
+        {
+            Last = reader.Index(),
+            Highest = reader.Index(),
+            Stretch = reader.Int(),
+            DeletedTo = reader.Index(),
+            Changed = reader.Index(),
+            Revision = reader.Index(),
+            LastChange = reader.Id(),
+            Unfinished = reader.Index(),
+            NextPart = reader.Int(),
+            ImportedTo = reader.Index(),
+            HasWritten = reader.Bool(),
+        },
+        3 => new SnapshotRow(reader.Index(), reader.Index(), reader.Header()),
+        4 => new PartRow(reader.Index(), reader.Index(), reader.Int(), reader.Bytes()),
+        5 => new EventRow(reader.Index(), reader.Index(), reader.Index(), reader.Int(), reader.Text(), reader.Event()),
+        6 => new TransferEnd(reader.Index()),
+        var kind => throw new MalformedMessageException($"{kind} is no kind of item in a transfer of entities"),
+    };
+}
