@@ -1,4 +1,5 @@
 using Akka.Actor;
+using Akka.Actor.Setup;
 using Akka.Configuration;
 using Akka.Hosting.Logging;
 using Microsoft.Extensions.Hosting;
@@ -69,8 +70,16 @@ internal sealed class OwnSystemServer : IHostedLifecycleService
         }
     }
 
-    private static (ActorSystem System, RaftClient Client) Start(
-        Config config, Func<IStateMachine> stateMachine, ChangeFeed? changes, ILoggerFactory loggers)
+    /// <summary>The setup of an actor system that logs to the host's loggers, if there are any.</summary>
+    public static ActorSystemSetup SetupOf(Config config, ILoggerFactory? loggers) => loggers is null
+        ? ActorSystemSetup.Create(BootstrapSetup.Create().WithConfig(config))
+        : BootstrapSetup.Create()
+            .WithConfig(config.WithFallback($"akka.loggers = [\"{typeof(LoggerFactoryLogger).AssemblyQualifiedName}\"]"))
+            .And(new LoggerFactorySetup(loggers));
+
+    /// <summary>Starts an actor system with a server and a client. Without loggers it logs as its configuration says.</summary>
+    public static (ActorSystem System, RaftClient Client) Start(
+        Config config, Func<IStateMachine> stateMachine, ChangeFeed? changes, ILoggerFactory? loggers)
     {
         var settings = RaftSettings.Create(config);
         var address = ListeningAddress.Of(settings);
@@ -86,13 +95,10 @@ internal sealed class OwnSystemServer : IHostedLifecycleService
             .WithFallback(ListeningAddress.WhatIsOpenIn(config, address))
             .WithFallback(RaftRemoting.Defaults);
         var storage = RaftStorage.Open(config);
-        var logging = ConfigurationFactory.ParseString(
-            $"akka.loggers = [\"{typeof(LoggerFactoryLogger).AssemblyQualifiedName}\"]");
-        var setup = storage.Apply(BootstrapSetup.Create().WithConfig(config.WithFallback(logging)));
         ActorSystem system;
         try
         {
-            system = ActorSystem.Create(address?.System ?? "raft", setup.And(new LoggerFactorySetup(loggers)));
+            system = ActorSystem.Create(address?.System ?? "raft", storage.Apply(SetupOf(config, loggers)));
         }
         catch
         {

@@ -1,3 +1,4 @@
+using Akka.Actor;
 using Akka.Hosting;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Raft.Actors.Health;
@@ -40,7 +41,13 @@ public static class RaftHealthExtensions
         this AkkaConfigurationBuilder builder, string? group = null, RaftHealthOptions? options = null)
     {
         ArgumentNullException.ThrowIfNull(builder);
-        options ??= new RaftHealthOptions();
+        return Add(builder, group, options ?? new RaftHealthOptions(), static system => system);
+    }
+
+    /// <summary>Adds the checks of a server that may run in another actor system than the builder's.</summary>
+    internal static AkkaConfigurationBuilder Add(
+        AkkaConfigurationBuilder builder, string? group, RaftHealthOptions options, Func<ActorSystem, ActorSystem> systemOfServer)
+    {
         var limits = new HealthLimits(options.MinFreeBytes, options.MaxLag, options.MaxSnapshotAge);
         foreach (var question in Enum.GetValues<HealthQuestion>())
         {
@@ -50,8 +57,9 @@ public static class RaftHealthExtensions
                 : HealthStatus.Degraded;
             builder.WithHealthCheck(
                 group is null ? $"raft-{tag}" : $"raft-{group}-{tag}",
-                async (system, _, cancellation) =>
+                async (application, _, cancellation) =>
                 {
+                    var system = systemOfServer(application);
                     var health = new ServerHealth(system, group ?? GroupSections.Main(system.Settings.Config), limits);
                     var reason = await health.WhyNotAsync(question, options.Patience, cancellation);
                     return reason is null ? HealthCheckResult.Healthy() : new HealthCheckResult(failure, reason);

@@ -3,7 +3,7 @@ namespace Raft.Actors.Dispatch;
 /// <summary>To an actor that asked something: what was answered.</summary>
 /// <param name="Question">The asker's name for the question.</param>
 /// <param name="Answer">The answer. Its sender is this message's.</param>
-internal sealed record Answered(object Question, object Answer);
+internal sealed record Answered(object Question, object Answer) : INoSerializationVerificationNeeded;
 
 /// <summary>
 /// Where the answers to one question of an actor come in. Servers' answers do not say what they answer, so each question has an

@@ -1,0 +1,186 @@
+using System.Diagnostics.CodeAnalysis;
+using Akka.Actor;
+using Akka.Persistence;
+using Raft.Actors.Client;
+using Raft.Actors.Dispatch;
+using Raft.Actors.Node;
+using Raft.Actors.Protocol;
+using Raft.Actors.Serialization;
+using Raft.Persistence.Messages;
+
+namespace Raft.Persistence.Client;
+
+/// <summary>
+/// The way from the plugins to the group, for any thread. It sends the same command again after a failure or silence. All reads
+/// are linearizable. It throws <see cref="RaftPersistenceException"/>.
+/// </summary>
+[SuppressMessage("Design", "CA1001", Justification = "A semaphore without a wait handle holds nothing.")]
+internal sealed class EntityClient
+{
+    private static readonly TimeSpan HealthPatience = TimeSpan.FromSeconds(3);
+
+    private readonly RaftClient _client;
+    private readonly IActorRef? _ownServer;
+    private readonly ITimeProvider _clock;
+
+    // A thousand snapshots at once must leave room for events in the leader's intake.
+    private readonly SemaphoreSlim _commands = new(64);
+    private long _avoidsOwnServerUntil;
+
+    /// <param name="settings">The settings.</param>
+    /// <param name="client">A client of the group.</param>
+    /// <param name="servers">The group's servers. If this process has one, it is the first.</param>
+    /// <param name="clock">The clock of deadlines.</param>
+    public EntityClient(EntitySettings settings, RaftClient client, ImmutableArray<IActorRef> servers, ITimeProvider clock)
+    {
+        Settings = settings;
+        Metrics = new EntityMetrics(settings.Group);
+        Changes = new ChangeSignal(servers);
+        (_client, _clock) = (client, clock);
+        _ownServer = settings.HasServer ? servers[0] : null;
+    }
+
+    public EntitySettings Settings { get; }
+
+    public EntityMetrics Metrics { get; }
+
+    public ChangeSignal Changes { get; }
+
+    /// <summary>The time by which deadlines are given.</summary>
+    public TimeSpan Now => _clock.HighResMonotonicClock;
+
+    public static EntityClient Start(ActorSystem system, EntitySettings settings, ImmutableArray<string> addresses)
+    {
+        var client = new RaftClientSettings
+        {
+            Group = settings.Group,
+            Contacts = addresses,
+            ExactlyOnce = false,
+            AttemptTimeout = settings.ResendAfter,
+            MaxBackoff = TimeSpan.FromMilliseconds(200),
+        };
+        var servers = addresses.Select(address =>
+            ((ExtendedActorSystem)system).Provider.ResolveActorRef($"{address}/user/{RaftSupervisor.NameOf(settings.Group)}"));
+        return new EntityClient(settings, RaftClient.Start(system, client, "entity-client"), [.. servers], system.Scheduler);
+    }
+
+    /// <summary>Reads the result of a command or a query.</summary>
+    public static T AnswerOf<T>(object? result)
+        where T : EntityAnswer
+    {
+        try
+        {
+            return EntityCodec.DecodeAnswer(result is byte[] bytes ? bytes : result as ReadOnlyMemory<byte>? ?? default) switch
+            {
+                // An earlier copy may have met another answer.
+                NotAccepted refusal =>
+                    throw new RaftPersistenceException($"The group does not accept it: {refusal.Reason}.", Outcome.Unknown),
+                T expected => expected,
+                var other => throw new MalformedMessageException($"it is {other.GetType().Name} and not {typeof(T).Name}"),
+            };
+        }
+        catch (MalformedMessageException error)
+        {
+            throw new RaftPersistenceException(
+                $"The group's answer cannot be read: {error.Message}. Its servers must run EntityLog.", Outcome.Unknown, error);
+        }
+    }
+
+    /// <summary>For actors: the answer is <see cref="Applied"/> or a <see cref="RaftFailure"/>, once.</summary>
+    public void Send(EntityCommand command, TimeSpan timeout, IActorRef answers) =>
+        _client.Actor.Tell(new ClientRequest(new Apply(EntityCodec.Encode(command)), timeout) { IsIdempotent = true }, answers);
+
+    /// <summary>Has a command applied, until a deadline by <see cref="Now"/>; without one, within write-timeout.</summary>
+    public async Task<T> ApplyAsync<T>(EntityCommand command, TimeSpan? deadline = null, CancellationToken cancellation = default)
+        where T : EntityAnswer
+    {
+        var end = deadline ?? (Now + Settings.WriteTimeout);
+        await _commands.WaitAsync(cancellation).ConfigureAwait(false);
+        try
+        {
+            var applied = _client.ApplyIdempotentAsync(EntityCodec.Encode(command), TimeUntil(end), cancellation);
+            return AnswerOf<T>((await applied.ConfigureAwait(false)).Result);
+        }
+        catch (RaftRequestException failure)
+        {
+            throw FailureOf(failure);
+        }
+        finally
+        {
+            _commands.Release();
+        }
+    }
+
+    /// <summary>Has a query answered, until a deadline by <see cref="Now"/>; without one, within read-timeout.</summary>
+    public async Task<T> ReadAsync<T>(EntityQuery query, TimeSpan? deadline = null, CancellationToken cancellation = default)
+        where T : EntityAnswer =>
+        AnswerOf<T>((await ReadAsync(query, deadline, cancellation).ConfigureAwait(false)).Result);
+
+    /// <summary>The same, with the index of the log that the answer shows. The own server answers, or else the leader.</summary>
+    public async Task<ReadResult> ReadAsync(EntityQuery query, TimeSpan? deadline, CancellationToken cancellation)
+    {
+        var timeout = deadline is { } end ? TimeUntil(end) : Settings.ReadTimeout;
+        var bytes = EntityCodec.Encode(query);
+        if (_ownServer is not null && Now.Ticks >= Volatile.Read(ref _avoidsOwnServerUntil))
+        {
+            var asked = new AnswerTask(_ownServer, static _ => true);
+            _ownServer.Tell(new Read(bytes, ReadConsistency.Follower) { Timeout = Settings.ResendAfter }, asked);
+            await ((Task)asked.Answer).WaitAsync(Settings.ResendAfter, cancellation)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            cancellation.ThrowIfCancellationRequested();
+            var answer = asked.Answer.IsCompleted ? await asked.Answer.ConfigureAwait(false) : null;
+            if (answer is ReadResult own)
+            {
+                Metrics.Read("own");
+                return own;
+            }
+
+            if (answer is null or ReadTimedOut)
+            {
+                // It may be catching up for minutes. Each page would wait for it first.
+                Volatile.Write(ref _avoidsOwnServerUntil, (Now + (5 * Settings.ResendAfter)).Ticks);
+            }
+        }
+
+        try
+        {
+            var read = await _client.ReadAsync(bytes, ReadConsistency.Linearizable, timeout, cancellation).ConfigureAwait(false);
+            Metrics.Read("leader");
+            return read;
+        }
+        catch (RaftRequestException failure)
+        {
+            throw FailureOf(failure);
+        }
+    }
+
+    /// <summary>Healthy if a linearizable read gets through: that takes a leader and a quorum.</summary>
+    public async Task<PersistenceHealthCheckResult> CheckAsync(CancellationToken cancellation)
+    {
+        try
+        {
+            var held = await ReadAsync<EntityStatistics>(new ReadStatistics(), Now + HealthPatience, cancellation)
+                .ConfigureAwait(false);
+            return new PersistenceHealthCheckResult(
+                PersistenceHealthStatus.Healthy,
+                $"Group '{Settings.Group}' answers",
+                Data: new Dictionary<string, object>
+                {
+                    ["entities"] = held.Entities,
+                    ["last-offset"] = held.LastPosition,
+                    ["bytes"] = held.Bytes,
+                });
+        }
+        catch (Exception failure) when (failure is RaftPersistenceException or OperationCanceledException)
+        {
+            return new PersistenceHealthCheckResult(PersistenceHealthStatus.Unhealthy, failure.Message, failure);
+        }
+    }
+
+    private TimeSpan TimeUntil(TimeSpan deadline) => deadline - Now is { Ticks: > 0 } left
+        ? left
+        : throw new RaftPersistenceException($"The time was over before it could be sent to group '{Settings.Group}'.");
+
+    private RaftPersistenceException FailureOf(RaftRequestException failure) =>
+        new($"Group '{Settings.Group}' does not serve: {failure.Message}.", failure.Outcome, failure);
+}

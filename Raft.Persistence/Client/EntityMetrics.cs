@@ -1,0 +1,49 @@
+using System.Diagnostics.Metrics;
+using Raft.Actors.Telemetry;
+
+namespace Raft.Persistence.Client;
+
+/// <summary>What the plugins of a process measure. docs/metrics.md lists it.</summary>
+internal sealed class EntityMetrics(string group)
+{
+    public const string MeterName = "Raft.Persistence";
+
+    private static readonly Meter Meter = new(MeterName, RaftTelemetry.Version);
+
+    private static readonly InstrumentAdvice<double> Moments = new()
+    {
+        HistogramBucketBoundaries = [0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 20],
+    };
+
+    private static readonly Histogram<double> WriteDuration = Meter.CreateHistogram(
+        "raft.persistence.write.duration", "s", "From a write's arrival until its answer.", null, Moments);
+
+    private static readonly Histogram<double> RecoveryDuration = Meter.CreateHistogram(
+        "raft.persistence.recovery.duration", "s", "How long the replay of an entity's events takes.", null, Moments);
+
+    private static readonly Counter<long> Events = Meter.CreateCounter<long>(
+        "raft.persistence.events", "{event}", "Events that entities wrote, by result: stored, rejected, conflict or failed.");
+
+    private static readonly Counter<long> Commands = Meter.CreateCounter<long>(
+        "raft.persistence.commands", "{command}", "Commands that carried events to the group, without their copies.");
+
+    private static readonly Counter<long> Reads = Meter.CreateCounter<long>(
+        "raft.persistence.reads", "{read}", "Pages and other answers that were read, by source: own or leader.");
+
+    private static readonly Counter<long> Failures = Meter.CreateCounter<long>(
+        "raft.persistence.failures", "{failure}", "Other work that failed, by activity: recovery, deletion or snapshot.");
+
+    private readonly KeyValuePair<string, object?> _group = new("group", group);
+
+    public void Wrote(TimeSpan duration) => WriteDuration.Record(duration.TotalSeconds, _group);
+
+    public void Recovered(TimeSpan duration) => RecoveryDuration.Record(duration.TotalSeconds, _group);
+
+    public void Answered(int events, string result) => Events.Add(events, _group, new("result", result));
+
+    public void SentCommand() => Commands.Add(1, _group);
+
+    public void Read(string source) => Reads.Add(1, _group, new("source", source));
+
+    public void Failed(string activity) => Failures.Add(1, _group, new("activity", activity));
+}

@@ -1,0 +1,57 @@
+using Akka.Actor;
+using Akka.Configuration;
+using Akka.Persistence;
+using Akka.Persistence.Journal;
+using Akka.Serialization;
+using Raft.Persistence.Messages;
+
+namespace Raft.Persistence.Client;
+
+/// <summary>Turns events and snapshots into bytes and back, by the serializers of the application's actor system.</summary>
+/// <param name="system">The application's actor system.</param>
+/// <param name="plugin">The plugin's section, which may name a serializer for types without a binding.</param>
+internal sealed class Payloads(ActorSystem system, Config? plugin = null)
+{
+    private readonly string? _unbound = plugin?.GetString("serializer") is { Length: > 0 } name ? name : null;
+
+    public (int Serializer, string Manifest, byte[] Bytes) Write(object payload)
+    {
+        var serializer = system.Serialization.FindSerializerFor(payload, _unbound);
+
+        // With the transport, an actor's reference in the payload keeps its address.
+        var bytes = Serialization.WithTransport(
+            (ExtendedActorSystem)system, (serializer, payload), static work => work.serializer.ToBinary(work.payload));
+        return (serializer.Identifier, Serialization.ManifestFor(serializer, payload) ?? string.Empty, bytes);
+    }
+
+    /// <summary>An event that has passed its adapter. The timestamp is in ticks (UTC).</summary>
+    public EventData Write(IPersistentRepresentation adapted, long timestamp)
+    {
+        var (payload, tags) = adapted.Payload is Tagged tagged
+            ? (tagged.Payload, tagged.Tags.Order(StringComparer.Ordinal).ToImmutableArray())
+            : (adapted.Payload, []);
+        var (serializer, manifest, bytes) = Write(payload);
+        return new EventData(adapted.SequenceNr, timestamp, serializer, manifest, adapted.Manifest ?? string.Empty, bytes, tags);
+    }
+
+    public object Read(int serializer, string manifest, byte[] bytes) =>
+        system.Serialization.Deserialize(bytes, serializer, manifest);
+
+    /// <summary>An event before its adapter.</summary>
+    public IPersistentRepresentation Read(StoredEvent stored)
+    {
+        var data = stored.Data;
+        try
+        {
+            var payload = Read(data.Serializer, data.SerializerManifest, data.Payload.ToArray());
+            return new Persistent(
+                payload, data.Number, stored.Entity, data.AdapterManifest, writerGuid: stored.Writer, timestamp: data.Timestamp);
+        }
+        catch (Exception error)
+        {
+            throw new RaftPersistenceException(
+                $"Serializer {data.Serializer} cannot read event {data.Number} of '{stored.Entity}': {error.Message}",
+                cause: error);
+        }
+    }
+}

@@ -1,0 +1,80 @@
+using Raft.Actors.Protocol;
+using Raft.Persistence.Messages;
+
+namespace Raft.Persistence.Client;
+
+/// <summary>Saves, loads and deletes entities' snapshots as bytes, part by part. Have one change under way per entity.</summary>
+internal sealed class SnapshotClient(EntityClient client)
+{
+    /// <summary>Saves a snapshot. The header's count of parts is set here.</summary>
+    public async Task SaveAsync(string entity, SnapshotHeader header, ReadOnlyMemory<byte> bytes, TimeSpan? deadline = null)
+    {
+        var size = client.Settings.PageBytes;
+        header = header with { Parts = Math.Max(1, (bytes.Length + size - 1) / size) };
+        var (change, revision) = (Guid.NewGuid(), await RevisionAsync(entity, deadline).ConfigureAwait(false));
+        for (var part = 0; part < header.Parts; part++)
+        {
+            var slice = bytes[(part * size)..Math.Min(bytes.Length, (part + 1) * size)];
+            revision = await ChangeAsync(new SaveSnapshotPart(entity, change, revision, header, part, slice), deadline)
+                .ConfigureAwait(false);
+        }
+    }
+
+    public async Task DeleteAsync(string entity, SnapshotRange range, TimeSpan? deadline = null)
+    {
+        var revision = await RevisionAsync(entity, deadline).ConfigureAwait(false);
+        await ChangeAsync(new DeleteSnapshotRange(entity, Guid.NewGuid(), revision, range), deadline).ConfigureAwait(false);
+    }
+
+    /// <summary>The snapshot with the highest number in a range; null if there is none.</summary>
+    public async Task<(SnapshotHeader Header, byte[] Bytes)?> LoadAsync(string entity, SnapshotRange range)
+    {
+        var deadline = client.Now + client.Settings.ReadTimeout;
+        var find = new FindSnapshot(Checked(entity), range);
+        while (await client.ReadAsync<EntityAnswer>(find, deadline).ConfigureAwait(false) is SnapshotPart first)
+        {
+            if (await ReadPartsAsync(entity, first).ConfigureAwait(false) is { } bytes)
+            {
+                return (first.Header, bytes);
+            }
+        }
+
+        return null;
+    }
+
+    private static string Checked(string entity) => EntityLimits.ProblemOfEntity(entity) is { } problem
+        ? throw new RaftPersistenceException($"The group cannot hold this entity: {problem}.")
+        : entity;
+
+    /// <summary>Null: it was replaced or deleted meanwhile.</summary>
+    private async Task<byte[]?> ReadPartsAsync(string entity, SnapshotPart first)
+    {
+        using var bytes = new MemoryStream();
+        bytes.Write(first.Bytes.Span);
+        for (var part = 1; part < first.Header.Parts; part++)
+        {
+            var read = new ReadSnapshotPart(entity, first.Header.Number, first.Stamp, part);
+            if (await client.ReadAsync<EntityAnswer>(read).ConfigureAwait(false) is not SnapshotPart next)
+            {
+                return null;
+            }
+
+            bytes.Write(next.Bytes.Span);
+        }
+
+        return bytes.ToArray();
+    }
+
+    private async Task<long> RevisionAsync(string entity, TimeSpan? deadline) =>
+        (await client.ReadAsync<EntityState>(new ReadEntity(Checked(entity)), deadline).ConfigureAwait(false)).Revision;
+
+    // No second try with the new revision: it could destroy what a later incarnation has saved.
+    private async Task<long> ChangeAsync(SnapshotChange change, TimeSpan? deadline) =>
+        await client.ApplyAsync<EntityAnswer>(change, deadline).ConfigureAwait(false) is SnapshotsChanged changed
+            ? changed.Revision
+            : throw new RaftPersistenceException(
+                $"Another incarnation has changed the snapshots of '{change.Entity}' meanwhile.", Outcome.Unknown)
+            {
+                IsConflict = true,
+            };
+}

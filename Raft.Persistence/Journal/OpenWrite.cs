@@ -1,0 +1,149 @@
+using Akka.Actor;
+using Akka.Persistence;
+using Raft.Actors.Protocol;
+using Raft.Persistence.Client;
+using Raft.Persistence.Messages;
+
+namespace Raft.Persistence.Journal;
+
+/// <summary>
+/// One <see cref="WriteMessages"/> as bytes, until it is answered. What does not fit into one command goes in pieces, one after
+/// the other; a piece never cuts a <c>PersistAll</c>. The journal makes it, and then it is the <see cref="WriteActor"/>'s alone.
+/// </summary>
+internal sealed class OpenWrite : INoSerializationVerificationNeeded
+{
+    private readonly IReadOnlyList<IPersistentEnvelope> _envelopes;
+    private readonly List<(ImmutableArray<EventData> Events, int Size, Exception? Rejection)> _atoms = new(1);
+    private readonly string _writer = string.Empty;
+    private readonly int _headSize;
+    private readonly int _maxSize;
+    private int _done;
+    private int _pieceEnd;
+
+    /// <param name="request">The request.</param>
+    /// <param name="encode">Adapts and serializes an event. What it throws rejects the event's atomic write.</param>
+    /// <param name="maxSize">The room in a command, in bytes.</param>
+    /// <param name="arrival">The time.</param>
+    public OpenWrite(WriteMessages request, Func<IPersistentRepresentation, EventData> encode, int maxSize, TimeSpan arrival)
+    {
+        (Actor, Instance, Arrival, _maxSize) = (request.PersistentActor, request.ActorInstanceId, arrival, maxSize);
+        _envelopes = request.Messages as IReadOnlyList<IPersistentEnvelope> ?? [.. request.Messages];
+        foreach (var atom in _envelopes.OfType<AtomicWrite>())
+        {
+            if (Entity is null)
+            {
+                // Akka's actors always name their writer. Two tools that name none must not count as the same one.
+                _writer = EventsOf(atom)[0].WriterGuid is { Length: > 0 } writer ? writer : Guid.NewGuid().ToString();
+                (Entity, FirstNumber) = (atom.PersistenceId, Math.Max(1, atom.LowestSequenceNr));
+                _headSize = new EntityWrite(Entity, _writer, 0, []).Size;
+            }
+
+            Add(atom, encode);
+        }
+    }
+
+    public IActorRef Actor { get; }
+
+    public int Instance { get; }
+
+    public TimeSpan Arrival { get; }
+
+    /// <summary>The persistence id; null if the request has only deferred handlers.</summary>
+    public string? Entity { get; set; }
+
+    /// <summary>The first number, rejected or not; 0 if there is no event.</summary>
+    public long FirstNumber { get; }
+
+    /// <summary>The last number, rejected or not.</summary>
+    public long LastNumber { get; private set; }
+
+    public long Bytes { get; private set; }
+
+    /// <summary>The highest number that the writer knows to be stored.</summary>
+    public long After { get; set; }
+
+    /// <summary>What is to be sent now.</summary>
+    public EntityWrite Piece { get; private set; } = null!;
+
+    public int PieceSize { get; private set; }
+
+    /// <summary>What is known of the copies of the piece that were sent.</summary>
+    public Outcome Outcome { get; set; } = Outcome.NotDone;
+
+    /// <summary>Takes the piece so far as stored, and makes the next; false: all is stored.</summary>
+    public bool NextPiece()
+    {
+        After = Piece?.Events[^1].Number ?? After;
+        (_done, PieceSize, Outcome) = (_pieceEnd, _headSize, Outcome.NotDone);
+        while (_pieceEnd < _atoms.Count && PieceSize + _atoms[_pieceEnd].Size <= _maxSize)
+        {
+            PieceSize += _atoms[_pieceEnd++].Size;
+        }
+
+        if (PieceSize == _headSize)
+        {
+            return false;
+        }
+
+        var events = _atoms.Count == 1 ? _atoms[0].Events : [.. _atoms[_done.._pieceEnd].SelectMany(static atom => atom.Events)];
+        Piece = new EntityWrite(Entity!, _writer, After, events);
+        return true;
+    }
+
+    /// <summary>Tells the actor of each event, in the order that Akka expects. Pieces that were stored stay successes.</summary>
+    public void Answer(RaftPersistenceException? failure, IActorRef journal, EntityMetrics metrics)
+    {
+        Actor.Tell(failure is null ? WriteMessagesSuccessful.Instance : new WriteMessagesFailed(failure, _atoms.Count), journal);
+        var place = 0;
+        foreach (var envelope in _envelopes)
+        {
+            if (envelope is not AtomicWrite atom)
+            {
+                Actor.Tell(new LoopMessageSuccess(envelope.Payload, Instance), envelope.Sender);
+                continue;
+            }
+
+            var failed = place >= _done ? failure : null;
+            var rejection = _atoms[place++].Rejection;
+            metrics.Answered(
+                atom.Size,
+                failed is not null ? (failed.IsConflict ? "conflict" : "failed") : rejection is null ? "stored" : "rejected");
+            foreach (var written in EventsOf(atom))
+            {
+                Actor.Tell(
+                    failed is not null ? new WriteMessageFailure(written, failed, Instance)
+                    : rejection is not null ? new WriteMessageRejected(written, rejection, Instance)
+                    : new WriteMessageSuccess(written, Instance),
+                    written.Sender);
+            }
+        }
+    }
+
+    private static IImmutableList<IPersistentRepresentation> EventsOf(AtomicWrite atom) =>
+        (IImmutableList<IPersistentRepresentation>)atom.Payload;
+
+    private void Add(AtomicWrite atom, Func<IPersistentRepresentation, EventData> encode)
+    {
+        try
+        {
+            var write = new EntityWrite(Entity!, _writer, LastNumber, [.. EventsOf(atom).Select(encode)]);
+            var size = write.Size;
+            var problem = atom.PersistenceId != Entity ? $"the same request has events of '{Entity}'"
+                : size > _maxSize ? $"it has {size} bytes, and a command has room for {_maxSize} (raft.intake.max-command-bytes)"
+                : EntityLimits.ProblemOf(write);
+            if (problem is not null)
+            {
+                throw new RaftPersistenceException($"A write of '{atom.PersistenceId}' can never be stored: {problem}.");
+            }
+
+            _atoms.Add((write.Events, size - _headSize, null));
+            Bytes += size;
+        }
+        catch (Exception rejection)
+        {
+            _atoms.Add(([], 0, rejection));
+        }
+
+        LastNumber = Math.Max(LastNumber, atom.HighestSequenceNr);
+    }
+}

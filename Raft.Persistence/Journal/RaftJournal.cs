@@ -1,0 +1,146 @@
+using Akka.Actor;
+using Akka.Configuration;
+using Akka.Event;
+using Akka.Persistence;
+using Akka.Persistence.Journal;
+using Raft.Persistence.Client;
+using Raft.Persistence.Messages;
+
+namespace Raft.Persistence.Journal;
+
+/// <summary>
+/// Akka.Persistence's journal. It is no <see cref="AsyncWriteJournal"/>: that one's breaker fails all entities after the failures
+/// of a few, and its answers wait for those of all other entities. It has no state, so its tasks may run on any thread.
+/// </summary>
+internal sealed class RaftJournal : WriteJournalBase
+{
+    private readonly EntityClient _client = RaftPersistence.Get(Context.System).Entities;
+    private readonly IActorRef _self = Context.Self;
+    private readonly IActorRef _writes;
+    private readonly Payloads _payloads;
+    private readonly Func<IPersistentRepresentation, EventData> _encode;
+    private readonly EventStream? _published;
+
+    public RaftJournal(Config config)
+    {
+        var system = Context.System;
+        _payloads = new Payloads(system, config);
+        _encode = written => _payloads.Write(AdaptToJournal(written), system.Scheduler.Now.UtcTicks);
+        _writes = Context.ActorOf(
+            Props.Create<WriteActor>(_client).WithDeploy(Deploy.Local).WithDispatcher(Context.Props.Dispatcher), "writes");
+        _published = system.Settings.Config.GetBoolean("akka.persistence.publish-plugin-commands") ? system.EventStream : null;
+    }
+
+    protected override bool Receive(object message)
+    {
+        switch (message)
+        {
+            case WriteMessages write:
+                _writes.Tell(new OpenWrite(write, _encode, _client.Settings.MaxWriteBytes, _client.Now));
+                return true;
+            case ReplayMessages replay:
+                _ = RecoverAsync(replay);
+                return true;
+            case DeleteMessagesTo delete:
+                _ = DeleteAsync(delete);
+                return true;
+            case CheckJournalHealth check:
+                _client.CheckAsync(check.CancellationToken)
+                    .PipeTo(Sender, Self, static health => new JournalHealthCheckResponse(health));
+                return true;
+            default:
+                return false;
+        }
+    }
+
+    private Task AwaitWritesAsync(string entity)
+    {
+        if (EntityLimits.ProblemOfEntity(entity) is { } problem)
+        {
+            throw new RaftPersistenceException($"The group cannot hold this entity: {problem}.");
+        }
+
+        var answered = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        _writes.Tell(new AwaitWrites(entity, answered), _self);
+        return answered.Task;
+    }
+
+    private async Task RecoverAsync(ReplayMessages replay)
+    {
+        var (actor, began) = (replay.PersistentActor, _client.Now);
+        try
+        {
+            // A write of the incarnation before might land after the read, and the group would refuse the new one's first.
+            await AwaitWritesAsync(replay.PersistenceId).ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+            var highest = await ReplayAsync(replay).ConfigureAwait(false);
+            _writes.Tell(new Recovered(actor, replay.PersistenceId, replay.FromSequenceNr - 1, highest), _self);
+            _client.Metrics.Recovered(_client.Now - began);
+            actor.Tell(new RecoverySuccess(highest), _self);
+            _published?.Publish(replay);
+        }
+        catch (Exception failure)
+        {
+            _client.Metrics.Failed("recovery");
+            actor.Tell(new ReplayMessagesFailure(failure), _self);
+        }
+    }
+
+    /// <summary>Returns the highest number of the first page. The group refuses the actor if another has written since.</summary>
+    private async Task<long> ReplayAsync(ReplayMessages replay)
+    {
+        var read = new ReadHistory(
+            replay.PersistenceId, replay.FromSequenceNr, replay.ToSequenceNr, replay.Max, _client.Settings.PageBytes);
+        var page = await _client.ReadAsync<HistoryPage>(read).ConfigureAwait(false);
+        var highest = page.Highest;
+        while (true)
+        {
+            foreach (var adapted in page.Events.SelectMany(stored => AdaptFromJournal(_payloads.Read(stored))))
+            {
+                replay.PersistentActor.Tell(new ReplayedMessage(adapted), ActorRefs.NoSender);
+            }
+
+            if (!page.HasMore)
+            {
+                return highest;
+            }
+
+            read = read with
+            {
+                From = page.Events[^1].Data.Number + 1,
+                To = Math.Min(read.To, highest),
+                MaxCount = read.MaxCount - page.Events.Length,
+            };
+            page = await _client.ReadAsync<HistoryPage>(read).ConfigureAwait(false);
+            if (page.DeletedTo >= read.From)
+            {
+                throw new RaftPersistenceException(
+                    $"The events of '{read.Entity}' up to {page.DeletedTo} were deleted during its recovery. Start it again.");
+            }
+        }
+    }
+
+    private async Task DeleteAsync(DeleteMessagesTo delete)
+    {
+        var (entity, deadline) = (delete.PersistenceId, _client.Now + _client.Settings.WriteTimeout);
+        try
+        {
+            await AwaitWritesAsync(entity).ConfigureAwait(false);
+
+            // A late copy with a number above the highest would delete events that do not exist yet.
+            var state = await _client.ReadAsync<EntityState>(new ReadEntity(entity), deadline).ConfigureAwait(false);
+            var to = Math.Min(delete.ToSequenceNr, state.Highest);
+            if (to > state.DeletedTo)
+            {
+                await _client.ApplyAsync<EntityState>(new DeleteEvents(entity, to), deadline).ConfigureAwait(false);
+            }
+
+            delete.PersistentActor.Tell(new DeleteMessagesSuccess(delete.ToSequenceNr), _self);
+            _published?.Publish(delete);
+        }
+        catch (RaftPersistenceException failure)
+        {
+            _client.Metrics.Failed("deletion");
+            delete.PersistentActor.Tell(new DeleteMessagesFailure(failure, delete.ToSequenceNr), _self);
+        }
+    }
+}

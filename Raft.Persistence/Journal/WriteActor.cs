@@ -1,0 +1,253 @@
+using Akka.Actor;
+using Raft.Actors.Dispatch;
+using Raft.Actors.Protocol;
+using Raft.Persistence.Client;
+using Raft.Persistence.Messages;
+
+namespace Raft.Persistence.Journal;
+
+/// <summary>Completes its task when the writes of an entity that came before it are answered.</summary>
+internal sealed record AwaitWrites(string Entity, TaskCompletionSource Answered) : INoSerializationVerificationNeeded;
+
+/// <summary>An actor has recovered: from a snapshot with the number <c>Counted</c>, or from none (0).</summary>
+internal sealed record Recovered(IActorRef Actor, string Entity, long Counted, long Highest) : INoSerializationVerificationNeeded;
+
+/// <summary>
+/// Sends writes to the group, one at a time for each entity, and answers them. A free lane takes all that wait into one command.
+/// So a single write goes at once, and many share a commit. It runs no code of the application, because an answer brings it onto
+/// a thread of the server.
+/// </summary>
+internal sealed class WriteActor(EntityClient client) : UntypedActor
+{
+    private readonly EntitySettings _settings = client.Settings;
+    private readonly Incarnations _incarnations = new();
+    private readonly ActorPath _name = AnswerRef.NameClient(Context.Self, "entities");
+
+    // The entities with a write under way, and what waits behind it; null: nothing.
+    private readonly Dictionary<string, Queue<object>?> _lines = [];
+    private readonly Dictionary<IActorRef, OpenWrite> _latest = new(ReferenceEqualityComparer.Instance);
+    private readonly Queue<OpenWrite> _ready = new();
+    private int _freeLanes = client.Settings.Lanes;
+    private long _bytes;
+    private bool _isFlushDue;
+
+    protected override void OnReceive(object message)
+    {
+        switch (message)
+        {
+            case OpenWrite write:
+                OnWrite(write);
+                break;
+            case Flush:
+                OnFlush();
+                break;
+            case Answered { Question: List<OpenWrite> writes } answered:
+                _freeLanes++;
+                OnAnswered(writes, answered.Answer);
+                break;
+            case AwaitWrites wait:
+                Join(wait.Entity, wait);
+                break;
+            case Recovered recovered:
+                _incarnations.Note(recovered.Actor, recovered.Entity, recovered.Counted, recovered.Highest);
+                break;
+            default:
+                Unhandled(message);
+                break;
+        }
+
+        if (!_isFlushDue && _freeLanes > 0 && _ready.Count > 0)
+        {
+            // It comes behind the writes in the mailbox, so they share the command.
+            _isFlushDue = true;
+            Self.Tell(Flush.Instance);
+        }
+    }
+
+    private void OnWrite(OpenWrite write)
+    {
+        // Deferred handlers must not overtake their actor's events.
+        write.Entity ??= _latest.GetValueOrDefault(write.Actor)?.Entity ?? string.Empty;
+        _latest[write.Actor] = write;
+        _bytes += write.Bytes;
+        Join(write.Entity, write);
+    }
+
+    private void Join(string entity, object work)
+    {
+        if (_lines.ContainsKey(entity))
+        {
+            (_lines[entity] ??= new Queue<object>()).Enqueue(work);
+        }
+        else if (Begin(work))
+        {
+            _lines.Add(entity, null);
+        }
+    }
+
+    /// <summary>False: it has ended at once.</summary>
+    private bool Begin(object work)
+    {
+        if (work is not OpenWrite write)
+        {
+            ((AwaitWrites)work).Answered.SetResult();
+            return false;
+        }
+
+        write.After = _incarnations.AfterOf(write);
+        var failure = _incarnations.EarlierFailureOf(write) ?? (write.Bytes > 0 && _bytes > _settings.MaxWaitingBytes
+            ? FailureOf(write, $"{_bytes} bytes wait for it ({EntitySettings.Path}.max-waiting-bytes)")
+            : null);
+        if (failure is null && write.NextPiece())
+        {
+            _ready.Enqueue(write);
+            return true;
+        }
+
+        Answer(write, failure);
+        return false;
+    }
+
+    private void OnFlush()
+    {
+        _isFlushDue = false;
+        while (_freeLanes > 0 && TakeReady() is { Count: > 0 } writes)
+        {
+            // Younger writes go again afterwards. The floor keeps a thousand deadlines from making a thousand commands.
+            var left = writes.Min(static write => write.Arrival) + _settings.WriteTimeout - client.Now;
+            _freeLanes--;
+            client.Metrics.SentCommand();
+            client.Send(
+                new AppendEvents([.. writes.Select(static write => write.Piece)]),
+                left > _settings.ResendAfter ? left : _settings.ResendAfter,
+                new AnswerRef(Self, writes, _name));
+        }
+    }
+
+    private List<OpenWrite> TakeReady()
+    {
+        var (writes, room, now) = (new List<OpenWrite>(), _settings.MaxWriteBytes, client.Now);
+        while (_ready.TryPeek(out var write) && write.PieceSize <= room)
+        {
+            _ready.Dequeue();
+            if (now - write.Arrival >= _settings.WriteTimeout)
+            {
+                End(write, FailureOf(write, $"earlier writes took all of {EntitySettings.Path}.write-timeout"));
+                continue;
+            }
+
+            writes.Add(write);
+            room -= write.PieceSize;
+        }
+
+        return writes;
+    }
+
+    private void OnAnswered(List<OpenWrite> writes, object answer)
+    {
+        if (answer is RaftFailure failure)
+        {
+            writes.ForEach(write => OnFailure(write, failure));
+            return;
+        }
+
+        EventsAppended appended;
+        try
+        {
+            appended = EntityClient.AnswerOf<EventsAppended>((answer as Applied)?.Result);
+        }
+        catch (RaftPersistenceException unusable)
+        {
+            writes.ForEach(write => End(write, unusable));
+            return;
+        }
+
+        for (var place = 0; place < writes.Count; place++)
+        {
+            OnResult(writes[place], appended.Results[place]);
+        }
+    }
+
+    private void OnFailure(OpenWrite write, RaftFailure failure)
+    {
+        write.Outcome = failure.Outcome == Outcome.NotDone ? write.Outcome : Outcome.Unknown;
+        if (failure is DeadlinePassed && client.Now - write.Arrival < _settings.WriteTimeout)
+        {
+            _ready.Enqueue(write);
+        }
+        else
+        {
+            End(write, FailureOf(write, failure.Message));
+        }
+    }
+
+    private void OnResult(OpenWrite write, WriteResult result)
+    {
+        switch (result.Fate)
+        {
+            case WriteFate.Stored when write.NextPiece():
+                _ready.Enqueue(write);
+                break;
+            case WriteFate.Stored:
+                End(write, null);
+                break;
+            case WriteFate.Invalid:
+                End(write, FailureOf(write, "its servers take the write for malformed; they may run another version"));
+                break;
+            default:
+                // A failure, and never a rejection: the actor would go on with a state that is no longer the entity's.
+                var conflict = $"Another incarnation of '{write.Entity}' has written: the group has its events up to "
+                    + $"{result.Highest}, and this actor knows them up to {write.After}. Start the actor again.";
+                var isFinal = result.Fate == WriteFate.Refused && result.Highest > write.After;
+                var outcome = isFinal ? Outcome.NotDone : Outcome.Unknown;
+                End(write, new RaftPersistenceException(conflict, outcome) { IsConflict = true });
+                break;
+        }
+    }
+
+    private void End(OpenWrite write, RaftPersistenceException? failure)
+    {
+        Answer(write, failure);
+        var line = _lines[write.Entity!];
+        while (line is not null && line.TryDequeue(out var next))
+        {
+            if (Begin(next))
+            {
+                return;
+            }
+        }
+
+        _lines.Remove(write.Entity!);
+    }
+
+    private void Answer(OpenWrite write, RaftPersistenceException? failure)
+    {
+        _bytes -= write.Bytes;
+        if (_latest.GetValueOrDefault(write.Actor) == write)
+        {
+            _latest.Remove(write.Actor);
+        }
+
+        if (failure is not null)
+        {
+            _incarnations.NoteFailure(write, failure);
+        }
+        else if (write.FirstNumber > 0)
+        {
+            _incarnations.Note(write.Actor, write.Entity!, write.LastNumber, write.After);
+        }
+
+        client.Metrics.Wrote(client.Now - write.Arrival);
+        write.Answer(failure, Context.Parent, client.Metrics);
+    }
+
+    private RaftPersistenceException FailureOf(OpenWrite write, string reason) => new(
+        $"Group '{_settings.Group}' {(write.Outcome == Outcome.NotDone ? "has not" : "may or may not have")} stored the events "
+        + $"of '{write.Entity}' after {write.After}: {reason}.",
+        write.Outcome);
+
+    private sealed record Flush : INoSerializationVerificationNeeded
+    {
+        public static readonly Flush Instance = new();
+    }
+}

@@ -1,0 +1,182 @@
+using Akka.Actor;
+using Akka.Configuration;
+using Akka.Persistence;
+using Raft.Persistence.Client;
+using Raft.Persistence.Messages;
+
+namespace Raft.Persistence.SnapshotStore;
+
+/// <summary>
+/// Akka.Persistence's snapshot store. It does each entity's requests in their order. It does not derive from Akka's base class:
+/// that one has a breaker for all entities, and after a failed save it deletes the snapshot with the same number.
+/// </summary>
+internal sealed class RaftSnapshotStore : UntypedActor
+{
+    private readonly EntityClient _client = RaftPersistence.Get(Context.System).Entities;
+    private readonly bool _publishes = Context.System.Settings.Config.GetBoolean("akka.persistence.publish-plugin-commands");
+    private readonly SnapshotClient _snapshots;
+    private readonly Payloads _payloads;
+
+    // The first of each line is under way.
+    private readonly Dictionary<string, Queue<Work>> _lines = [];
+    private long _bytes;
+
+    public RaftSnapshotStore(Config config)
+    {
+        _snapshots = new SnapshotClient(_client);
+        _payloads = new Payloads(Context.System, config);
+    }
+
+    private TimeSpan Deadline => _client.Now + _client.Settings.WriteTimeout;
+
+    protected override void OnReceive(object message)
+    {
+        switch (message)
+        {
+            case LoadSnapshot load when load.Criteria.Equals(SnapshotSelectionCriteria.None):
+                Sender.Tell(new LoadSnapshotResult(null, load.ToSequenceNr));
+                break;
+            case LoadSnapshot load:
+                Join(new Work(load.PersistenceId, Sender, () => LoadAsync(load), static cause => new LoadSnapshotFailed(cause)));
+                break;
+            case SaveSnapshot save:
+                OnSave(save);
+                break;
+            case DeleteSnapshot { Metadata: var one }:
+                var latest = one.Timestamp == DateTime.MinValue ? long.MaxValue : TicksOf(one.Timestamp);
+                OnDelete(
+                    message, one.PersistenceId, new SnapshotRange(one.SequenceNr, one.SequenceNr, 0, latest),
+                    new DeleteSnapshotSuccess(one), cause => new DeleteSnapshotFailure(one, cause));
+                break;
+            case DeleteSnapshots { Criteria: var criteria } delete:
+                OnDelete(
+                    message, delete.PersistenceId, RangeOf(criteria, long.MaxValue),
+                    new DeleteSnapshotsSuccess(criteria), cause => new DeleteSnapshotsFailure(criteria, cause));
+                break;
+            case Ended ended:
+                OnEnded(ended.Work, ended.Answer);
+                break;
+            case CheckSnapshotStoreHealth check:
+                _client.CheckAsync(check.CancellationToken)
+                    .PipeTo(Sender, Self, static health => new SnapshotStoreHealthCheckResponse(health));
+                break;
+            default:
+                Unhandled(message);
+                break;
+        }
+    }
+
+    private static long TicksOf(DateTime time) => (time.Kind == DateTimeKind.Local ? time.ToUniversalTime() : time).Ticks;
+
+    private static SnapshotRange RangeOf(SnapshotSelectionCriteria criteria, long to) => new(
+        criteria.MinSequenceNr,
+        Math.Min(criteria.MaxSequenceNr, to),
+        TicksOf(criteria.MinTimestamp ?? DateTime.MinValue),
+        TicksOf(criteria.MaxTimeStamp));
+
+    private void OnSave(SaveSnapshot save)
+    {
+        var (entity, number, deadline) = (save.Metadata.PersistenceId, save.Metadata.SequenceNr, Deadline);
+        var time = save.Metadata.Timestamp == default ? Context.System.Scheduler.Now.UtcDateTime : save.Metadata.Timestamp;
+        try
+        {
+            // At once, and not in its turn: many actors hand over a state that they go on changing.
+            var (serializer, manifest, bytes) = _payloads.Write(save.Snapshot);
+            if (_bytes + bytes.Length > _client.Settings.MaxWaitingBytes)
+            {
+                throw new RaftPersistenceException(
+                    $"The snapshot of '{entity}' has {bytes.Length} bytes, and {_bytes} wait already; "
+                    + $"{EntitySettings.Path}.max-waiting-bytes allows {_client.Settings.MaxWaitingBytes}.");
+            }
+
+            Join(new Work(entity, Sender, SaveAsync, Failure) { Bytes = bytes.Length });
+
+            async Task<object> SaveAsync()
+            {
+                var header = new SnapshotHeader(number, TicksOf(time), serializer, manifest, 1);
+                await _snapshots.SaveAsync(entity, header, bytes, deadline).ConfigureAwait(false);
+                return new SaveSnapshotSuccess(new SnapshotMetadata(entity, number, time));
+            }
+        }
+        catch (Exception failure)
+        {
+            Join(new Work(entity, Sender, () => Task.FromException<object>(failure), Failure));
+        }
+
+        object Failure(Exception cause) => new SaveSnapshotFailure(new SnapshotMetadata(entity, number, time), cause);
+    }
+
+    private void OnDelete(object request, string entity, SnapshotRange range, object success, Func<Exception, object> failure)
+    {
+        var (deadline, published) = (Deadline, _publishes ? Context.System.EventStream : null);
+        Join(new Work(entity, Sender, DeleteAsync, failure));
+
+        async Task<object> DeleteAsync()
+        {
+            await _snapshots.DeleteAsync(entity, range, deadline).ConfigureAwait(false);
+            published?.Publish(request);
+            return success;
+        }
+    }
+
+    private async Task<object> LoadAsync(LoadSnapshot load)
+    {
+        var range = RangeOf(load.Criteria, load.ToSequenceNr);
+        if (await _snapshots.LoadAsync(load.PersistenceId, range).ConfigureAwait(false) is not var (header, bytes))
+        {
+            return new LoadSnapshotResult(null, load.ToSequenceNr);
+        }
+
+        var metadata = new SnapshotMetadata(load.PersistenceId, header.Number, new DateTime(header.Timestamp, DateTimeKind.Utc));
+        return new LoadSnapshotResult(
+            new SelectedSnapshot(metadata, _payloads.Read(header.Serializer, header.Manifest, bytes)), load.ToSequenceNr);
+    }
+
+    private void Join(Work work)
+    {
+        _bytes += work.Bytes;
+        if (!_lines.TryGetValue(work.Entity, out var line))
+        {
+            _lines[work.Entity] = line = new Queue<Work>(1);
+            _ = RunAsync(work, Self);
+        }
+
+        line.Enqueue(work);
+    }
+
+    private void OnEnded(Work work, object answer)
+    {
+        _bytes -= work.Bytes;
+        work.Asker.Tell(answer);
+        var line = _lines[work.Entity];
+        line.Dequeue();
+        if (line.TryPeek(out var next))
+        {
+            _ = RunAsync(next, Self);
+        }
+        else
+        {
+            _lines.Remove(work.Entity);
+        }
+    }
+
+    private async Task RunAsync(Work work, IActorRef self)
+    {
+        try
+        {
+            self.Tell(new Ended(work, await work.Run().ConfigureAwait(false)), self);
+        }
+        catch (Exception failure)
+        {
+            _client.Metrics.Failed("snapshot");
+            self.Tell(new Ended(work, work.Failure(failure)), self);
+        }
+    }
+
+    private sealed record Work(string Entity, IActorRef Asker, Func<Task<object>> Run, Func<Exception, object> Failure)
+    {
+        public int Bytes { get; init; }
+    }
+
+    private sealed record Ended(Work Work, object Answer) : INoSerializationVerificationNeeded;
+}
