@@ -279,6 +279,14 @@ internal sealed record Mutation(string Name, string File, string Right, string W
         OnDisk("on disk: a state with a skipped entry stays", "Durable/Bookmark.cs", "skip.At > LastSkip &&", "false &&"),
         OnDisk("on disk: a difference mends a state with a skipped entry", "Applying/StateMachineActor.Transfer.cs",
             " && wanted.Lineage == Bookmark.Lineage", string.Empty),
+        OfEntities("entities: an append does not look at the writer", "Rules/EventRules.cs",
+            " && row.Writer == write.Writer", string.Empty),
+        OfEntities("entities: a write is stored behind events that it does not know", "Rules/EventRules.cs",
+            "highest != write.After", "highest < write.After"),
+        OfEntities("entities: an offset is passed by a later event", "Rules/QueryRules.cs",
+            "Math.Max(read.After, end)", "Math.Max(read.After, end + 1)"),
+        OfEntities("entities: a transfer that breaks off leaves its rows", "Transfer/IncomingState.cs",
+            "store.Rollback();", string.Empty),
         OfLocks("locks: time to live counted from the answer's arrival", "Client/OwnerLife.cs",
             "Interlocked.Exchange(ref _confirmedFrom, sent);", "Interlocked.Exchange(ref _confirmedFrom, _time.GetTimestamp());"),
         OfLocks("locks: owners expire by the leaders' wall clocks", "Coordinator.cs",
@@ -309,6 +317,9 @@ internal sealed record Mutation(string Name, string File, string Right, string W
 
     private static Mutation OnDisk(string name, string file, string right, string wrong) =>
         new(name, file, right, wrong) { IsDurable = true };
+
+    private static Mutation OfEntities(string name, string file, string right, string wrong) =>
+        OnDisk(name, file, right, wrong) with { Project = "Raft.Persistence" };
 
     private static Mutation OfLocks(string name, string file, string right, string wrong) =>
         new(name, file, right, wrong) { Project = "Raft.Coordination" };

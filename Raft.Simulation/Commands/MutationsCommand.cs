@@ -162,7 +162,8 @@ internal static partial class MutationsCommand
 
         string[] projects =
         [
-            "Remoting.Sockets", "Raft.Actors", "Raft.Coordination", "Raft.Hyperion", "Raft.TestKit", "Raft.Simulation",
+            "Remoting.Sockets", "Raft.Actors", "Raft.Coordination", "Raft.Hosting", "Raft.Hyperion", "Raft.Persistence",
+            "Raft.TestKit", "Raft.Simulation",
         ];
         foreach (var project in projects)
         {

@@ -1,6 +1,7 @@
 using Raft.Actors.Node;
 using Raft.Actors.Serialization;
 using Raft.Actors.StateMachine;
+using Raft.Simulation.Entities;
 using Raft.Simulation.Invariants;
 using Raft.Simulation.Registers;
 using Raft.TestKit.Journal;
@@ -322,6 +323,7 @@ internal sealed class CheckedGroup
             SupportedVersion = version,
             TakesPoison = () => server.TakesPoison,
             Locks = _swarm.Load.LockClients > 0 ? new LockTable(Rules.Locks.CheckApplied) : null,
+            Entities = _swarm.IsDurable ? new EntityTable(new MemoryEventStore(), Rules.Entities.CheckApplied) : null,
         };
         server.StateMachine = machine;
         return machine;

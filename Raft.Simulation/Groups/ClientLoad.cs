@@ -38,6 +38,9 @@ internal sealed record ClientLoad
     /// <summary>Whether somebody restores snapshots by hand beside them.</summary>
     public bool Restores { get; init; }
 
+    /// <summary>How many processes have entities, which need a state on disk.</summary>
+    public int EntityClients { get; init; }
+
     /// <summary>How many processes want locks.</summary>
     public int LockClients { get; init; }
 

@@ -75,7 +75,12 @@ internal sealed record Swarm
         return swarm with
         {
             IsDurable = true,
-            Load = swarm.Load with { Restores = false, LockClients = random.Chance(0.2) ? swarm.Load.LockClients : 0 },
+            Load = swarm.Load with
+            {
+                Restores = false,
+                LockClients = random.Chance(0.2) ? swarm.Load.LockClients : 0,
+                EntityClients = SeededRandom.Stream(seed, "entities").Pick(1, 2, 3),
+            },
             Settings = swarm.Settings with
             {
                 Snapshots = swarm.Settings.Snapshots with { Plugin = SnapshotPlugin },

@@ -26,6 +26,9 @@ internal sealed partial class RaftRules(SimulatedWorld world, List<SimulatedServ
     /// <summary>The rules for the locks of clients.</summary>
     public LockRules Locks => field ??= new LockRules(Report);
 
+    /// <summary>The rules for the entities of clients.</summary>
+    public EntityRules Entities => field ??= new EntityRules(Report);
+
     /// <summary>How many leaders there were.</summary>
     public int Elections => _leaders.Count;
 

@@ -1,10 +1,12 @@
 using Raft.Actors.StateMachine;
+using Raft.Persistence;
+using Raft.Simulation.Entities;
 using Raft.TestKit.Journal;
 
 namespace Raft.Simulation.Registers;
 
 /// <summary>
-/// The registers as a state on disk. It also holds the library to what <see cref="IDurableStateMachine"/> promises.
+/// Registers and entities as a state on disk. It holds the library to what <see cref="IDurableStateMachine"/> promises.
 /// </summary>
 /// <param name="machine">The open transaction.</param>
 /// <param name="disk">The commits.</param>
@@ -23,12 +25,16 @@ internal sealed class DurableRegisters(RegisterMachine machine, SimulatedState d
 
     public int SupportedVersion => machine.SupportedVersion;
 
+    private EntityLog Entities => machine.Entities!.Log;
+
     public ReadOnlyMemory<byte> Open(string directory)
     {
         var commit = disk.Open();
         if (commit is not null)
         {
-            Load((byte[][])commit.Content);
+            (var blocks, machine.Entities!.Store.Committed) = ((byte[][], MemoryRows))commit.Content;
+            Entities.Open(directory);
+            Load(blocks);
         }
 
         (_isOpen, _committed) = (true, Blocks());
@@ -47,13 +53,18 @@ internal sealed class DurableRegisters(RegisterMachine machine, SimulatedState d
     public object? Query(object query)
     {
         RequireSound("a query");
-        return machine.Query(query);
+        return EntityTable.TryUnwrap((ReadOnlyMemory<byte>)query, out var inner) ? Entities.Query(inner) : machine.Query(query);
     }
 
     /// <summary>Each second register is read from the last commit, as another connection would.</summary>
     public Func<object?>? BeginQuery(object query)
     {
         RequireSound("a query");
+        if (EntityTable.TryUnwrap((ReadOnlyMemory<byte>)query, out var inner))
+        {
+            return Entities.BeginQuery(inner);
+        }
+
         if ((ReadOnlyMemory<byte>)query is not { Length: sizeof(int) } asked || BitConverter.ToInt32(asked.Span) % 2 == 1)
         {
             return null;
@@ -72,7 +83,8 @@ internal sealed class DurableRegisters(RegisterMachine machine, SimulatedState d
         RequireSound("a commit");
         FailSometimes();
         (_committed, _isChanged) = (_isChanged ? Blocks() : _committed, false);
-        disk.Commit(new StateCommit(bookmark, _committed));
+        Entities.Commit(bookmark);
+        disk.Commit(new StateCommit(bookmark, (_committed, machine.Entities!.Store.Committed)));
     }
 
     public void Sync()
@@ -82,15 +94,18 @@ internal sealed class DurableRegisters(RegisterMachine machine, SimulatedState d
         disk.Sync();
     }
 
-    public ReadOnlyMemory<byte> Mark() => _committed.Where(IsRegister).SelectMany(static block => block).ToArray();
+    public ReadOnlyMemory<byte> Mark() =>
+        (byte[])[.. Entities.Mark().Span, .. _committed.Where(IsRegister).SelectMany(static block => block)];
 
-    public IStateMachineSnapshot TakeSnapshot() => TakeView(_committed);
+    public IStateMachineSnapshot TakeSnapshot() => TakeView(_committed, Entities.TakeSnapshot());
 
     /// <summary>An empty block begins a difference. The registers that the follower has right are left out.</summary>
     public IStateMachineSnapshot TakeChanges(ReadOnlyMemory<byte> mark)
     {
-        var known = mark.ToArray().Chunk(RegisterBytes).ToArray();
-        return TakeView([[], .. _committed.Where(block => !known.Any(block.SequenceEqual))]);
+        var ofEntities = Entities.Mark().Length;
+        var known = mark[ofEntities..].ToArray().Chunk(RegisterBytes).ToArray();
+        return TakeView(
+            [[], .. _committed.Where(block => !known.Any(block.SequenceEqual))], Entities.TakeChanges(mark[..ofEntities]));
     }
 
     public IStateMachineRestore BeginRestore()
@@ -109,11 +124,11 @@ internal sealed class DurableRegisters(RegisterMachine machine, SimulatedState d
 
     private static bool IsRegister(byte[] block) => block.Length == RegisterBytes && KeyOf(block) >= 0;
 
-    private View TakeView(byte[][] blocks)
+    private View TakeView(byte[][] blocks, IStateMachineSnapshot entities)
     {
         RequireSound("a view");
         Require(!_isChanged, "a view is taken before the commit");
-        return new View(this, blocks);
+        return new View(this, blocks, entities);
     }
 
     private byte[][] Blocks()
@@ -157,37 +172,55 @@ internal sealed class DurableRegisters(RegisterMachine machine, SimulatedState d
         }
     }
 
-    private sealed class View(DurableRegisters owner, byte[][] blocks) : IStateMachineSnapshot
+    private sealed class View(DurableRegisters owner, byte[][] blocks, IStateMachineSnapshot entities) : IStateMachineSnapshot
     {
         public IEnumerable<ReadOnlyMemory<byte>> Blocks()
         {
-            foreach (var block in blocks)
+            // The entities come first, so that a transfer that breaks off has something to take back.
+            foreach (var block in entities.Blocks().Select(EntityTable.Wrap).Concat(blocks))
             {
                 owner.FailSometimes();
                 yield return block;
             }
         }
 
-        public void Dispose() => owner.Require(owner._isOpen, "a view outlives its state machine");
+        public void Dispose()
+        {
+            owner.Require(owner._isOpen, "a view outlives its state machine");
+            entities.Dispose();
+        }
     }
 
     private sealed class Restore(DurableRegisters owner) : IStateMachineRestore
     {
         private readonly List<byte[]> _blocks = [];
+        private readonly IStateMachineRestore _entities = owner.Entities.BeginRestore();
 
         public void Add(ReadOnlyMemory<byte> block)
         {
             owner.FailSometimes();
-            _blocks.Add(block.ToArray());
+            if (EntityTable.TryUnwrap(block, out var inner))
+            {
+                _entities.Add(inner);
+            }
+            else
+            {
+                _blocks.Add(block.ToArray());
+            }
         }
 
         public void Complete()
         {
+            _entities.Complete();
             var kept = owner._committed.Where(IsRegister).ExceptBy(_blocks.Where(IsRegister).Select(KeyOf), KeyOf);
             owner.Load(_blocks[0].Length == 0 ? [.. _blocks.Skip(1), .. kept] : _blocks);
             (owner._isChanged, owner._isRestoring) = (true, false);
         }
 
-        public void Dispose() => owner._isRestoring = false;
+        public void Dispose()
+        {
+            _entities.Dispose();
+            owner._isRestoring = false;
+        }
     }
 }

@@ -28,6 +28,9 @@ internal enum OperationKind : byte
 
     /// <summary>Is for the locks beside the registers.</summary>
     Coordinate,
+
+    /// <summary>Is for the entities beside the registers.</summary>
+    Persist,
 }
 
 /// <summary>A command as it stands in the log.</summary>
@@ -114,9 +117,9 @@ internal sealed class RegisterMachine(
         }
 
         observe(in command);
-        if (asked.Kind == OperationKind.Coordinate)
+        if (asked.Kind is OperationKind.Coordinate or OperationKind.Persist)
         {
-            var answer = Locks!.Apply(in command);
+            var answer = asked.Kind == OperationKind.Persist ? Entities!.Apply(in command) : Locks!.Apply(in command);
             Applied(command.Index);
             return answer;
         }
@@ -133,6 +136,9 @@ internal sealed class RegisterMachine(
 
     /// <summary>The locks beside the registers; null where clients want none.</summary>
     public LockTable? Locks { get; init; }
+
+    /// <summary>The entities beside the registers of a state on disk. They are not in its snapshots.</summary>
+    public EntityTable? Entities { get; init; }
 
     /// <summary>Whether its software was mended, so that it can apply what other machines throw at.</summary>
     public Func<bool> TakesPoison { get; init; } = static () => false;
@@ -172,7 +178,7 @@ internal sealed class RegisterMachine(
         applied(_lastIndex, _restored, DigestOf(_registers, Locks));
     }
 
-    private static ulong DigestOf(SortedDictionary<int, long> registers, LockTable? locks)
+    private ulong DigestOf(SortedDictionary<int, long> registers, LockTable? locks)
     {
         var digest = Digest.Start;
         foreach (var (key, value) in registers)
@@ -180,7 +186,7 @@ internal sealed class RegisterMachine(
             digest = Digest.Mix(Digest.Mix(digest, (ulong)key), (ulong)value);
         }
 
-        return digest ^ (locks?.Digest ?? 0);
+        return digest ^ (locks?.Digest ?? 0) ^ (Entities?.Digest ?? 0);
     }
 
     /// <summary>A block for the last command and the last restore, then one for each register, then those of the

@@ -59,6 +59,7 @@ internal sealed record SimulationOptions
                 Clients = Math.Min(Clients ?? int.MaxValue, swarm.Load.Clients),
                 SessionClients = Math.Min(Clients ?? int.MaxValue, swarm.Load.SessionClients),
                 LockClients = Math.Min(Clients ?? int.MaxValue, swarm.Load.LockClients),
+                EntityClients = Math.Min(Clients ?? int.MaxValue, swarm.Load.EntityClients),
                 Keys = Math.Min(Keys ?? int.MaxValue, swarm.Load.Keys),
             },
         };
@@ -131,6 +132,8 @@ internal static class Simulation
                 : Array.Empty<ISimulatedClient>(),
             .. Enumerable.Range(301, swarm.Load.LockClients).Select(number =>
                 new LockClient(world, group, swarm, history, number)),
+            .. Enumerable.Range(1, swarm.Load.EntityClients).Select(number =>
+                new EntityClient(world, group, swarm.Load, history, number)),
         ];
 
         var leases = swarm.HasLeaseReader ? new LeaseReader(world, group, history) : null;

@@ -1,0 +1,164 @@
+using Raft.Persistence.Messages;
+using Raft.Simulation.Groups;
+using Raft.Simulation.Invariants;
+using Raft.TestKit.World;
+
+namespace Raft.Simulation.Clients;
+
+/// <summary>
+/// A process with one incarnation of an entity at a time, and with a projection. There are few entities, so incarnations of
+/// several processes meet. They delete often: some worlds transfer a state in pieces of 100 bytes.
+/// </summary>
+internal sealed class EntityClient : ISimulatedClient
+{
+    private readonly SimulatedWorld _world;
+    private readonly EntityRules _rules;
+    private readonly EntityCaller _caller;
+    private readonly SeededRandom _random;
+    private readonly TimeSpan _thinkTime;
+    private readonly string? _tag;
+    private readonly int _number;
+    private string _entity = string.Empty;
+    private int _incarnation;
+    private int _changes;
+    private long _highest;
+    private long _offset;
+    private bool _isFinishing;
+
+    public EntityClient(SimulatedWorld world, CheckedGroup group, ClientLoad load, History history, int number)
+    {
+        var name = $"entities-{number}";
+        (_world, _rules, _number, _random) = (world, group.Rules.Entities, number, SeededRandom.Stream(world.Seed, name));
+        _caller = new EntityCaller(world, new Caller(world, group, history, name, _random), history, load, _random);
+        (_thinkTime, _tag) = (TimeSpan.FromMilliseconds(_random.Pick(150, 600)), _random.Pick(null, "t"));
+        Later(Incarnate);
+    }
+
+    public bool IsFinished { get; private set; }
+
+    public string Waits => $"entity {_entity} of process {_number} has not recovered once more";
+
+    public void Finish() => _isFinishing = true;
+
+    private void Later(Action act) => _world.Schedule(_random.Around(_thinkTime) + TimeSpan.FromTicks(1), null, act);
+
+    private void Incarnate()
+    {
+        (_entity, _incarnation) = (_random.Pick("a", "a", "b"), _incarnation + 1);
+        Recover(new ReadHistory(_entity, 1, long.MaxValue, long.MaxValue, _isFinishing ? 65536 : _random.Pick(200, 65536)));
+    }
+
+    private void Recover(ReadHistory read)
+    {
+        var (told, isLast) = (_rules.ToldOf(_entity), _isFinishing);
+        _caller.Read(read, ReadConsistency.Follower, answer =>
+        {
+            var page = (HistoryPage)answer;
+            _rules.CheckRecovered(read, told, page);
+            _highest = Math.Min(read.To, page.Highest);
+            if (page is { HasMore: true, Events: [.., var last] })
+            {
+                Recover(read with { From = last.Data.Number + 1, To = _highest });
+            }
+            else if (isLast)
+            {
+                IsFinished = true;
+            }
+            else
+            {
+                Later(Act);
+            }
+        });
+    }
+
+    private void Act()
+    {
+        var act = _isFinishing ? Incarnate
+            : _highest - _rules.ToldOf(_entity).DeletedTo > 12 ? Delete
+            : _random.Pick<Action>(Write, Write, Write, Write, Write, Project, Project, DieWhileWriting, ChangeSnapshots);
+        act();
+    }
+
+    /// <summary>Some numbers are left out, as those of rejected events are.</summary>
+    private AppendEvents NextWrite()
+    {
+        var number = _highest;
+        var events = Enumerable.Range(0, _random.Pick(1, 1, 3)).Select(_ => new EventData(
+            number += _random.Pick(1, 1, 1, 2), 0, 0, string.Empty, string.Empty, SomeBytes(), _random.Chance(0.5) ? ["t"] : []));
+        return new AppendEvents([new EntityWrite(_entity, $"{_number}.{_incarnation}", _highest, [.. events])]);
+    }
+
+    private byte[] SomeBytes() => [(byte)_random.Next(256)];
+
+    private void Write()
+    {
+        var append = NextWrite();
+        _caller.Apply(append, answer =>
+        {
+            if (answer is EventsAppended { Results: [{ Fate: WriteFate.Stored }] })
+            {
+                _highest = append.Writes[0].Events[^1].Number;
+                _rules.Tell(_entity, _highest, 0);
+                Later(Act);
+            }
+            else
+            {
+                Incarnate();
+            }
+        });
+    }
+
+    private void DieWhileWriting()
+    {
+        _caller.SendLate(NextWrite());
+        Incarnate();
+    }
+
+    private void Delete()
+    {
+        var to = _highest - _random.Pick(0, 3, 8);
+        _caller.Apply(new DeleteEvents(_entity, to), _ =>
+        {
+            _rules.Tell(_entity, 0, to);
+            Later(Act);
+        });
+    }
+
+    private void ChangeSnapshots()
+    {
+        var id = new Guid(++_changes, (short)_number, 0, new byte[8]);
+        var header = new SnapshotHeader(_highest % 3, 0, 0, string.Empty, _random.Pick(1, 2));
+        Send(_random.Chance(0.7)
+            ? new SaveSnapshotPart(_entity, id, 0, header, 0, SomeBytes())
+            : new DeleteSnapshotRange(_entity, id, 0, new SnapshotRange(0, header.Number, 0, 0)));
+    }
+
+    private void Send(SnapshotChange change) => _caller.Apply(change, answer =>
+    {
+        switch (change, answer)
+        {
+            case ({ Revision: 0 }, RevisionOutdated outdated) when !_isFinishing:
+                Send(change with { Revision = outdated.Revision });
+                break;
+            case (SaveSnapshotPart { Part: 0, Header.Parts: 2 } save, SnapshotsChanged changed) when !_isFinishing:
+                Send(save with { Revision = changed.Revision, Part = 1, Bytes = SomeBytes() });
+                break;
+            default:
+                Later(Act);
+                break;
+        }
+    });
+
+    /// <summary>Any server may answer, also one that is behind the offset.</summary>
+    private void Project()
+    {
+        var read = new ReadEvents(_tag, _offset, _offset + 50, _random.Pick(200, 65536));
+        _caller.Read(read, ReadConsistency.Stale, answer =>
+        {
+            var page = (EventPage)answer;
+            _rules.CheckProjected(read, page);
+            _offset = page.Reached;
+            Later(Act);
+        });
+    }
+}

@@ -1,0 +1,116 @@
+using Raft.Persistence.Store;
+
+namespace Raft.Simulation.Entities;
+
+/// <summary>A small state of entities that never changes, so that a commit and a view copy nothing.</summary>
+internal sealed record MemoryRows(
+    Totals Totals,
+    ImmutableArray<EntityHead> AllHeads,
+    ImmutableArray<EventRow> AllEvents,
+    ImmutableArray<SnapshotRow> AllSnapshots,
+    ImmutableArray<PartRow> AllParts) : IEventRows
+{
+    public static readonly MemoryRows Empty = new(default, [], [], [], []);
+
+    public long Bytes => 0;
+
+    public bool IsDeleted(EventRow row) => row.Data.Number <= AllHeads[(int)row.Entity - 1].DeletedTo;
+
+    public EntityHead? HeadOf(string name) => AllHeads.FirstOrDefault(head => head.Name == name);
+
+    public string NameOf(long entity) => AllHeads[(int)entity - 1].Name;
+
+    public IEnumerable<EntityHead> Heads(long after) => AllHeads.Where(head => head.Id > after);
+
+    public IReadOnlyList<EventRow> Stretch(EntityHead head, long after)
+    {
+        var rows = AllEvents.Where(row => row.Entity == head.Id && row.Data.Number > after).ToList();
+        return rows.FindIndex(static row => row.Stretch == 0) is >= 0 and var milestone ? rows[..(milestone + 1)] : rows;
+    }
+
+    public IEnumerable<(long Position, EventRow? Row)> Events(string? tag, long after) => AllEvents
+        .Where(row => row.Position > after && (tag is null || row.Data.Tags.Contains(tag)))
+        .Select(row => (row.Position, IsDeleted(row) ? null : row));
+
+    public IEnumerable<(long Position, bool IsDeleted)> PositionsDown(string? tag, long from) =>
+        Events(tag, 0).Where(found => found.Position <= from).Select(found => (found.Position, found.Row is null)).Reverse();
+
+    public IEnumerable<SnapshotRow> Snapshots(long entity, long lowest, long highest) => AllSnapshots
+        .Where(row => row.Entity == entity && row.Header.Number >= lowest && row.Header.Number <= highest)
+        .OrderByDescending(static row => row.Header.Number);
+
+    public ReadOnlyMemory<byte> Part(long snapshot, int part) =>
+        AllParts.Single(row => row.Snapshot == snapshot && row.Part == part).Bytes;
+
+    public IEnumerable<PartRow> Parts(long after) => AllParts.Where(row => row.Stamp > after);
+}
+
+/// <summary>Stands for SQLite. Its owner gives each commit to a simulated disk, and takes one from there to open it.</summary>
+internal sealed class MemoryEventStore : IEventStore
+{
+    // Servers commit at different times, so they differ in the deleted rows that they still have.
+    private const int CommitsPerCleaning = 7;
+
+    private MemoryRows _rows = MemoryRows.Empty;
+    private int _commits;
+
+    public MemoryRows Committed { get; set; } = MemoryRows.Empty;
+
+    public IEventRows Rows => _rows;
+
+    public Totals Totals
+    {
+        get => _rows.Totals;
+        set => _rows = _rows with { Totals = value };
+    }
+
+    public ReadOnlyMemory<byte> Open(string directory)
+    {
+        Rollback();
+        return default;
+    }
+
+    public void Commit(ReadOnlyMemory<byte> bookmark) => Committed = _rows =
+        ++_commits % CommitsPerCleaning == 0 ? _rows with { AllEvents = _rows.AllEvents.RemoveAll(_rows.IsDeleted) } : _rows;
+
+    public void Rollback() => _rows = Committed;
+
+    public void Sync()
+    {
+        // The owner syncs the disk.
+    }
+
+    public void Clear() => _rows = MemoryRows.Empty;
+
+    public void Put(EntityHead? before, EntityHead head) => _rows = _rows with
+    {
+        AllHeads = before is null ? _rows.AllHeads.Add(head) : _rows.AllHeads.SetItem((int)head.Id - 1, head),
+    };
+
+    public void Advance(EntityHead head) => Put(head, head);
+
+    public void Add(EventRow row) => _rows = _rows with
+    {
+        AllEvents = _rows.AllEvents.Add(row with { Data = row.Data with { Payload = row.Data.Payload.ToArray() } }),
+    };
+
+    public void Add(SnapshotRow row) => _rows = _rows with { AllSnapshots = _rows.AllSnapshots.Add(row) };
+
+    public void Add(PartRow row) =>
+        _rows = _rows with { AllParts = _rows.AllParts.Add(row with { Bytes = row.Bytes.ToArray() }) };
+
+    public void Remove(SnapshotRow row)
+    {
+        _rows = _rows with { AllSnapshots = _rows.AllSnapshots.Remove(row) };
+        RemoveParts(row.Stamp);
+    }
+
+    public void RemoveParts(long snapshot) =>
+        _rows = _rows with { AllParts = _rows.AllParts.RemoveAll(row => row.Snapshot == snapshot) };
+
+    public EventView TakeView() => new(Committed, static () => { });
+
+    public Func<EventView> PrepareView(string? entity) => TakeView;
+
+    public void Dispose() => Rollback();
+}
