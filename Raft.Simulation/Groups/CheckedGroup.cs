@@ -321,8 +321,9 @@ internal sealed class CheckedGroup
             (index, restored, registers, digest) => Rules.CheckReplaced(server, index, restored, registers, digest))
         {
             SupportedVersion = version,
+            MayOpenWithPoison = _swarm.IsDurable,
             TakesPoison = () => server.TakesPoison,
-            Locks = _swarm.Load.LockClients > 0 ? new LockTable(Rules.Locks.CheckApplied) : null,
+            Locks = _swarm.Load.LockClients > 0 ? new LockTable(Rules.Locks.CheckApplied, Rules.Locks.OnImported) : null,
             Entities = _swarm.IsDurable ? new EntityTable(new MemoryEventStore(), Rules.Entities.CheckApplied) : null,
         };
         server.StateMachine = machine;

@@ -45,6 +45,9 @@ internal sealed class LockRules(Action<string> report)
         _holdings[held.Name] = [.. others, new Holding(held, process, isRunning)];
     }
 
+    /// <summary>A backup may be of a lost group, which went on to give out a token in each millisecond until now.</summary>
+    public void OnImported(long timestamp) => _lastToken = Math.Max(_lastToken, timestamp);
+
     /// <summary>A server has applied a command. All of them do the same, so it is enough to look at the first one.</summary>
     public void CheckApplied(
         in Command command, CoordinationCommand asked, IReadOnlyList<ResourceInfo> before, IReadOnlyList<ResourceInfo> after)
@@ -62,6 +65,13 @@ internal sealed class LockRules(Action<string> report)
             if (after[place].Waiting.Count > 0 && after[place].Holders.Count < LockTable.PermitsOf(LockTable.Names[place]))
             {
                 report($"{what} leaves {after[place].Waiting[0]} waiting for '{LockTable.Names[place]}', which is free");
+            }
+
+            if (asked is Release { Ticket: 0, Token: 0, Owner: var owner } && IsAlive(owner, command.LogTime)
+                && _owners[owner].Grants > 1
+                && before[place].Holders.Except(after[place].Holders).Any(holder => holder.Claim.Owner == owner))
+            {
+                report($"{what} ends a hold, but it may be a late release of an earlier one");
             }
 
             foreach (var ended in ClaimsOf(before[place]).Except(ClaimsOf(after[place])))
@@ -87,6 +97,10 @@ internal sealed class LockRules(Action<string> report)
             }
 
             _lastToken = granted.Token;
+            if (_owners.TryGetValue(granted.Claim.Owner, out var tenure))
+            {
+                _owners[granted.Claim.Owner] = tenure with { Grants = tenure.Grants + 1 };
+            }
         }
 
         Follow(asked, command);
@@ -156,7 +170,7 @@ internal sealed class LockRules(Action<string> report)
         }
     }
 
-    private readonly record struct Tenure(long RenewedAt, long TimeToLive);
+    private readonly record struct Tenure(long RenewedAt, long TimeToLive, int Grants = 0);
 
     private readonly record struct Origin(long Index, string? Address);
 

@@ -9,7 +9,7 @@ internal delegate void LockObserver(
     in Command command, CoordinationCommand asked, IReadOnlyList<ResourceInfo> before, IReadOnlyList<ResourceInfo> after);
 
 /// <summary>The library's coordinator, beside the registers of a state machine. Some groups have one.</summary>
-internal sealed class LockTable(LockObserver observe)
+internal sealed class LockTable(LockObserver observe, Action<long> imported)
 {
     private static readonly ulong Untouched = DigestOf(new Coordinator());
 
@@ -45,7 +45,11 @@ internal sealed class LockTable(LockObserver observe)
 
     public IStateMachineRestore BeginRestore() => _coordinator.BeginRestore();
 
-    public void OnImported(long timestamp) => _coordinator.OnImported(timestamp);
+    public void OnImported(long timestamp)
+    {
+        _coordinator.OnImported(timestamp);
+        imported(timestamp);
+    }
 
     public void OnRestored(long index) => _coordinator.OnRestored(index);
 

@@ -143,6 +143,9 @@ internal sealed class RegisterMachine(
     /// <summary>Whether its software was mended, so that it can apply what other machines throw at.</summary>
     public Func<bool> TakesPoison { get; init; } = static () => false;
 
+    /// <summary>A state on disk is opened before the library can know that it is wrong. It must get no command then.</summary>
+    public bool MayOpenWithPoison { get; init; }
+
     /// <summary>A register's value, for scenarios and rules.</summary>
     public long ValueOf(int key) => _registers.GetValueOrDefault(key);
 
@@ -160,7 +163,13 @@ internal sealed class RegisterMachine(
         if (lastIndex != MadeByHand)
         {
             _lastIndex = lastIndex;
-            restored(lastIndex, origin, DigestOf(registers, Locks));
+            var seen = new SortedDictionary<int, long>(registers);
+            if (MayOpenWithPoison)
+            {
+                seen.Remove(PoisonKey);
+            }
+
+            restored(lastIndex, origin, DigestOf(seen, Locks));
         }
     });
 
