@@ -44,6 +44,7 @@ public sealed class RaftSimulation(Func<IStateMachine> factory)
     /// <exception cref="StateMachineCheckException">Something went wrong. The message says what, and names the seed.</exception>
     public RaftSimulationResult Run(int seed, Func<Random, object> next)
     {
+        Subject.InMemory(factory());
         var world = new SimulatedWorld((ulong)seed, new Trace(false), Types);
         var log = new AppliedLog(Describe ?? ValueText.Of);
         var group = new SimulatedGroup(

@@ -38,8 +38,15 @@ public sealed class RaftTestGroup
 
         // Without trailing entries a server that was away gets a snapshot, whenever one was taken.
         var snapshots = new SnapshotSettings { TrailingEntries = 0 };
-        _group = new SimulatedGroup(_world, new GroupPlan { Servers = servers, Snapshots = snapshots }, _ => factory());
+        var plan = new GroupPlan { Servers = servers, Snapshots = snapshots, StateDirectory = () => StateDirectory };
+        _group = new SimulatedGroup(_world, plan, _ => factory());
     }
+
+    /// <summary>
+    /// An empty directory, if the state machine is an <see cref="IDurableStateMachine"/>. Each server makes a real directory in
+    /// it. Kill the servers before you delete it: that closes their files.
+    /// </summary>
+    public string? StateDirectory { get; init; }
 
     /// <summary>The names of the servers.</summary>
     public IReadOnlyList<string> Servers => [.. _group.Servers.Select(static server => server.Id.Value)];

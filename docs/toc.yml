@@ -4,6 +4,8 @@
   href: tutorial.md
 - name: State machines
   href: state-machines.md
+- name: A state on disk
+  href: durable-state.md
 - name: Locks and elections
   href: coordination.md
 - name: Testing

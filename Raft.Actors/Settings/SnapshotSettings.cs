@@ -92,7 +92,7 @@ public sealed record SnapshotSettings
     /// <summary>
     /// <c>restore-on-start</c>: whether the newest snapshot is restored when the node starts. True by default. False only for a
     /// state machine that keeps its state on a disk of its own and is at least as far as the newest snapshot; otherwise its
-    /// state lacks what was compacted.
+    /// state lacks what was compacted. An <c>IDurableStateMachine</c> does that safely, and does not heed this setting.
     /// </summary>
     public bool RestoreOnStart { get; init; } = true;
 

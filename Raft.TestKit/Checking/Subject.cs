@@ -31,5 +31,11 @@ internal sealed record Subject(
     }
 
     /// <summary>A new instance without a state.</summary>
-    public Instance StartEmpty() => new(this, Factory());
+    public Instance StartEmpty() => new(this, InMemory(Factory()));
+
+    /// <summary>The checks compare fields, and those say nothing of a state on disk.</summary>
+    public static IStateMachine InMemory(IStateMachine machine) => machine is IDurableStateMachine
+        ? throw new NotSupportedException(
+            $"{machine.GetType().Name} keeps its state on disk; test it in a RaftTestGroup with a StateDirectory")
+        : machine;
 }

@@ -21,6 +21,9 @@ internal sealed record GroupPlan
     public NetworkFaults Network { get; init; } = new();
 
     public DiskFaults Disk { get; init; } = new();
+
+    /// <summary>Gives the directory for states on disk, when the first one is opened.</summary>
+    public Func<string?> StateDirectory { get; init; } = static () => null;
 }
 
 /// <summary>The servers of a group in a simulated world, with the state machine of a test.</summary>
@@ -83,7 +86,12 @@ internal sealed class SimulatedGroup
             Network.ResolverOf(server, life),
             () => server.StateMachine = _factory(server),
             _codec,
-            SeededRandom.Stream(_world.Seed, life.Name).Next(int.MaxValue)));
+            SeededRandom.Stream(_world.Seed, life.Name).Next(int.MaxValue))
+        {
+            StateDirectory = () => _plan.StateDirectory() is { } root
+                ? Directory.CreateDirectory(Path.Combine(root, server.Id.Value)).FullName
+                : throw new InvalidOperationException("a state on disk needs a directory; set RaftTestGroup.StateDirectory"),
+        });
     }
 
     /// <summary>A server's process dies at once. Its disk keeps the confirmed writes.</summary>
@@ -93,6 +101,9 @@ internal sealed class SimulatedGroup
         {
             _world.Note(server.Life!, "is killed");
             server.End(_world);
+
+            // The end of a real process would close its files.
+            (server.StateMachine as IDurableStateMachine)?.Dispose();
         }
     }
 

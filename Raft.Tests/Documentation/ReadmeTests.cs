@@ -22,6 +22,8 @@ public sealed class ReadmeTests
     [InlineData("docs/state-machines.md", "BankExample.cs", "check")]
     [InlineData("docs/state-machines.md", "BankExample.cs", "group")]
     [InlineData("docs/state-machines.md", "BankExample.cs", "simulation")]
+    [InlineData("docs/durable-state.md", "VisitsExample.cs", "state machine")]
+    [InlineData("docs/durable-state.md", "VisitsExample.cs", "group")]
     [InlineData("docs/testing-applications.md", "PaymentsExample.cs", "service")]
     [InlineData("docs/testing-applications.md", "PaymentsExample.cs", "group")]
     [InlineData("docs/testing-applications.md", "PaymentsExample.cs", "process")]

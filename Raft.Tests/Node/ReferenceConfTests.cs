@@ -13,7 +13,7 @@ public sealed class ReferenceConfTests
     private static readonly string[] NotSettings =
     [
         "door.", "remoting.", "tls.", "storage.", "types", "object-formats",
-        "node-dispatcher.", "chained-dispatcher.", "state-machine-dispatcher.", "intake-mailbox.",
+        "node-dispatcher.", "chained-dispatcher.", "state-machine-dispatcher.", "disk-dispatcher.", "intake-mailbox.",
     ];
 
     [Fact]

@@ -176,6 +176,8 @@ internal static class Samples
         ("AppendEntriesResponse/needs-snapshot", new AppendEntriesResponse(Header, 17, true, 131, 0, 0, true)),
         ("InstallSnapshot", new InstallSnapshot(Header, 3, Content, 65_536, Bytes("piece"))),
         ("InstallSnapshotResponse", new InstallSnapshotResponse(Header, 3, InstallStatus.Installed, 65_541)),
+        ("StateWanted", new StateWanted(Header, 77, 65_541, IsRepeated: true, new Lineage(2, 300), new byte[] { 1, 2 })),
+        ("StatePiece", new StatePiece(Header, 77, 65_541, new byte[] { 1, 2, 3 }, 0xDEADBEEF, IsLast: true)),
         ("TakeSnapshot", new TakeSnapshot()),
         ("SnapshotTaken", new SnapshotTaken(130, 300, 65_541)),
         ("SnapshotNotTaken", new SnapshotNotTaken("one is under way")),

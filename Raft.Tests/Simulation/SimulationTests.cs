@@ -20,6 +20,10 @@ public sealed class SimulationTests(ITestOutputHelper output)
     [Fact]
     public void Fixed_seeds_break_no_rule_and_have_the_recorded_hashes() => CheckSeeds(1, 40);
 
+    [Fact]
+    public void Fixed_seeds_with_a_state_on_disk_break_no_rule() => SeedThreads.Run(
+        Threads, SeedThreads.From(Swarm.FirstDurableSeed + 10).Take(12), seed => AssertNoViolation(Run.Run(seed)));
+
     [Theory]
     [InlineData(1)]
     [InlineData(2)]

@@ -1,0 +1,143 @@
+using System.Text;
+using Microsoft.Data.Sqlite;
+using Raft.Actors.StateMachine;
+using Raft.TestKit;
+using Raft.Tests.Infrastructure;
+
+namespace Raft.Tests.Documentation;
+
+/// <summary>The example of a state on disk.</summary>
+public sealed class VisitsExample
+{
+    [Fact]
+    public void The_visits_survive_a_transfer_and_a_restart()
+    {
+        using var directory = new TemporaryDirectory();
+
+        // docs/durable-state.md: group
+        var group = new RaftTestGroup(3, () => new Visits()) { StateDirectory = directory.Path };
+        group.Apply("/home");
+        group.Kill("n3");
+        group.Apply("/home");
+        group.WaitForAgreement();
+        group.TakeSnapshot("n1");
+        group.TakeSnapshot("n2");
+
+        // No log has the second visit any more: n3 gets the leader's state.
+        group.Start("n3");
+        group.WaitForAgreement();
+        Assert.Equal(2L, group.ReadFrom("n3", "/home"));
+
+        // n1 goes on from its own files, and counts nothing twice.
+        group.Apply("/home");
+        group.Advance(TimeSpan.FromSeconds(1));
+        group.Restart("n1");
+        group.WaitForAgreement();
+        Assert.Equal(3L, group.ReadFrom("n1", "/home"));
+
+        // docs/durable-state.md: end
+        group.Servers.ToList().ForEach(group.Kill);
+    }
+
+    // docs/durable-state.md: state machine
+    public sealed class Visits : IDurableStateMachine
+    {
+        private SqliteConnection _database = new();
+
+        public ReadOnlyMemory<byte> Open(string directory)
+        {
+            var file = new SqliteConnectionStringBuilder { DataSource = Path.Combine(directory, "visits.db") };
+            _database = new SqliteConnection($"{file};Pooling=False");
+            _database.Open();
+            Run("""
+                PRAGMA journal_mode = wal; PRAGMA synchronous = full; PRAGMA wal_checkpoint;
+                CREATE TABLE IF NOT EXISTS visit (page TEXT PRIMARY KEY, count INTEGER);
+                CREATE TABLE IF NOT EXISTS bookmark (id INTEGER PRIMARY KEY, bytes BLOB);
+                BEGIN;
+                """);
+            return (byte[]?)Run("SELECT bytes FROM bookmark");
+        }
+
+        public object? Apply(in Command command) => command.Value is string page
+            ? Run("INSERT INTO visit VALUES ($1, 1) ON CONFLICT DO UPDATE SET count = count + 1 RETURNING count", page)
+            : "refused: a command is the name of a page";
+
+        public object? Query(object query) => Run("SELECT count FROM visit WHERE page = $1", query) ?? 0L;
+
+        public void Commit(ReadOnlyMemory<byte> bookmark) =>
+            Run("REPLACE INTO bookmark VALUES (1, $1); COMMIT; BEGIN", bookmark.ToArray());
+
+        public void Sync()
+        {
+            // With synchronous = full each commit is synced, and Open has synced those of an earlier process.
+        }
+
+        public IStateMachineSnapshot TakeSnapshot() => new View(new SqliteConnection(_database.ConnectionString));
+
+        public IStateMachineRestore BeginRestore()
+        {
+            Run("DELETE FROM visit");
+            return new Restore(this);
+        }
+
+        public void Dispose() => _database.Dispose();
+
+        private object? Run(string sql, params object[] values)
+        {
+            using var command = new SqliteCommand(sql, _database);
+            command.Parameters.AddRange(values.Select((value, place) => new SqliteParameter($"${place + 1}", value)));
+            using var rows = command.ExecuteReader();
+            var first = rows.Read() ? rows[0] : null;
+            while (rows.Read() || rows.NextResult())
+            {
+                // Each statement runs to its end, and throws if it fails.
+            }
+
+            return first;
+        }
+
+        private sealed class View : IStateMachineSnapshot
+        {
+            private readonly SqliteCommand _select;
+            private readonly SqliteDataReader _rows;
+
+            // The read begins here and not in Blocks, so that it sees no later commit.
+            public View(SqliteConnection reader)
+            {
+                reader.Open();
+                _select = new SqliteCommand("SELECT json_array(page, count) FROM visit", reader);
+                _rows = _select.ExecuteReader();
+            }
+
+            public IEnumerable<ReadOnlyMemory<byte>> Blocks()
+            {
+                while (_rows.Read())
+                {
+                    yield return Encoding.UTF8.GetBytes(_rows.GetString(0));
+                }
+            }
+
+            public void Dispose() => _select.Connection?.Dispose();
+        }
+
+        private sealed class Restore(Visits visits) : IStateMachineRestore
+        {
+            private bool _isComplete;
+
+            public void Add(ReadOnlyMemory<byte> block) =>
+                visits.Run("INSERT INTO visit VALUES ($1 ->> 0, $1 ->> 1)", Encoding.UTF8.GetString(block.Span));
+
+            public void Complete() => _isComplete = true;
+
+            public void Dispose()
+            {
+                if (!_isComplete)
+                {
+                    visits.Run("ROLLBACK; BEGIN");
+                }
+            }
+        }
+    }
+
+    // docs/durable-state.md: end
+}

@@ -1,0 +1,163 @@
+using System.Text;
+using Akka.Configuration;
+using Raft.Actors;
+using Raft.Actors.Maintenance;
+using Raft.Actors.Settings;
+using Raft.Actors.StateMachine;
+using Raft.Actors.Storage;
+using Raft.Tests.Infrastructure;
+using static Raft.Tests.Documentation.VisitsExample;
+using static Raft.Tests.Infrastructure.LogBuilder;
+
+namespace Raft.Tests.Durable;
+
+/// <summary>One server with real files, and what operators and releases do to them. The simulation has the rest.</summary>
+public sealed class StateOnDiskTests : IDisposable
+{
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+
+    private readonly TemporaryDirectory _directory = new();
+
+    private string State => _directory["data", "g", "n1", "state"];
+
+    private Config Config => ConfigurationFactory.ParseString($$"""
+        raft {
+          group = g, server-id = n1, servers = [ { id = n1, address = "akka.tcp://raft@127.0.0.1:4053" } ]
+          storage.directory = "{{_directory["data"]}}"
+          snapshots.trailing-entries = 0
+        }
+        akka { loglevel = OFF, stdout-loglevel = OFF }
+        """);
+
+    public void Dispose() => _directory.Dispose();
+
+    [Fact]
+    public async Task A_checkpoint_is_not_exported_and_nothing_is_restored_by_hand() => await RunAsync(async server =>
+    {
+        await VisitAsync(server, 1);
+
+        Assert.Contains("on disk", (await UntilAsync<SnapshotNotFound>(server, new ReadSnapshot(0, 0))).Reason);
+        Assert.Equal(Outcome.NotDone, (await UntilAsync<RestoreRefused>(server, new BeginRestore(10, 0))).Outcome);
+    });
+
+    [Fact]
+    public async Task A_state_without_its_journal_is_neither_served_nor_changed()
+    {
+        await RunAsync(server => VisitAsync(server, 1));
+        Directory.Move(_directory["data"], _directory["old"]);
+        Directory.CreateDirectory(Path.GetDirectoryName(State)!);
+        Directory.Move(_directory["old", "g", "n1", "state"], State);
+
+        await RunAsync(server => UntilAsync<Unavailable>(server, new GetStatus(), down => down.Message.Contains("is of group")));
+
+        using var visits = new Visits();
+        visits.Open(State);
+        Assert.Equal(1L, visits.Query("/"));
+    }
+
+    [Fact]
+    public async Task A_release_moves_a_state_to_disk_and_the_release_before_does_not_take_it_for_empty()
+    {
+        await RunAsync(server => VisitAsync(server, 1), static () => new VisitsInMemory());
+        await RunAsync(server => VisitAsync(server, 2));
+        await RunAsync(server => VisitAsync(server, 3));
+
+        await RunAsync(server => UntilNotServingAsync(server, "has no state"), static () => new VisitsInMemory());
+
+        await RunAsync(server => VisitAsync(server, 4));
+    }
+
+    [Fact]
+    public async Task A_group_is_recovered_with_its_state()
+    {
+        await RunAsync(server => VisitAsync(server, 1));
+
+        await RecoverAsync();
+
+        await RunAsync(server => VisitAsync(server, 2));
+    }
+
+    /// <summary>The state would pass over the next entries, as if it had them: acknowledged writes would be lost.</summary>
+    [Fact]
+    public async Task A_state_that_is_ahead_of_a_recovered_log_is_given_up()
+    {
+        await RunAsync(server => VisitAsync(server, 1));
+        DirectoryCopy.Make(_directory["data"], _directory["short"]);
+        await RunAsync(async server =>
+        {
+            for (var count = 2; count < 6; count++)
+            {
+                await VisitAsync(server, count);
+            }
+        });
+        Directory.Move(_directory["data"], _directory["long"]);
+        Directory.Move(_directory["short"], _directory["data"]);
+        Directory.Delete(State, recursive: true);
+        Directory.Move(_directory["long", "g", "n1", "state"], State);
+
+        await RecoverAsync();
+
+        await RunAsync(server => UntilNotServingAsync(server, "does not fit its log"));
+    }
+
+    private static async Task VisitAsync(IActorRef server, long count)
+    {
+        Assert.Equal(count, (await UntilAsync<Applied>(server, new Apply("/"))).Result);
+        await UntilAsync<SnapshotTaken>(server, new TakeSnapshot());
+    }
+
+    private static Task<RaftStatus> UntilNotServingAsync(IActorRef server, string reason) =>
+        UntilAsync<RaftStatus>(server, new GetStatus(), status => status.NotServing?.Contains(reason) == true);
+
+    private static async Task<T> UntilAsync<T>(IActorRef server, IRaftRequest request, Func<T, bool>? holds = null)
+    {
+        using var patience = new CancellationTokenSource(Patience);
+        while (true)
+        {
+            var answer = await server.Ask<object>(request, Patience);
+            if (answer is T wanted && holds?.Invoke(wanted) != false)
+            {
+                return wanted;
+            }
+
+            Assert.False(patience.IsCancellationRequested || answer is RaftFailure { Outcome: Outcome.Unknown }, $"{answer}");
+            await Task.Delay(20);
+        }
+    }
+
+    private async Task RecoverAsync()
+    {
+        using var stopped = StoppedServer.Open(RaftStorageSettings.Create(Config), Server1, "g");
+        var plan = RecoveryPlan.Make(Server1, stopped.Read(), RaftSettings.Create(Config).InitialConfiguration);
+        await stopped.RecoverAsync(plan, TimeProvider.System);
+    }
+
+    private async Task RunAsync(Func<IActorRef, Task> use, Func<IStateMachine>? machine = null)
+    {
+        using var storage = RaftStorage.Open(Config);
+        var system = ActorSystem.Create("raft", storage.Apply(BootstrapSetup.Create().WithConfig(Config)));
+        try
+        {
+            await use(RaftExtension.Get(system).Start(RaftSettings.Create(Config), machine ?? (static () => new Visits())));
+        }
+        finally
+        {
+            await system.Terminate();
+        }
+    }
+
+    /// <summary>The release before. It would take a snapshot without blocks for a state without visits.</summary>
+    private sealed class VisitsInMemory : IStateMachine
+    {
+        private long _count;
+
+        public object? Apply(in Command command) => ++_count;
+
+        public object? Query(object query) => _count;
+
+        public IStateMachineSnapshot TakeSnapshot() =>
+            new StreamSnapshot(stream => stream.Write(Encoding.UTF8.GetBytes($"[\"/\",{_count}]")));
+
+        public IStateMachineRestore BeginRestore() => new StreamRestore(stream => _count = stream.Length > 0 ? 1 : 0);
+    }
+}

@@ -1,0 +1,70 @@
+using Raft.Actors.Durable;
+using Raft.Actors.Serialization;
+using Raft.Actors.Sessions;
+using Raft.Actors.StateMachine;
+using static Raft.Tests.Infrastructure.LogBuilder;
+
+namespace Raft.Tests.Durable;
+
+/// <summary>The two ends of a state's stream, without actors.</summary>
+public sealed class StateStreamTests
+{
+    private static readonly PeerHeader Header = new(ProtocolVersion.Current, "g", Server1, Server2, 1);
+
+    [Fact]
+    public void A_state_of_any_length_arrives_through_losses_copies_and_disorder()
+    {
+        for (var length = 0; length < 200; length++)
+        {
+            var (random, state) = (new Random(length), new byte[length]);
+            random.NextBytes(state);
+            byte[]? restored = null;
+            using var outgoing = Outgoing(state);
+            using var incoming = new IncomingState(
+                _ => new StreamRestore(stream => restored = ((MemoryStream)stream).ToArray()));
+            for (var round = 0; round < 1000 && !incoming.IsComplete; round++)
+            {
+                var sent = outgoing.PiecesFor(Wanted(incoming.Offset, isRepeated: round % 2 == 1)).ToArray();
+                Assert.InRange(sent.Length, 0, 4);
+                StatePiece[] arriving = [.. sent.SelectMany(piece => Enumerable.Repeat(piece, random.Next(3)))];
+                random.Shuffle(arriving);
+                foreach (var piece in arriving.TakeWhile(_ => !incoming.IsComplete))
+                {
+                    incoming.Take(piece);
+                }
+            }
+
+            Assert.Equal(state, restored);
+            Assert.Equal([1, 2, 3], incoming.Bookmark.ToArray());
+        }
+    }
+
+    [Fact]
+    public void Pieces_of_two_views_do_not_mix()
+    {
+        using var one = Outgoing(new byte[40]);
+        using var other = Outgoing([1, .. new byte[39]]);
+        using var incoming = new IncomingState(_ => throw new InvalidOperationException("no block may get through"));
+        Assert.All(one.PiecesFor(Wanted(0)).Take(2), piece => Assert.True(incoming.Take(piece)));
+
+        Assert.Throws<MalformedMessageException>(() => incoming.Take(other.PiecesFor(Wanted(0)).ElementAt(2)));
+    }
+
+    [Fact]
+    public void A_bookmark_keeps_its_bytes_for_ever_and_shows_damage()
+    {
+        var bookmark = new Bookmark(new GroupIdentity(7), 300, 5, 2, 40);
+        var bytes = bookmark.Write(new SessionTable(new PayloadCodec([])));
+
+        Assert.True("GOLD" == Convert.ToHexString(bytes), Convert.ToHexString(bytes));
+        Assert.Equal(bookmark, Bookmark.Read(bytes, out _));
+        bytes[17] ^= 1;
+        Assert.Throws<MalformedMessageException>(() => Bookmark.Read(bytes, out _));
+    }
+
+    private static OutgoingState Outgoing(byte[] state) =>
+        new(Header, 1, [1, 2, 3], new StreamSnapshot(stream => stream.Write(state)), pieceBytes: 16, window: 4);
+
+    private static StateWanted Wanted(long offset, bool isRepeated = false) =>
+        new(Header, 1, offset, isRepeated, default, default);
+}
