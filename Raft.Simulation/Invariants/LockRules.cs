@@ -97,9 +97,11 @@ internal sealed class LockRules(Action<string> report)
             }
 
             _lastToken = granted.Token;
-            if (_owners.TryGetValue(granted.Claim.Owner, out var tenure))
+
+            // An owner whose turn comes learns of it only by asking again.
+            if (asked is Acquire own && own.Owner == granted.Claim.Owner && _owners.TryGetValue(own.Owner, out var tenure))
             {
-                _owners[granted.Claim.Owner] = tenure with { Grants = tenure.Grants + 1 };
+                _owners[own.Owner] = tenure with { Grants = tenure.Grants + 1 };
             }
         }
 

@@ -56,7 +56,8 @@ public sealed class StateStreamTests
         var bookmark = new Bookmark(new GroupIdentity(7), 300, 5, 2, 40);
         var bytes = bookmark.Write(new SessionTable(new PayloadCodec([])));
 
-        Assert.True("GOLD" == Convert.ToHexString(bytes), Convert.ToHexString(bytes));
+        Assert.Equal(
+            "0100000000000000000700000000000000AC020502280A00000001000000000000000000C3902D6E", Convert.ToHexString(bytes));
         Assert.Equal(bookmark, Bookmark.Read(bytes, out _));
         bytes[17] ^= 1;
         Assert.Throws<MalformedMessageException>(() => Bookmark.Read(bytes, out _));

@@ -15,7 +15,7 @@ public sealed class EndedActorsTests(ITestOutputHelper output) : GroupTest(outpu
         var leader = await Leader();
         await Apply(leader, "a");
         await EveryoneApplied("a");
-        Sys.Stop(Persistence.Instance.Apply(Sys).JournalFor(leader.Settings.Journal.Plugin));
+        Sys.Stop(Akka.Persistence.Persistence.Instance.Apply(Sys).JournalFor(leader.Settings.Journal.Plugin));
         await Eventually(async () =>
         {
             var answer = Assert.IsType<Unavailable>(await Ask<object>(leader, new GetStatus()));

@@ -110,6 +110,7 @@ public sealed class ReferenceConfTests
         nameof(RaftSettings.RestartMaxBackoff) => "restart.max-backoff",
         nameof(RaftSettings.StateMachineDispatcher) => "state-machine.dispatcher",
         nameof(RaftSettings.StateMachineMaxBatchSize) => "state-machine.max-batch-size",
+        nameof(RaftSettings.StateMachineCommitInterval) => "state-machine.commit-interval",
         _ => string.Concat(property.Select(static (letter, place) =>
             char.IsUpper(letter) ? $"{(place > 0 ? "-" : "")}{char.ToLowerInvariant(letter)}" : letter.ToString())),
     };

@@ -141,7 +141,7 @@ internal static class SnapshotContract
         new(number, chunk, new byte[] { (byte)number, (byte)chunk, 3, 4 });
 
     private static (IActorRef Store, SnapshotKeys Keys) StoreOf(StorageWorld world, string group) => (
-        Persistence.Instance.Apply(world.System).SnapshotStoreFor(RaftStorage.SnapshotPlugin(group)),
+        Akka.Persistence.Persistence.Instance.Apply(world.System).SnapshotStoreFor(RaftStorage.SnapshotPlugin(group)),
         new SnapshotKeys(SnapshotKeys.PersistenceIdOf($"raft/{group}/n1")));
 
     private static async Task<LoadSnapshotResult> Load(IActorRef store, LoadSnapshot load) =>

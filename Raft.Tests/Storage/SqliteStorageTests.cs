@@ -94,7 +94,7 @@ public sealed class SqliteStorageTests : IDisposable
     {
         await using var world = StorageWorld.Start(Settings, "kv");
         _ = RaftExtension.Get(world.System);
-        var store = Persistence.Instance.Apply(world.System).SnapshotStoreFor(RaftStorage.SnapshotPlugin("kv"));
+        var store = Akka.Persistence.Persistence.Instance.Apply(world.System).SnapshotStoreFor(RaftStorage.SnapshotPlugin("kv"));
         var keys = new SnapshotKeys("raft/kv/n1/snapshot");
         Assert.IsType<SaveSnapshotSuccess>(await store.Ask<object>(keys.Save(new SnapshotChunk(1, 1, new byte[9])), Patience));
 
