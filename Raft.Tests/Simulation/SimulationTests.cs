@@ -73,6 +73,7 @@ public sealed class SimulationTests(ITestOutputHelper output)
 
     /// <summary>These keep two cores busy for most of a minute, so no process test runs beside them.</summary>
     [Collection(ProcessGroup.Name)]
+    [Trait("Category", "Simulation")]
     [Trait("Category", SlowTest.Category)]
     public sealed class Slow(ITestOutputHelper output)
     {
