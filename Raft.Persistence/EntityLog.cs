@@ -39,7 +39,7 @@ public sealed class EntityLog : IDurableStateMachine, IRestoreObserver
         var asked = Decode(command.Bytes, EntityCodec.DecodeCommand, out var problem);
         var answer = asked is null ? new NotAccepted(problem) : Decide(asked);
         var hasNews = _store.Totals.LastPosition != before.LastPosition || _store.Totals.Entities != before.Entities;
-        _changes?.Applied(command.Index, hasNews ? new KeyChange(command.Index, default, null) : null);
+        _changes?.Applied(command.Index, hasNews ? new KeyChange(command.Index, Topics.KeyOf(asked), null) : null);
         return EntityCodec.Encode(answer);
     }
 

@@ -26,8 +26,13 @@ internal static class Topics
         return 1 + (int)(hash % (Count - 1));
     }
 
-    public static ReadOnlyMemory<byte> KeyOf(EntityCommand command)
+    public static ReadOnlyMemory<byte> KeyOf(EntityCommand? command)
     {
+        if (command is not (AppendEvents or SnapshotChange))
+        {
+            return default;
+        }
+
         var topics = new HashSet<int> { Any };
         foreach (var write in (command as AppendEvents)?.Writes ?? [])
         {

@@ -44,6 +44,11 @@ public sealed class ChildProcess : IDisposable
             return Processes.Applications.PlainApplication.RunAsync(plain).GetAwaiter().GetResult();
         }
 
+        if (arguments is ["bank", "--config", var branch])
+        {
+            return Processes.BankTests.RunBranch(branch);
+        }
+
         if (arguments is not ["hold-storage", var provider, var place, var group, var server])
         {
             Console.Error.WriteLine("This is a test assembly; run it with: dotnet test");

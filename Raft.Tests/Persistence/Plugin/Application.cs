@@ -1,0 +1,138 @@
+using System.Text;
+using System.Threading.Channels;
+using Akka;
+using Akka.Actor.Dsl;
+using Akka.Actor.Setup;
+using Akka.Configuration;
+using Akka.Persistence;
+using Akka.Persistence.Journal;
+using Akka.Persistence.Query;
+using Akka.Serialization;
+using Akka.Streams.Dsl;
+using Raft.Persistence;
+using Raft.Persistence.Query;
+
+namespace Raft.Tests.Persistence.Plugin;
+
+/// <summary>An actor system whose entities live in a group.</summary>
+internal sealed class Application(ActorSystem system) : IAsyncDisposable
+{
+    private static readonly string Settings = $$"""
+        akka { loglevel = OFF, stdout-loglevel = OFF }
+        akka.actor {
+          serializers { named = "{{NameOf<NamedSerializer>()}}", typed = "{{NameOf<TypedSerializer>()}}" }
+          serialization-bindings { "{{NameOf<Named>()}}" = named, "{{NameOf<Typed>()}}" = typed }
+        }
+        akka.persistence.publish-plugin-commands = on
+        akka.persistence.journal.raft {
+          recovery-event-timeout = 90s
+          event-adapters.words = "{{NameOf<WordsAdapter>()}}"
+          event-adapter-bindings { "{{NameOf<Words>()}}" = words }
+        }
+        """;
+
+    /// <summary>Starts one. Without a given system of entities, the HOCON says where the group is.</summary>
+    public Application(EntitySystem? entities, string hocon = "")
+        : this(ActorSystem.Create("application", SetupOf(entities, hocon)))
+    {
+    }
+
+    public ActorSystem System => system;
+
+    public PersistenceExtension Plugins => Akka.Persistence.Persistence.Instance.Apply(system);
+
+    public RaftReadJournal Queries => system.ReadJournalFor<RaftReadJournal>(RaftReadJournal.Identifier);
+
+    public static string NewId() => Guid.NewGuid().ToString("N");
+
+    /// <summary>Starts an entity, and waits until it has recovered.</summary>
+    public async Task<Entity> StartAsync(string id, Recovery? recovery = null)
+    {
+        var entity = new Entity(system.ActorOf(Props.Create<ListActor>(id, recovery ?? Recovery.Default)));
+        await entity.StateAsync();
+        return entity;
+    }
+
+    /// <summary>What a new incarnation recovers.</summary>
+    public async Task<object[]> RecoverAsync(string id) => await (await StartAsync(id)).StateAsync();
+
+    public Task<IImmutableList<T>> AllAsync<T>(Source<T, NotUsed> query) =>
+        query.RunWith(Sink.Seq<T>(), system).WaitAsync(EntityGroup.Patience);
+
+    public async ValueTask DisposeAsync() => await system.Terminate();
+
+    private static string NameOf<T>() => $"{typeof(T).FullName}, Raft.Tests";
+
+    private static ActorSystemSetup SetupOf(EntitySystem? entities, string hocon)
+    {
+        var config = ConfigurationFactory.ParseString($"{Settings}\n{hocon}").WithFallback(RaftPersistence.Defaults);
+        var setup = ActorSystemSetup.Create(BootstrapSetup.Create().WithConfig(config));
+        return entities is null ? setup : setup.And(entities);
+    }
+}
+
+/// <summary>An actor that keeps what it is told.</summary>
+internal sealed class Letters
+{
+    private readonly Channel<object> _told = Channel.CreateUnbounded<object>();
+
+    public Letters(Application application) =>
+        Actor = application.System.ActorOf(actor => actor.ReceiveAny((message, _) => _told.Writer.TryWrite(message)));
+
+    public IActorRef Actor { get; }
+
+    public async Task<T> NextAsync<T>() =>
+        Assert.IsAssignableFrom<T>(await _told.Reader.ReadAsync().AsTask().WaitAsync(EntityGroup.Patience));
+}
+
+internal sealed record Named(string Text)
+{
+    public static readonly Named Unwritable = new("unwritable");
+    public static readonly Named Unreadable = new("unreadable");
+}
+
+internal sealed record Typed(string Text);
+
+internal sealed record Words(string Text);
+
+internal sealed record WithActor(IActorRef Actor);
+
+/// <summary>What it reads shows the manifest that it was given.</summary>
+internal sealed class NamedSerializer(ExtendedActorSystem system) : SerializerWithStringManifest(system)
+{
+    public override int Identifier => 7001;
+
+    public override string Manifest(object o) => "v1";
+
+    public override byte[] ToBinary(object obj) =>
+        Named.Unwritable.Equals(obj) ? throw new NotSupportedException("unwritable") : Encoding.UTF8.GetBytes(((Named)obj).Text);
+
+    public override object FromBinary(byte[] bytes, string manifest) => bytes.AsSpan().SequenceEqual("unreadable"u8)
+        ? throw new NotSupportedException("unreadable")
+        : new Named($"{manifest} {Encoding.UTF8.GetString(bytes)}");
+}
+
+/// <summary>What it reads shows the type that it was given.</summary>
+internal sealed class TypedSerializer(ExtendedActorSystem system) : Serializer(system)
+{
+    public override int Identifier => -7002;
+
+    public override bool IncludeManifest => true;
+
+    public override byte[] ToBinary(object obj) => Encoding.UTF8.GetBytes(((Typed)obj).Text);
+
+    public override object FromBinary(byte[] bytes, Type type) => new Typed($"{type.Name} {Encoding.UTF8.GetString(bytes)}");
+}
+
+/// <summary>Tags an event with its words, and reads it as one event per word, with the adapter's manifest.</summary>
+internal sealed class WordsAdapter : IEventAdapter
+{
+    public string Manifest(object evt) => "word";
+
+    public object ToJournal(object evt) => new Tagged(evt, WordsOf(evt));
+
+    public IEventSequence FromJournal(object evt, string manifest) =>
+        EventSequence.Create(WordsOf(evt).Select(word => (object)$"{manifest} {word}"));
+
+    private static string[] WordsOf(object evt) => ((Words)evt).Text.Split(' ', StringSplitOptions.RemoveEmptyEntries);
+}

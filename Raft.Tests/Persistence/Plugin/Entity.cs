@@ -1,0 +1,82 @@
+using Akka.Persistence;
+using Raft.Persistence.Client;
+
+namespace Raft.Tests.Persistence.Plugin;
+
+/// <summary>A test's handle of a <see cref="ListActor"/>.</summary>
+internal sealed record Entity(IActorRef Actor)
+{
+    /// <summary>Has the actor do something, and returns the first thing that it tells then.</summary>
+    public async Task<T> DoAsync<T>(Action<ListActor> work) =>
+        Assert.IsAssignableFrom<T>(await Actor.Ask(work, EntityGroup.Patience));
+
+    public Task<object[]> StateAsync() => DoAsync<object[]>(static actor => actor.Reply(actor.State.ToArray()));
+
+    /// <summary>One <c>PersistAll</c>; returns its last number.</summary>
+    public Task<long> WriteAsync(params object[] events) => DoAsync<long>(actor => actor.Write(events));
+
+    public Task<Rejected> RejectedAsync(params object[] events) => DoAsync<Rejected>(actor => actor.Write(events));
+
+    public async Task<RaftPersistenceException> FailedAsync(params object[] events) =>
+        Assert.IsType<RaftPersistenceException>((await DoAsync<Failed>(actor => actor.Write(events))).Cause);
+
+    public Task DeleteAsync(long to) => DoAsync<DeleteMessagesSuccess>(actor => actor.DeleteMessages(to));
+
+    public Task SaveAsync(object state) => DoAsync<SaveSnapshotSuccess>(actor => actor.SaveSnapshot(state));
+}
+
+internal sealed record Rejected(Exception Cause);
+
+internal sealed record Failed(Exception Cause);
+
+/// <summary>A persistent actor whose state is its snapshot and its events, and that does what it is sent.</summary>
+internal sealed class ListActor(string id, Recovery recovery) : UntypedPersistentActor
+{
+    private IActorRef _asker = ActorRefs.Nobody;
+
+    public override string PersistenceId => id;
+
+    public override Recovery Recovery => recovery;
+
+    public List<object> State { get; } = [];
+
+    public void Reply(object answer) => _asker.Tell(answer);
+
+    public void Write(object[] events)
+    {
+        var left = events.Length;
+        PersistAll(events, stored =>
+        {
+            State.Add(stored);
+            if (--left == 0)
+            {
+                Reply(LastSequenceNr);
+            }
+        });
+    }
+
+    protected override void OnRecover(object message)
+    {
+        if (message is not RecoveryCompleted)
+        {
+            State.Add(message is SnapshotOffer offer ? offer.Snapshot : message);
+        }
+    }
+
+    protected override void OnCommand(object message)
+    {
+        if (message is Action<ListActor> work)
+        {
+            _asker = Sender;
+            work(this);
+        }
+        else
+        {
+            Reply(message);
+        }
+    }
+
+    protected override void OnPersistRejected(Exception cause, object @event, long sequenceNr) => Reply(new Rejected(cause));
+
+    protected override void OnPersistFailure(Exception cause, object @event, long sequenceNr) => Reply(new Failed(cause));
+}

@@ -1,0 +1,80 @@
+using Akka.Configuration;
+using Raft.Persistence;
+using Raft.Persistence.Messages;
+using Raft.Tests.Infrastructure;
+using Raft.Tests.Processes;
+
+namespace Raft.Tests.Persistence.Plugin;
+
+/// <summary>The tests that share one group. They run one after the other, so each sees only its own new events.</summary>
+[CollectionDefinition(Name)]
+public sealed class SharedEntityGroup : ICollectionFixture<EntityGroup>
+{
+    public const string Name = "entities";
+}
+
+/// <summary>Three real servers in this process, with sockets and files, and an application beside the first.</summary>
+public sealed class EntityGroup : IAsyncLifetime, IDisposable
+{
+    public static readonly TimeSpan Patience = TimeSpan.FromSeconds(90);
+
+    // Small pages, so that nearly every read has several.
+    private const string Settings = """
+        akka { loglevel = OFF, stdout-loglevel = OFF }
+        akka.persistence.raft { page-bytes = 4KiB, write-timeout = 80s, read-timeout = 80s, system.akka.stdout-loglevel = OFF }
+        """;
+
+    private readonly TemporaryDirectory _directory = new();
+    private readonly EntitySystem[] _servers = new EntitySystem[3];
+
+    public IReadOnlyList<string> Addresses { get; } =
+        [.. HostGroup.FreePorts(3).Select(static port => $"akka.tcp://raft@127.0.0.1:{port}")];
+
+    /// <summary>The configuration of a process without a server.</summary>
+    public string Contacts => $$"""
+        {{Settings}}
+        akka.persistence.raft {
+          contacts = [{{string.Join(", ", Addresses.Select(static address => $"\"{address}\""))}}]
+          system.akka.remote.dot-netty.tcp.hostname = 127.0.0.1
+        }
+        """;
+
+    internal Application Application { get; private set; } = null!;
+
+    public EntitySystem this[int server] => _servers[server];
+
+    public static async Task EventuallyAsync(Func<bool> holds)
+    {
+        using var patience = new CancellationTokenSource(Patience);
+        while (!holds())
+        {
+            await Task.Delay(10, patience.Token);
+        }
+    }
+
+    public Config ConfigOf(int server) => $$"""
+        {{Settings}}
+        akka.persistence.raft.system.raft {
+          server-id = {{server}}
+          servers = [{{string.Join(", ", Addresses.Select(static (address, id) => $"{{ id = {id}, address = \"{address}\" }}"))}}]
+          storage.directory = "{{_directory[$"{server}"]}}"
+        }
+        """;
+
+    public void Start(int server) => _servers[server] = EntitySystem.Start(ConfigOf(server));
+
+    public async Task InitializeAsync()
+    {
+        Array.ForEach([0, 1, 2], Start);
+        Application = new Application(this[0]);
+        await this[0].Entities.ReadAsync<EntityStatistics>(new ReadStatistics());
+    }
+
+    public async Task DisposeAsync()
+    {
+        await Application.DisposeAsync();
+        await Task.WhenAll(_servers.Select(static server => server.DisposeAsync().AsTask()));
+    }
+
+    public void Dispose() => _directory.Dispose();
+}

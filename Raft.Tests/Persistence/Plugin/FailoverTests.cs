@@ -1,0 +1,56 @@
+using System.Collections.Concurrent;
+using Akka.Persistence.Query;
+using Raft.Persistence;
+
+namespace Raft.Tests.Persistence.Plugin;
+
+/// <summary>Servers of a group of its own stop and start beneath entities and a projection.</summary>
+public sealed class FailoverTests(EntityGroup group) : IClassFixture<EntityGroup>
+{
+    [Fact]
+    public async Task No_write_fails_and_a_projection_sees_each_event_once()
+    {
+        await using var application = new Application(null, group.Contacts);
+        var seen = new ConcurrentQueue<EventEnvelope>();
+        var projection = application.Queries.AllEvents(Offset.NoOffset()).RunForeach(seen.Enqueue, application.System);
+        var entities = await Task.WhenAll(Enumerable.Range(0, 8).Select(number => application.StartAsync($"{number}")));
+        await WriteAsync();
+
+        var client = RaftPersistence.Get(application.System).Client;
+        LeaderInfo known;
+        while ((known = await client.RequestAsync<LeaderInfo>(new GetLeader(), EntityGroup.Patience)).LeaderId.IsNone)
+        {
+            await Task.Delay(50);
+        }
+
+        var leader = known.LeaderId.Value[0] - '0';
+        await Task.WhenAll(WriteAsync(), group[leader].DisposeAsync().AsTask());
+        await WriteAsync();
+        await EntityGroup.EventuallyAsync(() => seen.Count >= 3 * 8 * 20 || projection.IsCompleted);
+
+        await Task.WhenAll(Enumerable.Range(0, 3).Select(server => group[server].DisposeAsync().AsTask()));
+        var waiting = WriteAsync();
+        Array.ForEach([0, 1, 2], group.Start);
+        await waiting;
+        await EntityGroup.EventuallyAsync(() => seen.Count >= 4 * 8 * 20 || projection.IsCompleted);
+
+        Assert.Null(projection.Exception);
+        Assert.Equal(Enumerable.Range(1, 640).Select(static at => Offset.Sequence(at)), seen.Select(static one => one.Offset));
+        Assert.All(
+            seen.GroupBy(static one => one.PersistenceId, static one => (int)one.SequenceNr),
+            static numbers => Assert.Equal(Enumerable.Range(1, 80), numbers));
+
+        // The server that was away knows the same offsets.
+        await using var again = new Application(group[leader]);
+        var rest = await again.AllAsync(again.Queries.CurrentAllEvents(Offset.Sequence(100)));
+        Assert.Equal(seen.Skip(100).Select(static one => $"{one}"), rest.Select(static one => $"{one}"));
+
+        Task WriteAsync() => Task.WhenAll(entities.Select(static async entity =>
+        {
+            for (var round = 0; round < 20; round++)
+            {
+                await entity.WriteAsync("event");
+            }
+        }));
+    }
+}

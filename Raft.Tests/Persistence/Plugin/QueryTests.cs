@@ -1,0 +1,253 @@
+using Akka;
+using Akka.Persistence.Journal;
+using Akka.Persistence.Query;
+using Akka.Streams;
+using Akka.Streams.Dsl;
+using Raft.Persistence.Client;
+using Raft.Persistence.Messages;
+using Raft.Persistence.Query;
+
+namespace Raft.Tests.Persistence.Plugin;
+
+/// <summary>The read journal. Most cases run by persistence id, by tag, and for all events.</summary>
+[Collection(SharedEntityGroup.Name)]
+public sealed class QueryTests(EntityGroup group) : IAsyncLifetime
+{
+    private const long All = long.MaxValue;
+
+    private readonly string _id = Application.NewId();
+    private readonly Application _application = group.Application;
+    private readonly RaftReadJournal _queries = group.Application.Queries;
+    private readonly SharedKillSwitch _end = KillSwitches.Shared("end");
+    private EntityStatistics _before = null!;
+    private Entity _entity = null!;
+
+    public static TheoryData<string> Kinds => ["id", "tag", "all"];
+
+    private string Tag => $"tag-{_id}";
+
+    public async Task InitializeAsync()
+    {
+        _before = await group[0].Entities.ReadAsync<EntityStatistics>(new ReadStatistics());
+        _entity = await _application.StartAsync(_id);
+    }
+
+    public Task DisposeAsync()
+    {
+        _end.Shutdown();
+        return Task.CompletedTask;
+    }
+
+    [Fact]
+    public void It_is_each_of_the_queries_of_Akka() => Assert.All(
+        typeof(IReadJournal).Assembly.GetExportedTypes().Where(typeof(IReadJournal).IsAssignableFrom),
+        query => Assert.IsAssignableFrom(query, _queries));
+
+    [Theory]
+    [MemberData(nameof(Kinds))]
+    public async Task A_current_query_ends_where_the_group_stood(string kind)
+    {
+        Assert.Empty(await _application.AllAsync(Current(kind)));
+        await WriteAsync(150);
+        var stream = Open(Current(kind));
+        await ExpectAsync(stream, 1, 1);
+
+        await WriteAsync(1);
+
+        await ExpectAsync(stream, 2, 150);
+        await ExpectEndAsync(stream);
+    }
+
+    [Theory]
+    [MemberData(nameof(Kinds))]
+    public async Task A_live_query_goes_on_with_new_events(string kind)
+    {
+        await WriteAsync(60);
+        var stream = Open(Live(kind));
+        await ExpectAsync(stream, 1, 2);
+        await WriteAsync(1);
+        await ExpectAsync(stream, 3, 61);
+
+        for (var number = 62; number < 70; number++)
+        {
+            await Task.WhenAll(ExpectAsync(stream, number, number), WriteAsync(1));
+        }
+    }
+
+    [Theory]
+    [MemberData(nameof(Kinds))]
+    public async Task Envelopes_have_offset_time_tags_and_adapted_events(string kind)
+    {
+        var began = DateTime.UtcNow.Ticks;
+        await _entity.WriteAsync(new Words($"red {Tag}"));
+
+        foreach (var query in new[] { Current(kind), Live(kind).Take(2) })
+        {
+            var found = await _application.AllAsync(query);
+            Assert.Equal(["word red", $"word {Tag}"], found.Select(static envelope => envelope.Event));
+            Assert.Equal(Offset.Sequence(_before.LastPosition + 1), found[0].Offset);
+            Assert.Equal(["red", Tag], found[0].Tags);
+            Assert.InRange(found[0].Timestamp, began, DateTime.UtcNow.Ticks);
+        }
+    }
+
+    [Theory]
+    [InlineData("tag")]
+    [InlineData("all")]
+    public async Task A_query_begins_after_its_offset(string kind)
+    {
+        await WriteAsync(5);
+        var third = (await _application.AllAsync(Current(kind)))[2].Offset;
+
+        foreach (var offset in new[] { third, Offset.FromEnd(2) })
+        {
+            Assert.Equal("45", await NumbersAsync(Current(kind, offset)));
+            Assert.Equal("45", await NumbersAsync(Live(kind, offset).Take(2)));
+        }
+    }
+
+    [Fact]
+    public async Task A_tag_finds_its_events_of_all_entities_and_no_others()
+    {
+        var other = await _application.StartAsync(Application.NewId());
+        await _entity.WriteAsync(new Tagged("deleted", [Tag]), new Tagged("a", [Tag]), "plain");
+        await other.WriteAsync(new Tagged("longer", [$"{Tag}s"]), new Tagged("b", ["red", Tag]));
+        await _entity.WriteAsync(new Tagged("c", [Tag]));
+        await _entity.DeleteAsync(1);
+
+        foreach (var offset in new[] { Offset.NoOffset(), Offset.FromEnd(100) })
+        {
+            Assert.Equal(["a", "b", "c"], await _application.AllAsync(Current("tag", offset).Select(static one => one.Event)));
+        }
+    }
+
+    [Theory]
+    [InlineData(3, 0, 0, 2, "12")]
+    [InlineData(3, 0, 2, All, "23")]
+    [InlineData(3, 0, 0, 0, "")]
+    [InlineData(3, 0, 4, All, "")]
+    [InlineData(3, 0, 4, 3, "")]
+    [InlineData(3, 2, 0, All, "3")]
+    [InlineData(3, 3, 0, All, "")]
+    [InlineData(3, 3, 0, 0, "")]
+    [InlineData(0, 0, 0, All, "")]
+    [InlineData(0, 0, 0, 0, "")]
+    public async Task A_history_keeps_to_its_bounds(int written, long deleted, long from, long to, string expected)
+    {
+        await (written > 0 ? WriteAsync(written) : Task.CompletedTask);
+        await _entity.DeleteAsync(deleted);
+
+        Assert.Equal(expected, await NumbersAsync(_queries.CurrentEventsByPersistenceId(_id, from, to)));
+    }
+
+    [Fact]
+    public async Task A_live_history_ends_at_its_last_number()
+    {
+        await WriteAsync(2);
+        var stream = Open(_queries.EventsByPersistenceId(_id, 0, 3));
+        await ExpectAsync(stream, 1, 2);
+
+        await WriteAsync(2);
+
+        await ExpectAsync(stream, 3, 3);
+        await ExpectEndAsync(stream);
+    }
+
+    [Fact]
+    public async Task Each_persistence_id_comes_once()
+    {
+        string[] ids = [.. Enumerable.Range(0, 30).Select(number => $"{_id}{number}".PadRight(900, '.'))];
+        foreach (var id in ids)
+        {
+            var entity = await _application.StartAsync(id);
+            await (id == ids[1] ? entity.SaveAsync("only a snapshot") : entity.WriteAsync("a", "b"));
+        }
+
+        var live = Open(_queries.PersistenceIds().Skip(_before.Entities));
+        var current = Open(_queries.CurrentPersistenceIds().Skip(_before.Entities));
+        Assert.Equal(ids, await TakeAsync(live, 30));
+        Assert.Equal(ids[..1], await TakeAsync(current, 1));
+
+        await (await _application.StartAsync(ids[0])).WriteAsync("c");
+        await _entity.SaveAsync("new");
+
+        Assert.Equal([_id], await TakeAsync(live, 1));
+        Assert.Equal(ids[1..], await TakeAsync(current, 29));
+        await ExpectEndAsync(current);
+    }
+
+    [Fact]
+    public async Task An_offset_of_another_journal_is_refused()
+    {
+        var beyond = Offset.Sequence(_before.LastPosition + 1000);
+
+        await Assert.ThrowsAsync<RaftPersistenceException>(() => _application.AllAsync(_queries.AllEvents(beyond)));
+        Assert.Throws<ArgumentException>(() => _queries.AllEvents(Offset.TimeBasedUuid(Guid.Empty)));
+    }
+
+    [Fact]
+    public async Task A_query_reads_nothing_without_demand_without_news_or_after_its_end()
+    {
+        await using var way = new FaultyWay(group);
+        var queries = way.Application.Queries;
+        var quiet = "quiet calm still".Split(' ').ExceptBy([Topics.Of(_id), Topics.Of(Tag)], Topics.Of).First();
+        await WriteAsync(600);
+        await _application.AllAsync(queries.PersistenceIds().Skip(_before.Entities).Take(1));
+        var ofEnded = Count(static query => query is ReadEntities);
+        await ExpectAsync(Open(queries.EventsByPersistenceId(_id, 0, All)), 1, 1);
+        Open(queries.EventsByTag(quiet, Offset.NoOffset()));
+        var busy = Open(queries.EventsByTag(Tag, Offset.Sequence(_before.LastPosition + 600)));
+
+        for (var number = 601; number <= 620; number++)
+        {
+            await WriteAsync(1);
+            await ExpectAsync(busy, number, number);
+        }
+
+        Assert.InRange(Count(static query => query is ReadHistory), 1, 3);
+        Assert.InRange(Count(query => query is ReadEvents read && read.Tag == quiet), 0, 2);
+        Assert.InRange(Count(static query => query is ReadEntities), ofEnded, ofEnded + 1);
+
+        int Count(Func<EntityQuery, bool> counts) => way.Queries.Values.Count(counts);
+    }
+
+    private static async Task<List<T>> TakeAsync<T>(ISinkQueue<T> stream, int count)
+    {
+        var taken = new List<T>();
+        while (taken.Count < count)
+        {
+            taken.Add((await stream.PullAsync().WaitAsync(EntityGroup.Patience)).Value);
+        }
+
+        return taken;
+    }
+
+    private static async Task ExpectEndAsync<T>(ISinkQueue<T> stream) =>
+        Assert.False((await stream.PullAsync().WaitAsync(EntityGroup.Patience)).HasValue);
+
+    private async Task ExpectAsync(ISinkQueue<EventEnvelope> stream, int first, int last) => Assert.Equal(
+        Enumerable.Range(first, last - first + 1).Select(number => (_id, (long)number)),
+        (await TakeAsync(stream, last - first + 1)).Select(static found => (found.PersistenceId, found.SequenceNr)));
+
+    private ISinkQueue<T> Open<T>(Source<T, NotUsed> query) => query.Via(_end.Flow<T>())
+        .RunWith(Sink.Queue<T>().WithAttributes(Attributes.CreateInputBuffer(1, 1)), _application.System);
+
+    private async Task<string> NumbersAsync(Source<EventEnvelope, NotUsed> query) =>
+        string.Concat(await _application.AllAsync(query.Select(static found => found.SequenceNr)));
+
+    private Task<long> WriteAsync(int count) => _entity.WriteAsync([.. Enumerable.Repeat(new Tagged("event", [Tag]), count)]);
+
+    private Source<EventEnvelope, NotUsed> Current(string kind, Offset? offset = null) => kind switch
+    {
+        "id" => _queries.CurrentEventsByPersistenceId(_id, 0, All),
+        "tag" => _queries.CurrentEventsByTag(Tag, offset ?? Offset.NoOffset()),
+        _ => _queries.CurrentAllEvents(offset ?? Offset.Sequence(_before.LastPosition)),
+    };
+
+    private Source<EventEnvelope, NotUsed> Live(string kind, Offset? offset = null) => kind switch
+    {
+        "id" => _queries.EventsByPersistenceId(_id, 0, All),
+        "tag" => _queries.EventsByTag(Tag, offset ?? Offset.NoOffset()),
+        _ => _queries.AllEvents(offset ?? Offset.Sequence(_before.LastPosition)),
+    };
+}

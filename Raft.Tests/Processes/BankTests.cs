@@ -1,0 +1,186 @@
+using System.Collections.Concurrent;
+using System.Diagnostics;
+using System.Text.Json;
+using Akka.Persistence.Query;
+using Raft.Persistence;
+using Raft.Tests.Infrastructure;
+using Raft.Tests.Persistence.Plugin;
+using ShardedBank;
+
+namespace Raft.Tests.Processes;
+
+/// <summary>
+/// The bank of samples/bank in three processes, under load and faults. <c>RAFT_TEST_BANK_KILLS</c> sets how often a random process
+/// is killed.
+/// </summary>
+[Collection(ProcessGroup.Name)]
+[Trait("Category", ProcessGroup.Category)]
+public sealed class BankTests : IDisposable
+{
+    private const int Accounts = 1000;
+
+    // The log is compacted all the time, so a server that comes back needs the leader's state.
+    private const string ShortLog = "snapshots { interval = 1s, threshold-entries = 100, trailing-entries = 100 }";
+
+    private static readonly TimeSpan PatiencePerStep = TimeSpan.FromMinutes(3);
+
+    private readonly ITestOutputHelper _output;
+    private readonly TemporaryDirectory _directory = new();
+    private readonly CancellationTokenSource _giveUp = new();
+    private readonly Stopwatch _time = Stopwatch.StartNew();
+    private readonly Branch[] _branches;
+    private readonly HostProcess[] _processes;
+    private readonly Customers _customers;
+
+    public BankTests(ITestOutputHelper output)
+    {
+        _output = output;
+        _branches =
+        [
+            .. HostGroup.FreePorts(9).Chunk(3).Select(static (at, id) => new Branch($"{id}", "127.0.0.1", at[0], at[1], at[2])),
+        ];
+        _processes =
+        [
+            .. _branches.Select(branch => new HostProcess(new HostOptions
+            {
+                Id = branch.Id,
+                Directory = _directory[branch.Id],
+                Configuration = JsonSerializer.Serialize(_branches.Prepend(branch)),
+                Http = branch.Http,
+                Program = AppContext.BaseDirectory,
+                Assembly = "Raft.Tests.dll",
+                Command = "bank",
+            })),
+        ];
+        _customers = new Customers(_branches, Accounts, _giveUp.Token);
+    }
+
+    [Fact]
+    public async Task No_money_is_lost_or_made_by_kills_a_lost_disk_and_a_full_stop()
+    {
+        var kills = int.TryParse(Environment.GetEnvironmentVariable("RAFT_TEST_BANK_KILLS"), out var wanted) ? wanted : 2;
+        var random = new Random(TestSeed.Value);
+        Array.ForEach(_processes, static process => process.Start());
+        await using var auditor = new Application(null, $$"""
+            akka.persistence.raft {
+              contacts = {{JsonSerializer.Serialize(_branches.Select(AddressOf))}}
+              system.akka.remote.dot-netty.tcp.hostname = 127.0.0.1
+            }
+            """);
+        var seen = new ConcurrentQueue<EventEnvelope>();
+        var projection = auditor.Queries.AllEvents(Offset.NoOffset()).RunForeach(seen.Enqueue, auditor.System);
+        await StepAsync("the accounts are open", _customers.OpenAsync());
+        using var stop = new CancellationTokenSource();
+        var paying = _customers.PayAsync(stop.Token);
+        await StepAsync("the customers pay", MoreTransfersAsync());
+
+        for (var round = 0; round < kills; round++)
+        {
+            var victim = _processes[random.Next(3)];
+            victim.Kill();
+            await StepAsync($"{victim.Id} was killed", MoreTransfersAsync());
+        }
+
+        var lost = random.Next(3);
+        await StepAsync("all logs are compacted", Task.WhenAll(_branches.Select(branch => StatusAsync(auditor, branch, 1))));
+        var before = await StatusAsync(auditor, _branches[lost], 1);
+        _processes[lost].Kill();
+        Directory.Delete(_processes[lost].Options.DataDirectory, recursive: true);
+        await StepAsync($"{lost} has lost its disk", MoreTransfersAsync());
+        await StepAsync($"{lost} votes again", StatusAsync(auditor, _branches[lost], before.CommitIndex));
+
+        // All accounts recover afterwards, a third of them from the state that was streamed.
+        Array.ForEach(_processes, static process => process.Send(Signal.Kill));
+        Array.ForEach(_processes, static process => process.Kill());
+        await StepAsync("all were killed", MoreTransfersAsync());
+        await stop.CancelAsync();
+        await StepAsync("each transfer has its receipt", paying);
+        var check = _customers.CheckAsync();
+        await StepAsync("all statements are read", check);
+
+        Assert.Empty((await check).Wrong);
+        Assert.Equal(Accounts * Customers.FirstDeposit, (await check).Sum);
+
+        var stored = await auditor.AllAsync(auditor.Queries.CurrentAllEvents(Offset.NoOffset()));
+        await EntityGroup.EventuallyAsync(() => seen.Count >= stored.Count || projection.IsCompleted);
+        Assert.Null(projection.Exception);
+        Assert.Equal(Bookings(stored), Bookings(seen));
+        Assert.Distinct(Bookings(stored).Select(static booking => (booking.Account, booking.Event)));
+        Assert.Equal(_customers.Booked, stored.Count(static one => one.Event is Withdrawn));
+        Assert.Equal(_customers.Booked + Accounts, stored.Count(static one => one.Event is Deposited));
+    }
+
+    public void Dispose()
+    {
+        _giveUp.Cancel();
+        foreach (var process in _processes)
+        {
+            process.Dispose();
+            var lines = (process.Output + process.Error).Split('\n');
+            _output.WriteLine($"--- {process.Id} ---\n{string.Join('\n', lines.TakeLast(200))}");
+        }
+
+        _customers.Dispose();
+        _giveUp.Dispose();
+        _directory.Dispose();
+    }
+
+    /// <summary>The main function of a branch's process. The file names that branch, and then all.</summary>
+    internal static int RunBranch(string file)
+    {
+        var branches = JsonSerializer.Deserialize<Branch[]>(File.ReadAllText(file))!;
+        branches[0].Build(branches[1..], ShortLog).Run();
+        return 0;
+    }
+
+    private static string AddressOf(Branch branch) => $"akka.tcp://raft@{branch.Host}:{branch.RaftPort}";
+
+    private static IEnumerable<(Offset Offset, string Account, object Event)> Bookings(IEnumerable<EventEnvelope> events) => events
+        .Where(static one => one.PersistenceId.StartsWith("account-", StringComparison.Ordinal))
+        .Select(static one => (one.Offset, one.PersistenceId, one.Event));
+
+    /// <summary>Waits for a step, and meanwhile starts each process that is not running: the cluster may down one too.</summary>
+    private async Task StepAsync(string what, Task step)
+    {
+        _giveUp.CancelAfter(PatiencePerStep);
+        do
+        {
+            foreach (var process in _processes.Where(static process => !process.IsRunning))
+            {
+                _output.WriteLine($"{_time.Elapsed.TotalSeconds:0} s: {process.Id} starts");
+                process.Start();
+            }
+        }
+        while (await Task.WhenAny(step, Task.Delay(200)) != step);
+
+        _output.WriteLine($"{_time.Elapsed.TotalSeconds:0} s: {what} ({step.Status}), {_customers.Booked} transfers");
+        await step;
+    }
+
+    // So many get through only when all shards have a home again.
+    private async Task MoreTransfersAsync()
+    {
+        for (var enough = _customers.Booked + 400; _customers.Booked < enough;)
+        {
+            await Task.Delay(50, _giveUp.Token);
+        }
+    }
+
+    /// <summary>Waits until a server votes, and its log begins after an index.</summary>
+    private async Task<RaftStatus> StatusAsync(Application auditor, Branch branch, long index)
+    {
+        var system = (ExtendedActorSystem)RaftPersistence.Get(auditor.System).ActorSystem;
+        var server = system.Provider.ResolveActorRef($"{AddressOf(branch)}/user/raft-entities");
+        while (true)
+        {
+            var answer = await Task.WhenAny(server.Ask(new GetStatus(), TimeSpan.FromSeconds(1)));
+            if (answer.IsCompletedSuccessfully && await answer is RaftStatus { NotServing: null } status
+                && status.FirstLogIndex > index && status.Configuration.Find(status.ServerId)?.Suffrage == Suffrage.Voter)
+            {
+                return status;
+            }
+
+            await Task.Delay(100, _giveUp.Token);
+        }
+    }
+}

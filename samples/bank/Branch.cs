@@ -1,0 +1,89 @@
+using Akka.Cluster.Hosting;
+using Akka.Cluster.Sharding;
+using Akka.Hosting;
+using Akka.Remote.Hosting;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Hosting;
+using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
+using Raft.Hosting;
+using Raft.Persistence.Hosting;
+
+namespace ShardedBank;
+
+/// <summary>One of the bank's processes: a member of the cluster, a server of the group, and HTTP.</summary>
+public sealed record Branch(string Id, string Host, int ClusterPort, int RaftPort, int HttpPort)
+{
+    // Short times, so that the accounts of a dead process soon live elsewhere. Should an account ever live twice, the group
+    // refuses the writes of the one that is behind.
+    private const string Times = """
+        akka.remote { retry-gate-closed-for = 500ms, use-passive-connections = off, log-remote-lifecycle-events = off }
+        akka.cluster {
+          gossip-interval = 300ms
+          leader-actions-interval = 300ms
+          split-brain-resolver { stable-after = 3s, down-all-when-unstable = off }
+          sharding { retry-interval = 500ms, entity-restart-backoff = 1s, shard-failure-backoff = 1s }
+        }
+        """;
+
+    public Uri Http => new($"http://{Host}:{HttpPort}");
+
+    public WebApplication Build(IReadOnlyList<Branch> all, string? raftSettings = null)
+    {
+        var builder = WebApplication.CreateSlimBuilder();
+        builder.WebHost.UseUrls(Http.ToString());
+        builder.Logging.SetMinimumLevel(LogLevel.Warning);
+        builder.Services.AddHealthChecks();
+        builder.Services.AddAkka("bank", akka => akka
+            .ConfigureLoggers(static loggers => loggers.ClearLoggers().AddLoggerFactory())
+            .AddHocon(Times, HoconAddMode.Prepend)
+            .WithRaftPersistence(new RaftOptions // This call stands in the place of a database.
+            {
+                ServerId = Id,
+                Servers = all.ToDictionary(static one => one.Id, static one => $"akka.tcp://raft@{one.Host}:{one.RaftPort}"),
+                Directory = "data",
+                Hocon = raftSettings,
+            })
+            .WithRemoting(Host, ClusterPort)
+            .WithClustering(new ClusterOptions
+            {
+                SeedNodes = [.. all.Select(static one => $"akka.tcp://bank@{one.Host}:{one.ClusterPort}")],
+            })
+            .WithShardRegion<Account>(
+                "accounts",
+                static (system, _) => name => Props.Create<Account>(name, ClusterSharding.Get(system).ShardRegion("accounts")),
+                HashCodeMessageExtractor.Create(30, static message => (message as IToAccount)?.Account),
+                new ShardOptions
+                {
+                    StateStoreMode = StateStoreMode.DData,
+                    RememberEntities = true,
+                    RememberEntitiesStore = RememberEntitiesStore.Eventsourced,
+                }));
+
+        var app = builder.Build();
+        app.MapHealthChecks("/ready", new() { Predicate = static check => check.Tags.Contains("ready") });
+        app.MapGet("/accounts/{name}", (string name) => AskAsync(new GetStatement(name)));
+        app.MapPost("/deposits", async (Deposit deposit) => deposit is { Id: not null, Account.Length: > 0, Amount: > 0 }
+            ? await AskAsync(deposit)
+            : Results.BadRequest("A deposit has an id, an account, and an amount above zero."));
+        app.MapPost("/transfers", async (Transfer transfer) =>
+            transfer is { Id: not null, Account.Length: > 0, To.Length: > 0, Amount: > 0 } && transfer.To != transfer.Account
+                ? await AskAsync(transfer)
+                : Results.BadRequest("A transfer has an id, two accounts, and an amount above zero."));
+        return app;
+
+        async Task<IResult> AskAsync(IToAccount message)
+        {
+            var accounts = await app.Services.GetRequiredService<IRequiredActor<Account>>().GetAsync();
+            try
+            {
+                return Results.Ok(await accounts.Ask(message, TimeSpan.FromSeconds(2)));
+            }
+            catch (AskTimeoutException)
+            {
+                return Results.Text("The account has not answered. Send the same request again.", statusCode: 504);
+            }
+        }
+    }
+}

@@ -1,0 +1,29 @@
+using ShardedBank;
+
+// docker-compose.yml gives each branch a host of its own.
+var hosts = (Environment.GetEnvironmentVariable("BANK_HOSTS") ?? "127.0.0.1,127.0.0.1,127.0.0.1").Split(',');
+Branch[] branches =
+    [.. hosts.Select((host, place) => new Branch($"{place + 1}", host, 4111 + place, 4121 + place, 5111 + place))];
+
+if (args is [var id] && branches.FirstOrDefault(one => one.Id == id) is { } branch)
+{
+    await branch.Build(branches).RunAsync();
+    return Environment.ExitCode;
+}
+
+if (args is not ["customers", var text] || !int.TryParse(text, out var seconds))
+{
+    Console.Error.WriteLine("bank 1|2|3: runs this branch. bank customers SECONDS: customers that pay one another.");
+    return 2;
+}
+
+using var giveUp = new CancellationTokenSource(TimeSpan.FromSeconds(seconds + 240));
+using var customers = new Customers(branches, accounts: 100, giveUp.Token);
+await customers.OpenAsync();
+Console.WriteLine("100 accounts are open.");
+using var stop = new CancellationTokenSource(TimeSpan.FromSeconds(seconds));
+await customers.PayAsync(stop.Token);
+var (sum, wrong) = await customers.CheckAsync();
+Array.ForEach(wrong, Console.WriteLine);
+Console.WriteLine($"{customers.Booked} transfers. The bank has {sum}, and {wrong.Length} accounts differ from their receipts.");
+return wrong.Length == 0 ? 0 : 1;

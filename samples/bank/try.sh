@@ -1,0 +1,29 @@
+#!/usr/bin/env bash
+# Starts three branches and their customers, and kills a branch in the midst: bash try.sh
+# The customers compare the accounts with their receipts, and their exit code is this script's.
+set -euo pipefail
+cd "$(dirname "${BASH_SOURCE[0]}")"
+program=bin/Release/net10.0/bank
+[ -x "$program" ] || dotnet build -c Release
+trap '{ kill $(jobs -p); wait; } 2> /dev/null' EXIT
+
+# Starts a branch again whenever it ends, as systemd or Docker would.
+keep() {
+    trap 'kill -9 $!; exit' TERM
+    while true; do
+        "$program" "$1" >> "branch-$1.log" 2>&1 &
+        echo $! > "data/$1.pid"
+        wait $! 2> /dev/null || sleep 1
+    done
+}
+mkdir -p data
+for branch in 1 2 3; do keep "$branch" & done
+
+"$program" customers "${SECONDS_TO_RUN:-6}" | {
+    read -r open
+    echo "$open"
+    sleep 3
+    echo "Branch 2 is killed, and starts again."
+    kill -9 "$(cat data/2.pid)"
+    cat
+}
