@@ -8,6 +8,14 @@
   href: durable-state.md
 - name: Locks and elections
   href: coordination.md
+- name: Entities
+  items:
+  - name: Entities without a database
+    href: entities.md
+  - name: Disk, backup and migration
+    href: entities-operations.md
+  - name: How it is tested
+    href: entities-testing.md
 - name: Testing
   href: testing-applications.md
 - name: Production

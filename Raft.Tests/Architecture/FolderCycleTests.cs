@@ -17,6 +17,7 @@ public sealed partial class FolderCycleTests
     {
         { "Raft.Actors", [] },
         { "Raft.Coordination", [] },
+        { "Raft.Persistence", [] },
         { "Raft.Sql", [] },
         { "Remoting.Sockets", [] },
         { "Raft.Host", [] },
@@ -52,6 +53,7 @@ public sealed partial class FolderCycleTests
     [InlineData("Raft.Coordination")]
     [InlineData("Raft.Hosting")]
     [InlineData("Raft.Hyperion")]
+    [InlineData("Raft.Persistence")]
     [InlineData("Raft.Sql")]
     [InlineData("Remoting.Sockets")]
     [InlineData("Raft.Host")]

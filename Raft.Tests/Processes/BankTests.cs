@@ -10,8 +10,8 @@ using ShardedBank;
 namespace Raft.Tests.Processes;
 
 /// <summary>
-/// The bank of samples/bank in three processes, under load and faults. <c>RAFT_TEST_BANK_KILLS</c> sets how often a random process
-/// is killed.
+/// The bank of samples/bank in three processes, under load and faults. <c>RAFT_TEST_BANK_KILLS</c> sets how often a random
+/// process is killed.
 /// </summary>
 [Collection(ProcessGroup.Name)]
 [Trait("Category", ProcessGroup.Category)]
@@ -67,6 +67,9 @@ public sealed class BankTests : IDisposable
               system.akka.remote.dot-netty.tcp.hostname = 127.0.0.1
             }
             """);
+
+        // Sharding's own events are among all events.
+        auditor.System.Settings.InjectTopLevelFallback(Akka.Cluster.Sharding.ClusterSharding.DefaultConfig());
         var seen = new ConcurrentQueue<EventEnvelope>();
         var projection = auditor.Queries.AllEvents(Offset.NoOffset()).RunForeach(seen.Enqueue, auditor.System);
         await StepAsync("the accounts are open", _customers.OpenAsync());
@@ -117,7 +120,7 @@ public sealed class BankTests : IDisposable
         {
             process.Dispose();
             var lines = (process.Output + process.Error).Split('\n');
-            _output.WriteLine($"--- {process.Id} ---\n{string.Join('\n', lines.TakeLast(200))}");
+            _output.WriteLine($"--- {process.Id} ---\n{string.Join('\n', lines.TakeLast(100))}");
         }
 
         _customers.Dispose();
@@ -135,7 +138,7 @@ public sealed class BankTests : IDisposable
 
     private static string AddressOf(Branch branch) => $"akka.tcp://raft@{branch.Host}:{branch.RaftPort}";
 
-    private static IEnumerable<(Offset Offset, string Account, object Event)> Bookings(IEnumerable<EventEnvelope> events) => events
+    private static IEnumerable<(Offset Offset, string Account, object Event)> Bookings(IEnumerable<EventEnvelope> all) => all
         .Where(static one => one.PersistenceId.StartsWith("account-", StringComparison.Ordinal))
         .Select(static one => (one.Offset, one.PersistenceId, one.Event));
 

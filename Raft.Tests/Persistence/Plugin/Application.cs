@@ -22,6 +22,11 @@ internal sealed class Application(ActorSystem system) : IAsyncDisposable
         akka.actor {
           serializers { named = "{{NameOf<NamedSerializer>()}}", typed = "{{NameOf<TypedSerializer>()}}" }
           serialization-bindings { "{{NameOf<Named>()}}" = named, "{{NameOf<Typed>()}}" = typed }
+
+          # As in a cluster. JSON does not read the events of reliable delivery.
+          serializers.delivery = "Akka.Cluster.Serialization.ReliableDeliverySerializer, Akka.Cluster"
+          serialization-bindings { "Akka.Delivery.Internal.IDeliverySerializable, Akka" = delivery }
+          serialization-identifiers { "Akka.Cluster.Serialization.ReliableDeliverySerializer, Akka.Cluster" = 36 }
         }
         akka.persistence.publish-plugin-commands = on
         akka.persistence.journal.raft {
