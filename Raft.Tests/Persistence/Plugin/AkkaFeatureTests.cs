@@ -23,13 +23,14 @@ public sealed class AkkaFeatureTests(EntityGroup group)
         var entity = await _application.StartAsync(_id);
         for (var number = 0; number < 300; number++)
         {
-            var (text, defers) = ($"{number}", number % 3 > 0);
-            Action<ListActor> work = defers ? actor => actor.DeferAsync(text, Echo) : actor => actor.PersistAsync(text, Echo);
-            entity.Actor.Tell(work, _told.Actor);
+            entity.Actor.Tell(Work($"{number}", defers: number % 3 > 0), _told.Actor);
         }
 
         await Assert.AllAsync(Enumerable.Range(0, 300), async one => Assert.Equal($"{one}", await _told.NextAsync<string>()));
         Assert.Equal(Enumerable.Range(0, 100).Select(static number => $"{3 * number}"), await _application.RecoverAsync(_id));
+
+        static Action<ListActor> Work(string text, bool defers) =>
+            defers ? actor => actor.DeferAsync(text, Echo) : actor => actor.PersistAsync(text, Echo);
 
         static void Echo(string text) => ActorCell.GetCurrentSenderOrNoSender().Tell(text);
     }
