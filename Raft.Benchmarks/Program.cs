@@ -1,5 +1,6 @@
 using Raft.Benchmarks.Compare;
 using Raft.Benchmarks.Endurance;
+using Raft.Benchmarks.Entities;
 using Raft.Benchmarks.Failover;
 using Raft.Benchmarks.Flood;
 using Raft.Benchmarks.Hops;
@@ -10,7 +11,9 @@ using Raft.Benchmarks.Processes;
 using Raft.Benchmarks.Snapshots;
 
 // The servers that this process started end with it, however it ends.
-using var end = args is ["node" or "dotnext-node" or "kommander-node" or "hog", ..] ? null : ProcessGroup.EndWithThisProcess();
+using var end = args is ["node" or "dotnext-node" or "kommander-node" or "entity-node" or "hog", ..]
+    ? null
+    : ProcessGroup.EndWithThisProcess();
 try
 {
     return args switch
@@ -30,6 +33,9 @@ try
         ["flood", .. var options] => await FloodCommand.RunAsync(options),
         ["longrun", .. var options] => await LongRunCommand.RunAsync(options),
         ["snapshot", .. var options] => await SnapshotCommand.RunAsync(options),
+        ["entities", .. var options] => await EntitiesCommand.RunAsync(options),
+        ["millions", .. var options] => await MillionsCommand.RunAsync(options),
+        ["entity-node", var hocon] => await EntityNode.RunAsync(hocon),
         ["node", .. var options] => await BenchmarkNode.RunAsync(options),
         ["hog", .. var options] => await SteadyCommand.HogAsync(options),
         ["dotnext-node", .. var options] => await DotNextNode.RunAsync(options),
@@ -73,6 +79,11 @@ static int Usage()
                     end [--entries N] [--servers N]
           snapshot  a large key-value state: a snapshot of it under load, and its installation on an empty follower, with
                     latencies and memory [--size 1GiB] [--value 4KiB] [--seconds S]
+          entities  persistent actors on our three servers and on Akka.Persistence.Sql with PostgreSQL, in turn: writes of 1, 64
+                    and N entities, and their recovery [--entities N] [--events EACH] [--seconds S] [--warm-up S] [--rounds N]
+                    [--beside leader|follower] [--hocon TEXT]
+          millions  ten million events of a million entities: disk, memory, the start after a kill, filling an empty server;
+                    takes 14 GB of disk [--entities N] [--events EACH] [--hocon TEXT]
         """);
     return 2;
 }

@@ -134,7 +134,7 @@ internal abstract class ProcessGroup : IDisposable
     /// <summary>The executable and the arguments of a server's process.</summary>
     protected abstract string[] CommandOf(int index);
 
-    private static int[] FreePorts(int count)
+    public static int[] FreePorts(int count)
     {
         var listeners = Enumerable.Range(0, count).Select(static _ => new TcpListener(IPAddress.Loopback, 0)).ToArray();
         foreach (var listener in listeners)

@@ -51,6 +51,10 @@ internal sealed class Database : IDisposable
 
     public void WaitForLocks(TimeSpan patience) => Check(raw.sqlite3_busy_timeout(_handle, (int)patience.TotalMilliseconds));
 
+    /// <summary>Lets long statements fail once the token is cancelled.</summary>
+    public void StopAt(CancellationToken cancellation) =>
+        raw.sqlite3_progress_handler(_handle, 10_000, _ => cancellation.IsCancellationRequested ? 1 : 0, null);
+
     /// <summary>Runs statements that are not worth keeping.</summary>
     public void Execute(string sql) => Check(raw.sqlite3_exec(_handle, sql));
 

@@ -79,6 +79,9 @@ internal sealed class SqliteRows(Database database) : IEventRows, IDisposable
         }
     }
 
+    public bool HasEventAtHighest(EntityHead head) =>
+        database["SELECT number FROM event WHERE position = ?"].With(head.Last).Number() == head.Highest;
+
     /// <summary>The position of an entity's first milestone above a number, or else of its newest event.</summary>
     public long EndOfStretch(EntityHead head, long after) => Math.Min(
         head.Last,

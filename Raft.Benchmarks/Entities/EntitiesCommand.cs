@@ -1,0 +1,116 @@
+using System.Diagnostics;
+using Raft.Benchmarks.Load;
+using Raft.Benchmarks.Processes;
+
+namespace Raft.Benchmarks.Entities;
+
+/// <summary>The same persistent actors on three servers of ours and on Akka.Persistence.Sql with PostgreSQL, in turn.</summary>
+internal static class EntitiesCommand
+{
+    public static async Task<int> RunAsync(string[] typed)
+    {
+        var options = new CommandOptions(
+            "entities", typed, "directory", "seconds", "warm-up", "rounds", "entities", "events", "beside", "hocon");
+        var (seconds, most, events) = (options.Number("seconds", 5), options.Number("entities", 1000), options.Number("events", 100));
+        var (directory, beside) = (options.Directory("entities"), options.Text("beside", "leader"));
+        if (beside is not ("leader" or "follower"))
+        {
+            throw new UsageException($"--beside {beside}: use leader or follower");
+        }
+
+        using var ours = new EntityProcesses(directory, options.Text("hocon", string.Empty));
+        using var postgres = new PostgresServer(Path.Combine(directory, "postgres"));
+        using var theirs = new EntityProcesses($"{directory}-sql", string.Empty, postgres.ConnectionString);
+        ours.StartAll();
+        var leader = await ours.LeaderAsync();
+        Journal[] sides =
+        [
+            new(ours.Running.First(node => (node == leader) == (beside == "leader")), () => ours.ProcessorTime),
+            new(theirs.Start(0), () => theirs.ProcessorTime + postgres.ProcessorTime),
+        ];
+        foreach (var side in sides)
+        {
+            await side.WriteAsync("warm", 64, int.MaxValue, options.Number("warm-up", 10));
+            await side.WriteAsync("history", most, events, 600);
+            await side.RecoverAsync(most, events);
+        }
+
+        var rounds = options.Number("rounds", 3);
+        Console.WriteLine($"Events of 256 B; our entities run in the {beside}'s process. Medians of {rounds} rounds.\n");
+        Console.WriteLine("| | ours | PostgreSQL | ours : theirs | of each round |\n|---|---|---|---|---|");
+        foreach (var count in new[] { 1, 64, most }.Distinct())
+        {
+            var pairs = await InTurnAsync((side, round) => side.WriteAsync($"w{count}-{round}", count, int.MaxValue, seconds));
+            Print($"{count} writing: events/s", pairs, static run => run.Result.OperationsPerSecond, "N0");
+            Print("p50, ms", pairs, static run => run.Result.P50, "N2");
+            Print("p99, ms", pairs, static run => run.Result.P99, "N2");
+            Print("processor per event, us", pairs, static run => run.Processor.TotalMicroseconds / run.Result.Operations, "N0");
+        }
+
+        var recoveries = await InTurnAsync((side, _) => side.RecoverAsync(most, events));
+        Print($"recovery of {most} with {events} events: events/s", recoveries, time => most * events / time.TotalSeconds, "N0");
+        if (await ours.LeaderAsync() != leader)
+        {
+            Console.WriteLine("\nThe leader has changed meanwhile: run it again.");
+            return 1;
+        }
+
+        return 0;
+
+        // Each side goes first in every second round.
+        async Task<List<T[]>> InTurnAsync<T>(Func<Journal, int, Task<T>> measure)
+        {
+            var pairs = new List<T[]>();
+            for (var round = 0; round < rounds; round++)
+            {
+                var (pair, first) = (new T[2], round % 2);
+                pair[first] = await measure(sides[first], round);
+                pair[1 - first] = await measure(sides[1 - first], round);
+                pairs.Add(pair);
+            }
+
+            return pairs;
+        }
+    }
+
+    private static void Print<T>(string name, List<T[]> pairs, Func<T, double> figure, string format)
+    {
+        var ratios = pairs.Select(pair => figure(pair[0]) / figure(pair[1]));
+        Console.WriteLine(
+            $"| {name} | {Of(0)} | {Of(1)} | {Median(ratios):F2} | {string.Join(", ", ratios.Select(ratio => $"{ratio:F2}"))} |");
+
+        string Of(int side) => Median(pairs.Select(pair => figure(pair[side]))).ToString(format, null);
+    }
+
+    private static double Median(IEnumerable<double> figures)
+    {
+        double[] sorted = [.. figures.Order()];
+        return (sorted[(sorted.Length - 1) / 2] + sorted[sorted.Length / 2]) / 2;
+    }
+
+    /// <summary>One side: the process with its entities, and the processor time of all its processes.</summary>
+    private sealed class Journal(NodeProcess node, Func<TimeSpan> processorTime)
+    {
+        public async Task<(WorkloadResult Result, TimeSpan Processor)> WriteAsync(
+            string prefix, long entities, long events, long seconds)
+        {
+            await node.AskAsync($"start {prefix} {entities}");
+            var before = processorTime();
+            var result = WorkloadResult.Decode(await node.AskAsync($"write {events} {seconds}"));
+            var processor = processorTime() - before;
+            await node.AskAsync("stop");
+            return (result, processor);
+        }
+
+        public async Task<TimeSpan> RecoverAsync(long entities, long events)
+        {
+            var clock = Stopwatch.StartNew();
+            var recovered = await node.AskAsync($"start history {entities}");
+            clock.Stop();
+            await node.AskAsync("stop");
+            return recovered == $"{entities * events}"
+                ? clock.Elapsed
+                : throw new InvalidOperationException($"{recovered} events were recovered instead of {entities * events}");
+        }
+    }
+}

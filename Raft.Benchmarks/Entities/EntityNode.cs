@@ -1,0 +1,109 @@
+using System.Diagnostics;
+using System.Globalization;
+using Akka.Actor;
+using Akka.Configuration;
+using Akka.Persistence.Sql;
+using Raft.Actors.Protocol;
+using Raft.Benchmarks.Load;
+using Raft.Benchmarks.Processes;
+using Raft.Persistence;
+using Raft.Persistence.Client;
+using Raft.Persistence.Messages;
+
+namespace Raft.Benchmarks.Entities;
+
+/// <summary>A process with entities. It takes a command per line, and answers each with a line.</summary>
+internal sealed class EntityNode(ActorSystem system)
+{
+    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(5);
+
+    private IActorRef[] _entities = [];
+
+    private ActorSelection Server => RaftPersistence.Get(system).ActorSystem.ActorSelection("/user/raft-entities");
+
+    public static async Task<int> RunAsync(string hocon)
+    {
+        var answers = Console.Out;
+        Console.SetOut(Console.Error);
+        var config = ConfigurationFactory.ParseString(hocon);
+        var isOurs = config.HasPath(EntitySettings.Path);
+        var system = ActorSystem.Create(
+            "entities", config.WithFallback(isOurs ? RaftPersistence.Defaults : SqlPersistence.DefaultConfiguration));
+        if (isOurs)
+        {
+            RaftPersistence.Get(system);
+        }
+
+        // The main thread waits for lines, so that no thread of the pool does.
+        var node = new EntityNode(system);
+        while (Console.ReadLine() is { } line and not "quit")
+        {
+            answers.WriteLine(node.AnswerAsync(line.Split(' ')).GetAwaiter().GetResult());
+        }
+
+        await system.Terminate();
+        return 0;
+    }
+
+    private static int Parse(string number) => int.Parse(number, CultureInfo.InvariantCulture);
+
+    private async Task<string> AnswerAsync(string[] words) => words switch
+    {
+        ["status"] => new NodeStatus(await RoleAsync(), 0, 0, 0, 0, 0).Encode(),
+        ["start", var prefix, var count] => $"{await StartAsync(prefix, Parse(count))}",
+        ["write", var events, var seconds] => (await WriteAsync(Parse(events), Parse(seconds))).Encode(),
+        ["stop"] => $"{(await Task.WhenAll(_entities.Select(static entity => entity.GracefulStop(Patience)))).Length}",
+        ["append", var entities, var number] => (await AppendAsync(Parse(entities), Parse(number))).Encode(),
+        ["position"] => $"{await OwnPositionAsync()}",
+        ["memory"] => $"{Environment.WorkingSet >> 20} MiB (peak {Process.GetCurrentProcess().PeakWorkingSet64 >> 20} MiB, "
+            + $"live objects {GC.GetTotalMemory(forceFullCollection: true) >> 20} MiB)",
+        _ => throw new UsageException($"entity-node: '{words[0]}' is no command"),
+    };
+
+    private async Task<string> RoleAsync() =>
+        await Server.Ask(new GetStatus(), Patience) is RaftStatus status ? status.Role.ToString() : "Starting";
+
+    /// <returns>How many events they have recovered.</returns>
+    private async Task<long> StartAsync(string prefix, int count)
+    {
+        _entities = [.. Enumerable.Range(0, count).Select(one => system.ActorOf(Props.Create<BenchmarkEntity>($"{prefix}-{one}")))];
+        return (await Task.WhenAll(_entities.Select(static entity => entity.Ask<long>(new CountRecovered(), Patience)))).Sum();
+    }
+
+    private async Task<WorkloadResult> WriteAsync(int events, int seconds)
+    {
+        using var stop = new CancellationTokenSource(TimeSpan.FromSeconds(seconds));
+        var (write, clock) = (new WriteEvents(events, stop.Token), Stopwatch.StartNew());
+        var patience = Patience + TimeSpan.FromSeconds(seconds);
+        var latencies = await Task.WhenAll(_entities.Select(entity => entity.Ask<List<double>>(write, patience)));
+        return WorkloadResult.Of(latencies.SelectMany(static own => own), 0, clock.Elapsed.TotalSeconds);
+    }
+
+    /// <summary>
+    /// Gives each of many entities the event with a number, by the journal's commands. A million actors would be the memory that
+    /// is measured. The order is random, as that of real entities is.
+    /// </summary>
+    private async Task<WorkloadResult> AppendAsync(int entities, int number)
+    {
+        var (group, writer, clock) = (RaftPersistence.Get(system).Entities, Guid.NewGuid().ToString(), Stopwatch.StartNew());
+        var data = new EventData(number, DateTime.UtcNow.Ticks, 4, string.Empty, string.Empty, BenchmarkEntity.Payload, []);
+        var commands = Enumerable.Range(0, entities).Shuffle().Chunk(500).ToArray();
+        var latencies = new double[commands.Length];
+        await Parallel.ForAsync(0, commands.Length, new ParallelOptions { MaxDegreeOfParallelism = 4 }, async (place, stop) =>
+        {
+            var begun = clock.Elapsed;
+            var writes = commands[place].Select(one => new EntityWrite($"entity-{one}", writer, number - 1, [data]));
+            var appended = await group.ApplyAsync<EventsAppended>(new AppendEvents([.. writes]), null, stop);
+            latencies[place] = appended.Results.All(static result => result.Fate == WriteFate.Stored)
+                ? (clock.Elapsed - begun).TotalMilliseconds
+                : throw new InvalidOperationException("the group has refused a write");
+        });
+        return WorkloadResult.Of(latencies, 0, clock.Elapsed.TotalSeconds) with { Operations = entities };
+    }
+
+    /// <summary>The last position, by a linearizable read of this server's own state; -1 while it cannot answer.</summary>
+    private async Task<long> OwnPositionAsync() =>
+        await Server.Ask(new Read(EntityCodec.Encode(new ReadStatistics()), ReadConsistency.Follower), Patience) is ReadResult read
+            ? EntityClient.AnswerOf<EntityStatistics>(read.Result).LastPosition
+            : -1;
+}

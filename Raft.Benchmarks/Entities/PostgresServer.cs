@@ -1,0 +1,78 @@
+using System.Diagnostics;
+using System.Globalization;
+using Raft.Benchmarks.Processes;
+
+namespace Raft.Benchmarks.Entities;
+
+/// <summary>A throw-away PostgreSQL with its default settings, so with fsync. It ends with this process. Linux only.</summary>
+internal sealed class PostgresServer : IDisposable
+{
+    private const string Versions = "/usr/lib/postgresql";
+
+    // Only the number of connections is raised: Npgsql's pool alone may open 100.
+    private const string Script = """
+        set -eu
+        cd "$2"
+        trap '"$1/pg_ctl" -D data -m immediate stop > /dev/null; rm -rf data log' EXIT
+        "$1/initdb" -D data -U postgres -A trust -E UTF8 > log
+        "$1/pg_ctl" -D data -l log -w -o "-k '' -p $3 -h 127.0.0.1 -N 200" start > /dev/null
+        head -1 data/postmaster.pid
+        cat > /dev/null
+        """;
+
+    private readonly string _directory;
+    private readonly Process _shell;
+    private readonly string _serverId;
+
+    public PostgresServer(string directory)
+    {
+        var version = (Directory.Exists(Versions) ? Directory.GetDirectories(Versions).Max() : null)
+            ?? throw new UsageException($"No PostgreSQL is below {Versions}: apt-get install postgresql");
+        var port = ProcessGroup.FreePorts(1)[0];
+        _directory = Directory.CreateDirectory(directory).FullName;
+        string[] command = ["bash", "-c", Script, "bash", Path.Combine(version, "bin"), _directory, $"{port}"];
+        if (Environment.IsPrivilegedProcess)
+        {
+            // PostgreSQL refuses root.
+            using var owner = Process.Start("chown", ["postgres", _directory]);
+            owner.WaitForExit();
+            command = ["runuser", "-u", "postgres", "--", .. command];
+        }
+
+        _shell = Process.Start(
+            new ProcessStartInfo(command[0], command[1..]) { RedirectStandardInput = true, RedirectStandardOutput = true })!;
+        _serverId = _shell.StandardOutput.ReadLine() ?? throw new IOException($"PostgreSQL did not start in {_directory}");
+        ConnectionString = $"Host=127.0.0.1;Port={port};Username=postgres;Database=postgres";
+    }
+
+    public string ConnectionString { get; }
+
+    /// <summary>The processor time of the server and of all its children, also of those that have ended.</summary>
+    public TimeSpan ProcessorTime => TimeSpan.FromMilliseconds(10 * Directory.GetDirectories("/proc").Sum(TicksOf));
+
+    public void Dispose()
+    {
+        _shell.StandardInput.Close();
+        _shell.WaitForExit();
+        _shell.Dispose();
+        Directory.Delete(_directory, recursive: true);
+    }
+
+    private long TicksOf(string process)
+    {
+        try
+        {
+            // proc(5): behind the name come the state, the parent, and from the twelfth field on four times.
+            var id = Path.GetFileName(process);
+            var fields = id.All(char.IsAsciiDigit) ? File.ReadAllText($"{process}/stat").Split(") ")[^1].Split(' ') : [];
+            return fields is [_, var parent, ..] && (id == _serverId || parent == _serverId)
+                ? fields[11..15].Sum(static ticks => long.Parse(ticks, CultureInfo.InvariantCulture))
+                : 0;
+        }
+        catch (IOException)
+        {
+            // It has just ended, and counts for its parent.
+            return 0;
+        }
+    }
+}

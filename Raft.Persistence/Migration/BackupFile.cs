@@ -1,0 +1,114 @@
+using System.Security.Cryptography;
+using Raft.Actors.Storage.Files;
+using Raft.Persistence.Messages;
+using Raft.Persistence.Store;
+using Raft.Persistence.Store.Sqlite;
+
+namespace Raft.Persistence.Migration;
+
+/// <summary>A backup: one commit of a server's database, as a SQLite file of its own.</summary>
+internal sealed class BackupFile : IDisposable
+{
+    private readonly SqliteRows _rows;
+
+    /// <summary>Opens it, and checks the structure of all its pages.</summary>
+    public BackupFile(string path)
+    {
+        var database = new Database(path, isReadOnly: true);
+        _rows = new SqliteRows(database);
+        try
+        {
+            database["BEGIN"].Run();
+            Schema.Check(database);
+            using (var verdict = database["PRAGMA quick_check(1)"])
+            {
+                if (verdict.Next() && verdict.Text(0) is not "ok" and var damage)
+                {
+                    throw new InvalidDataException($"{path} is damaged; take another backup. SQLite says: {damage}");
+                }
+            }
+
+            _rows.Load();
+
+            // The bookmark names the group and the place in its log.
+            Id = new Guid(SHA256.HashData(StateRow.ReadBookmark(database)).AsSpan(0, 16));
+        }
+        catch
+        {
+            _rows.Dispose();
+            throw;
+        }
+    }
+
+    public Guid Id { get; }
+
+    public Totals Totals => _rows.Totals;
+
+    /// <summary>Copies the last commit of a database. The file gets its name only when all of it is on the disk.</summary>
+    public static Totals Write(Database source, string path)
+    {
+        var partial = path + ".partial";
+        File.Delete(partial);
+        try
+        {
+            source["VACUUM INTO ?"].With(partial).Run();
+            using (var file = File.OpenHandle(partial, FileMode.Open, FileAccess.ReadWrite))
+            {
+                DurableFile.Sync(file, partial);
+            }
+
+            File.Move(partial, path, overwrite: false);
+        }
+        finally
+        {
+            File.Delete(partial);
+        }
+
+        DurableDirectory.Sync(Path.GetDirectoryName(path)!);
+        using var copy = new Database(path, isReadOnly: true);
+        return StateRow.Read(copy).Totals;
+    }
+
+    /// <summary>The commands that restore all but so many items. The items and their order depend on the file alone.</summary>
+    public IEnumerable<RestoreItems> Commands(long done, int maxBytes)
+    {
+        var none = new RestoreItems(Id, 0, [], [], [], -1);
+        var passed = 0L;
+        var events = _rows.Events(null, 0).Select(static found => found.Row).OfType<EventRow>().Where(IsMissing)
+            .Select(row => new StoredEvent(row.Position, _rows.NameOf(row.Entity), row.Writer, row.Data));
+
+        // Events raise the highest number. Only an import can have left it above the last of them.
+        var raised = _rows.Heads(0).Where(head => head.Highest > head.DeletedTo && !_rows.HasEventAtHighest(head));
+        var commands = Entities(_rows.Heads(0), static head => head.DeletedTo)
+            .Concat(events.InBatches(maxBytes, static stored => stored.Size).Select(batch => none with { Events = batch }))
+            .Concat(Entities(raised, static head => head.Highest))
+            .Concat(Parts().Where(IsMissing).InBatches(maxBytes, SizeOf).Select(batch => none with { Parts = batch }))
+            .Append(none with { EndPosition = Totals.LastPosition });
+        var after = done;
+        foreach (var command in commands)
+        {
+            yield return command with { After = after };
+            after += command.Count;
+        }
+
+        bool IsMissing(object item) => ++passed > done;
+
+        IEnumerable<RestoreItems> Entities(IEnumerable<EntityHead> heads, Func<EntityHead, long> highest) => heads
+            .Where<EntityHead>(IsMissing)
+            .Select(head => new RestoredEntity(head.Name, head.DeletedTo, highest(head)))
+            .InBatches(maxBytes, static entity => 128 + EntityLimits.SizeOf(entity.Entity))
+            .Select(batch => none with { Entities = batch });
+    }
+
+    public void Dispose() => _rows.Dispose();
+
+    private static int SizeOf(SaveSnapshotPart part) =>
+        128 + EntityLimits.SizeOf(part.Entity) + EntityLimits.SizeOf(part.Header.Manifest) + part.Bytes.Length;
+
+    private IEnumerable<SaveSnapshotPart> Parts() =>
+        from head in _rows.Heads(0)
+        where head.Revision > 0
+        from snapshot in _rows.Snapshots(head.Id, 0, long.MaxValue)
+        from part in Enumerable.Range(0, snapshot.Header.Parts)
+        select new SaveSnapshotPart(head.Name, Guid.Empty, 0, snapshot.Header, part, _rows.Part(snapshot.Stamp, part));
+}

@@ -1,0 +1,106 @@
+using Raft.Actors.Protocol;
+using Raft.Persistence.Client;
+using Raft.Persistence.Messages;
+
+namespace Raft.Persistence.Migration;
+
+/// <summary>Copies one entity: its events, then its snapshots. Only the group knows how far an earlier run has come.</summary>
+internal sealed class EntityImport(SourceJournal source, EntityClient group, string entity, CancellationToken cancellation)
+{
+    private long _events;
+    private long _snapshots;
+
+    public async Task<ImportedEntity> RunAsync()
+    {
+        try
+        {
+            var outcome = await CopyAsync().ConfigureAwait(false);
+            return new ImportedEntity(entity, outcome, _events, _snapshots);
+        }
+        catch (Exception failure) when (failure is not OperationCanceledException || !cancellation.IsCancellationRequested)
+        {
+            throw new RaftPersistenceException(
+                $"The import stops at '{entity}'; mend the cause, and run it again. {failure.Message}", Outcome.Unknown, failure);
+        }
+    }
+
+    private async Task<ImportOutcome> CopyAsync()
+    {
+        var highest = await source.HighestAsync(entity, cancellation).ConfigureAwait(false);
+        var first = await ApplyAsync(new ImportEvents(entity, 0, [], 0)).ConfigureAwait(false);
+        var answer = first;
+        while (answer is EntityState state && state.Highest < highest)
+        {
+            answer = await CopyPageAsync(state.Highest, highest).ConfigureAwait(false);
+        }
+
+        var written = answer as WrittenOn ?? await CopySnapshotsAsync(((EntityState)answer).Revision).ConfigureAwait(false);
+        return written is not null ? (written.ImportedTo < highest ? ImportOutcome.Conflict : ImportOutcome.WrittenOn)
+            : answer == first && _snapshots == 0 ? ImportOutcome.Unchanged
+            : ImportOutcome.Copied;
+    }
+
+    private async Task<EntityAnswer> CopyPageAsync(long after, long highest)
+    {
+        EntityAnswer? answer = null;
+        var events = await source.ReadAsync(entity, after, highest, cancellation).ConfigureAwait(false);
+        foreach (var batch in events.InBatches(group.Settings.PageBytes, static stored => stored.Size))
+        {
+            var last = batch[^1].Data.Number;
+            answer = await ApplyAsync(new ImportEvents(entity, after, batch, last)).ConfigureAwait(false);
+            if ((answer as EntityState)?.Highest != last)
+            {
+                break;
+            }
+
+            (after, _events) = (last, _events + batch.Length);
+        }
+
+        // The numbers of deleted events must not come again.
+        return answer ?? await ApplyAsync(new ImportEvents(entity, after, [], highest)).ConfigureAwait(false);
+    }
+
+    private async Task<WrittenOn?> CopySnapshotsAsync(long revision)
+    {
+        var to = long.MaxValue;
+        while (await source.LoadAsync(entity, to, cancellation).ConfigureAwait(false) is var (header, bytes))
+        {
+            to = header.Number - 1;
+            var same = new FindSnapshot(entity, new(header.Number, header.Number, header.Timestamp, header.Timestamp));
+            while (await group.ReadAsync<EntityAnswer>(same, null, cancellation).ConfigureAwait(false) is NoSnapshot)
+            {
+                switch (await SaveAsync(header, bytes, revision).ConfigureAwait(false))
+                {
+                    case SnapshotsChanged changed:
+                        (revision, _snapshots) = (changed.Revision, _snapshots + 1);
+                        break;
+                    case RevisionOutdated outdated:
+                        // A late part of an earlier run has come between.
+                        revision = outdated.Revision;
+                        break;
+                    case var other:
+                        return (WrittenOn)other;
+                }
+            }
+        }
+
+        return null;
+    }
+
+    private async Task<EntityAnswer> SaveAsync(SnapshotHeader header, ReadOnlyMemory<byte> bytes, long revision)
+    {
+        var (change, size) = (Guid.NewGuid(), group.Settings.PageBytes);
+        header = header with { Parts = Math.Max(1, (bytes.Length + size - 1) / size) };
+        EntityAnswer answer = new SnapshotsChanged(revision);
+        for (var part = 0; part < header.Parts && answer is SnapshotsChanged changed; part++)
+        {
+            var slice = bytes[(part * size)..Math.Min(bytes.Length, (part + 1) * size)];
+            answer = await ApplyAsync(new ImportSnapshotPart(new(entity, change, changed.Revision, header, part, slice)))
+                .ConfigureAwait(false);
+        }
+
+        return answer;
+    }
+
+    private Task<EntityAnswer> ApplyAsync(EntityCommand command) => group.ApplyAsync<EntityAnswer>(command, null, cancellation);
+}

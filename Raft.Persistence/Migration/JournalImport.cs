@@ -1,0 +1,77 @@
+using System.Data.Common;
+using System.Runtime.CompilerServices;
+using Akka.Actor;
+using Akka.Streams;
+using Raft.Persistence.Client;
+using Raft.Persistence.Messages;
+
+namespace Raft.Persistence.Migration;
+
+/// <summary>
+/// Copies the events and snapshots of another journal into a group (docs/entities-operations.md). It may be interrupted and run
+/// again, and then copies what is missing. It never changes the source, nor an entity that has written in the group.
+/// </summary>
+public static class JournalImport
+{
+    /// <summary>Copies all entities. Numbers, timestamps, tags, manifests and writers stay; offsets are new.</summary>
+    /// <param name="application">An actor system with the application's serializers, the source's plugins, and
+    /// <c>akka.persistence.raft</c> for the way to the group.</param>
+    /// <param name="options">The source.</param>
+    /// <param name="cancellation">Interrupts it.</param>
+    /// <exception cref="ArgumentException">An option is wrong, or the journal has event adapters.</exception>
+    /// <exception cref="RaftPersistenceException">An entity cannot be read or stored; the message names it.</exception>
+    public static async Task<ImportReport> RunAsync(
+        ActorSystem application, ImportOptions options, CancellationToken cancellation = default)
+    {
+        ArgumentNullException.ThrowIfNull(application);
+        ArgumentNullException.ThrowIfNull(options);
+        ArgumentOutOfRangeException.ThrowIfLessThan(options.Parallelism, 1);
+        ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(options.Timeout, TimeSpan.Zero);
+        using var materializer = ActorMaterializer.Create(application);
+        var source = new SourceJournal(application, options, materializer);
+        var group = RaftPersistence.Get(application).Entities;
+        var (report, counting) = (new ImportReport(0, 0, 0, 0, 0, 0, 0), new Lock());
+        var parallel = new ParallelOptions { MaxDegreeOfParallelism = options.Parallelism, CancellationToken = cancellation };
+
+        // One list after the other, so that an entity of both is not copied twice at a time.
+        await Parallel.ForEachAsync(source.Entities().Where(options.Includes), parallel, CopyAsync).ConfigureAwait(false);
+        await Parallel.ForEachAsync(options.MoreEntities.Where(options.Includes), parallel, CopyAsync).ConfigureAwait(false);
+        var held = await group.ReadAsync<EntityStatistics>(new ReadStatistics(), null, cancellation).ConfigureAwait(false);
+        return report with { LastOffset = held.LastPosition };
+
+        async ValueTask CopyAsync(string entity, CancellationToken stop)
+        {
+            var imported = await new EntityImport(source, group, entity, stop).RunAsync().ConfigureAwait(false);
+            lock (counting)
+            {
+                report = report.With(imported);
+                options.OnEntity?.Invoke(imported);
+            }
+        }
+    }
+
+    /// <summary>
+    /// The entities that the read journal of Akka.Persistence.Sql does not list, for <see cref="ImportOptions.MoreEntities"/>.
+    /// </summary>
+    /// <param name="connection">An open connection to the source's database.</param>
+    /// <param name="query">Selects the persistence ids, each once. Null: the query for the default tables.</param>
+    /// <param name="cancellation">Interrupts it.</param>
+    public static async IAsyncEnumerable<string> UnlistedSqlEntities(
+        DbConnection connection, string? query = null, [EnumeratorCancellation] CancellationToken cancellation = default)
+    {
+        ArgumentNullException.ThrowIfNull(connection);
+        using var command = connection.CreateCommand();
+
+        // The journal keeps an entity's last deleted row. '0' is false to each kind of database.
+        command.CommandText = query ?? """
+            SELECT persistence_id FROM journal UNION SELECT persistence_id FROM snapshot
+            EXCEPT SELECT persistence_id FROM journal WHERE deleted = '0'
+            """;
+        command.CommandTimeout = 0;
+        using var rows = await command.ExecuteReaderAsync(cancellation).ConfigureAwait(false);
+        while (await rows.ReadAsync(cancellation).ConfigureAwait(false))
+        {
+            yield return rows.GetString(0);
+        }
+    }
+}

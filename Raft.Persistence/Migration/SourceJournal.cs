@@ -1,0 +1,132 @@
+using Akka.Actor;
+using Akka.Persistence;
+using Akka.Persistence.Query;
+using Akka.Streams;
+using Akka.Streams.Dsl;
+using Raft.Persistence.Client;
+using Raft.Persistence.Messages;
+
+namespace Raft.Persistence.Migration;
+
+/// <summary>
+/// Reads another journal by Akka's own protocols. It takes two of them: only a replay tells manifests, writers and the highest
+/// number, and only a query tells tags.
+/// </summary>
+internal sealed class SourceJournal
+{
+    private const int PageEvents = 500;
+
+    private readonly ActorSystem _system;
+    private readonly ImportOptions _options;
+    private readonly IMaterializer _materializer;
+    private readonly IActorRef _journal;
+    private readonly IActorRef? _snapshotStore;
+    private readonly Payloads _events;
+    private readonly Payloads _snapshots;
+
+    public SourceJournal(ActorSystem system, ImportOptions options, IMaterializer materializer)
+    {
+        if (options.Queries is not (ICurrentPersistenceIdsQuery and ICurrentEventsByPersistenceIdQuery))
+        {
+            throw new ArgumentException(
+                $"{options.Queries} cannot list current persistence ids and their events. Use one that can.", nameof(options));
+        }
+
+        var config = system.Settings.Config;
+        var bindings = $"{options.Journal}.event-adapter-bindings";
+        if (config.GetConfig(bindings) is { IsEmpty: false } bound && bound.AsEnumerable().Any())
+        {
+            throw new ArgumentException(
+                $"{bindings} is not empty. Leave it out for the import, or each event would be adapted twice.", nameof(options));
+        }
+
+        var persistence = Akka.Persistence.Persistence.Instance.Apply(system);
+        (_system, _options, _materializer, _journal) = (system, options, materializer, persistence.JournalFor(options.Journal));
+        _snapshotStore = options.SnapshotStore is null ? null : persistence.SnapshotStoreFor(options.SnapshotStore);
+        _events = new Payloads(system, config.GetConfig(RaftPersistence.JournalPlugin));
+        _snapshots = new Payloads(system, config.GetConfig(RaftPersistence.SnapshotPlugin));
+    }
+
+    public IAsyncEnumerable<string> Entities() =>
+        ((ICurrentPersistenceIdsQuery)_options.Queries).CurrentPersistenceIds().RunAsAsyncEnumerable(_materializer);
+
+    public async Task<long> HighestAsync(string entity, CancellationToken cancellation) =>
+        (await ReplayAsync(entity, 1, 0, cancellation).ConfigureAwait(false)).Highest;
+
+    /// <summary>The first events above one number and up to another; none if all of them are deleted.</summary>
+    public async Task<StoredEvent[]> ReadAsync(string entity, long after, long to, CancellationToken cancellation)
+    {
+        var (events, _) = await ReplayAsync(entity, after + 1, to, cancellation).ConfigureAwait(false);
+        var envelopes = await ((ICurrentEventsByPersistenceIdQuery)_options.Queries)
+            .CurrentEventsByPersistenceId(entity, after + 1, events is [.., var last] ? last.SequenceNr : to)
+            .Take(PageEvents + 1)
+            .RunWith(Sink.Seq<EventEnvelope>(), _materializer)
+            .WaitAsync(_options.Timeout, cancellation)
+            .ConfigureAwait(false);
+        if (!events.Select(static one => one.SequenceNr).SequenceEqual(envelopes.Select(static one => one.SequenceNr)))
+        {
+            throw new InvalidDataException(
+                $"After number {after} a replay gives {events.Count} events, and a query gives {envelopes.Count}. Stop the "
+                + $"source's writers, and set {_options.Journal}.replay-filter.mode = off.");
+        }
+
+        return [.. events.Zip(envelopes, (replayed, envelope) => new StoredEvent(
+            0,
+            entity,
+            replayed.WriterGuid ?? string.Empty,
+            _events.Write(replayed, envelope.Timestamp) with { Tags = [.. (envelope.Tags ?? []).Order(StringComparer.Ordinal)] }))];
+    }
+
+    /// <summary>The last snapshot up to a number, as one part.</summary>
+    public async Task<(SnapshotHeader Header, byte[] Bytes)?> LoadAsync(string entity, long to, CancellationToken cancellation)
+    {
+        if (_snapshotStore is null || to < 0)
+        {
+            return null;
+        }
+
+        var load = new LoadSnapshot(entity, new SnapshotSelectionCriteria(to), to);
+        var answer = await _snapshotStore.Ask(load, _options.Timeout, cancellation).ConfigureAwait(false);
+        if (answer is LoadSnapshotFailed failed)
+        {
+            throw new IOException($"Its snapshot cannot be loaded: {failed.Cause.Message}", failed.Cause);
+        }
+
+        if (((LoadSnapshotResult)answer).Snapshot is not { Metadata: var about } found || about.SequenceNr > to)
+        {
+            return null;
+        }
+
+        var time = about.Timestamp.Kind == DateTimeKind.Local ? about.Timestamp.ToUniversalTime() : about.Timestamp;
+        var (serializer, manifest, bytes) = _snapshots.Write(found.Snapshot);
+        return (new SnapshotHeader(about.SequenceNr, time.Ticks, serializer, manifest, 1), bytes);
+    }
+
+    private async Task<Replay> ReplayAsync(string entity, long from, long to, CancellationToken cancellation)
+    {
+        var done = new TaskCompletionSource<Replay>(TaskCreationOptions.RunContinuationsAsynchronously);
+        var collector = _system.ActorOf(Props.Create<Collector>(done));
+        try
+        {
+            _journal.Tell(new ReplayMessages(from, to, PageEvents, entity, collector), collector);
+            return await done.Task.WaitAsync(_options.Timeout, cancellation).ConfigureAwait(false);
+        }
+        finally
+        {
+            _system.Stop(collector);
+        }
+    }
+
+    private sealed record Replay(List<IPersistentRepresentation> Events, long Highest);
+
+    private sealed class Collector : ReceiveActor
+    {
+        public Collector(TaskCompletionSource<Replay> done)
+        {
+            var events = new List<IPersistentRepresentation>();
+            Receive<ReplayedMessage>(replayed => events.Add(replayed.Persistent));
+            Receive<RecoverySuccess>(success => done.SetResult(new Replay(events, success.HighestSequenceNr)));
+            Receive<ReplayMessagesFailure>(failure => done.SetException(failure.Cause));
+        }
+    }
+}
