@@ -19,6 +19,7 @@ internal sealed class EntityProcesses(string directory, string hocon, string? da
         var servers = Ports.Select((port, i) => $$"""{ id = n{{i + 1}}, address = "akka.tcp://raft@127.0.0.1:{{port}}" }""");
         var journal = database is null
             ? $$"""
+                raft.system.akka.loglevel = OFF
                 raft.system.raft { server-id = n{{index + 1}}, storage.directory = "{{DirectoryOf(index)}}" }
                 raft.system.raft.servers = [ {{string.Join(", ", servers)}} ]
                 """

@@ -1,0 +1,39 @@
+using Raft.Persistence.Client;
+using Raft.Persistence.Messages;
+using Raft.Persistence.Migration;
+using Raft.Simulation.Entities;
+using static Raft.Tests.Persistence.Store.Replica;
+
+namespace Raft.Tests.Persistence.Migration;
+
+public sealed class EntityBackupTests
+{
+    [Fact]
+    public async Task A_backup_has_all_that_was_acknowledged_and_fills_only_a_new_group()
+    {
+        await using LoneServer old = new(), fresh = new();
+        var (file, damaged) = (old.Directory["backup.db"], old.Directory["damaged.db"]);
+        await old.ApplyAsync(new ImportEvents("imported", 0, [], 9));
+        await old.ApplyAsync(Append("a", 0, 100));
+        await old.ApplyAsync(Append("a", 100, 100));
+        await old.ApplyAsync(Append("gone", 0, 5));
+        await old.ApplyAsync(new DeleteEvents("gone", 5));
+
+        var written = await EntityBackup.WriteAsync(old.System, old.StateDirectory, file);
+        var bytes = await File.ReadAllBytesAsync(file);
+        bytes.AsSpan(^8192..).Clear();
+        await File.WriteAllBytesAsync(damaged, bytes);
+
+        Assert.Equal(new BackupReport(3, 205), written);
+        await Assert.ThrowsAsync<IOException>(() => EntityBackup.WriteAsync(old.System, old.StateDirectory, file));
+        await Assert.ThrowsAsync<RaftPersistenceException>(() => EntityBackup.RestoreAsync(old.System, file));
+        await Assert.ThrowsAsync<InvalidDataException>(() => EntityBackup.RestoreAsync(fresh.System, damaged));
+        Assert.Equal(written, await EntityBackup.RestoreAsync(fresh.System, file));
+
+        // Both go on alike, and a second restore takes nothing back.
+        await Task.WhenAll(old.ApplyAsync(Append("gone", 5, 1)), fresh.ApplyAsync(Append("gone", 5, 1)));
+        await EntityBackup.RestoreAsync(fresh.System, file);
+        Assert.True(EntityModel.AreEqual(await old.EventsAsync(), await fresh.EventsAsync()));
+        Assert.Equal((9, 6), (await fresh.HighestAsync("imported"), await fresh.HighestAsync("gone")));
+    }
+}

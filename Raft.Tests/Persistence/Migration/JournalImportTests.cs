@@ -1,0 +1,110 @@
+using Akka.Configuration;
+using Akka.Persistence;
+using Akka.Persistence.Journal;
+using Akka.Persistence.Query;
+using Akka.Persistence.Sql;
+using Akka.Persistence.Sql.Query;
+using Microsoft.Data.Sqlite;
+using Raft.Persistence.Client;
+using Raft.Persistence.Messages;
+using Raft.Persistence.Migration;
+using Raft.Tests.Persistence.Store;
+
+namespace Raft.Tests.Persistence.Migration;
+
+/// <summary>From the real Akka.Persistence.Sql, on SQLite.</summary>
+public sealed class JournalImportTests
+{
+    private const string Journal = "akka.persistence.journal.sql";
+    private const string Snapshots = "akka.persistence.snapshot-store.sql";
+
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(90);
+    private static readonly DateTime Taken = new(2020, 1, 2, 3, 4, 5, DateTimeKind.Utc);
+    private static readonly long[] WithHoles = [.. Enumerable.Range(1, 520).Select(static one => one + (one / 100L))];
+
+    [Fact]
+    public async Task An_import_goes_on_where_it_broke_off_and_leaves_entities_alone_that_have_written()
+    {
+        await using var server = new LoneServer();
+        await using var database = new SqliteConnection($"Data Source={server.Directory["source.db"]}");
+        using var system = StartApplication(server, database.ConnectionString);
+        await FillAsync(system);
+        await database.OpenAsync();
+        await server.ApplyAsync(Replica.Append("taken", 0, 1));
+        var queries = PersistenceQuery.Get(system).ReadJournalFor<SqlReadJournal>(SqlReadJournal.Identifier);
+        var options = new ImportOptions(Journal, Snapshots, queries) { MoreEntities = JournalImport.UnlistedSqlEntities(database) };
+        await Assert.ThrowsAsync<ArgumentException>(() => JournalImport.RunAsync(system, options with { Journal = "adapted" }));
+
+        // The last event has tags that are too long, so the first run breaks off within its entity.
+        using var spoil = new SqliteCommand("UPDATE tags SET tag = hex(zeroblob(512)) || tag WHERE sequence_nr = 525", database);
+        using var mend = new SqliteCommand("UPDATE tags SET tag = ltrim(tag, '0')", database);
+        await spoil.ExecuteNonQueryAsync();
+        var failure = await Assert.ThrowsAsync<RaftPersistenceException>(
+            () => JournalImport.RunAsync(system, options with { Includes = static entity => entity == "long" }));
+        Assert.Contains("'long'", failure.Message, StringComparison.Ordinal);
+        await mend.ExecuteNonQueryAsync();
+
+        var missing = 525 - await server.HighestAsync("long");
+        Assert.InRange(missing, 1, 18);
+        Assert.Equal(new ImportReport(3, 0, 0, 1, missing, 3, 519), await JournalImport.RunAsync(system, options));
+        await AssertCopiedAsync(server, new Payloads(system));
+
+        await server.ApplyAsync(Replica.Append("long", 525, 1));
+        await new SnapshotClient(server.System.Entities).DeleteAsync("long", SnapshotRange.All);
+        Assert.Equal(new ImportReport(0, 2, 1, 1, 0, 0, 520), await JournalImport.RunAsync(system, options));
+    }
+
+    private static async Task AssertCopiedAsync(LoneServer server, Payloads payloads)
+    {
+        Assert.Equal(
+            WithHoles[2..].Select(static number => $"long {number} event {number} v2 {1000 + number} all+t{number % 2}"),
+            from stored in (await server.EventsAsync())[1..]
+            let read = payloads.Read(stored)
+            let tags = string.Join('+', stored.Data.Tags)
+            select $"{read.PersistenceId} {read.SequenceNr} {read.Payload} {read.Manifest} {read.Timestamp} {tags}");
+        Assert.Equal((3, 1), (await server.HighestAsync("deleted"), await server.HighestAsync("taken")));
+        foreach (var (entity, number) in new[] { ("long", 2), ("long", 400), ("snapshot", 0) })
+        {
+            var range = SnapshotRange.All with { MaxNumber = number };
+            var (header, bytes) = Assert.NotNull(await new SnapshotClient(server.System.Entities).LoadAsync(entity, range));
+            Assert.Equal((number, Taken.Ticks), (header.Number, header.Timestamp));
+            Assert.Equal(new string('s', 30 * number), payloads.Read(header.Serializer, header.Manifest, bytes));
+        }
+    }
+
+    private static ActorSystem StartApplication(LoneServer server, string connection)
+    {
+        var source = $$"""
+            { connection-string = "{{connection}}", provider-name = SQLite.MS, circuit-breaker.call-timeout = 80s }
+            """;
+        var config = ConfigurationFactory.ParseString($$"""
+            akka { loglevel = OFF, stdout-loglevel = OFF }
+            adapted.event-adapter-bindings { "System.String" = tagger }
+            akka.persistence.journal.plugin = "{{Journal}}"
+            {{Journal}} {{source}}
+            {{Snapshots}} {{source}}
+            {{SqlReadJournal.Identifier}} {{source}}
+            """);
+        return ActorSystem.Create(
+            "import", BootstrapSetup.Create().WithConfig(config.WithFallback(SqlPersistence.DefaultConfiguration)).And(server.System));
+    }
+
+    private static async Task FillAsync(ActorSystem system)
+    {
+        var persistence = Akka.Persistence.Persistence.Instance.Apply(system);
+        var journal = persistence.JournalFor(Journal);
+        foreach (var (entity, numbers, deleted) in new[] { ("long", WithHoles, 2), ("deleted", [1, 2, 3], 3), ("taken", [1, 2], 1) })
+        {
+            var write = new AtomicWrite([.. numbers.Select(number => new Persistent(
+                new Tagged($"event {number}", ["all", $"t{number % 2}"]), number, entity, "v2", timestamp: 1000 + number))]);
+            await journal.Ask<WriteMessagesSuccessful>(asker => new WriteMessages([write], asker, 1), Patience, default);
+            await journal.Ask<DeleteMessagesSuccess>(asker => new DeleteMessagesTo(entity, deleted, asker), Patience, default);
+        }
+
+        foreach (var (entity, number) in new[] { ("long", 2), ("long", 400), ("snapshot", 0), ("taken", 2) })
+        {
+            var save = new SaveSnapshot(new SnapshotMetadata(entity, number, Taken), new string('s', 30 * number));
+            await persistence.SnapshotStoreFor(Snapshots).Ask<SaveSnapshotSuccess>(save, Patience);
+        }
+    }
+}

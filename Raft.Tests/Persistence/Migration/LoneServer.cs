@@ -1,0 +1,40 @@
+using Raft.Persistence;
+using Raft.Persistence.Messages;
+using Raft.Tests.Infrastructure;
+using Raft.Tests.Processes;
+
+namespace Raft.Tests.Persistence.Migration;
+
+/// <summary>A new group of one server. Its pages are small, so that all goes in several commands.</summary>
+internal sealed class LoneServer : IAsyncDisposable
+{
+    public LoneServer() => System = EntitySystem.Start($$"""
+        akka.loglevel = OFF
+        akka.persistence.raft { page-bytes = 4KiB, write-timeout = 80s, read-timeout = 80s, system.akka.stdout-loglevel = OFF }
+        akka.persistence.raft.system.raft {
+          server-id = one
+          servers = [{ id = one, address = "akka.tcp://raft@127.0.0.1:{{HostGroup.FreePorts(1)[0]}}" }]
+          storage.directory = "{{Directory.Path}}"
+        }
+        """);
+
+    public TemporaryDirectory Directory { get; } = new();
+
+    public string StateDirectory => Directory["entities", "one", "state"];
+
+    public EntitySystem System { get; }
+
+    public Task<EntityAnswer> ApplyAsync(EntityCommand command) => System.Entities.ApplyAsync<EntityAnswer>(command);
+
+    public async Task<long> HighestAsync(string entity) =>
+        (await System.Entities.ReadAsync<EntityState>(new ReadEntity(entity))).Highest;
+
+    public async Task<StoredEvent[]> EventsAsync() =>
+        [.. (await System.Entities.ReadAsync<EventPage>(new ReadEvents(null, 0, long.MaxValue, 1 << 20))).Events];
+
+    public async ValueTask DisposeAsync()
+    {
+        await System.DisposeAsync();
+        Directory.Dispose();
+    }
+}

@@ -1,0 +1,102 @@
+using Raft.Persistence.Messages;
+using static Raft.Tests.Persistence.Store.Replica;
+
+namespace Raft.Tests.Persistence.Store;
+
+/// <summary>The bytes of commands stay in logs: add lines here, and never change one.</summary>
+public sealed class EntityBytesTests
+{
+    private const string IdBytes = "10 01000000000000000000000000000000";
+    private const string EventBytes = "01 0E 05 0173 0161 0100 01 0174";
+    private const string SaveBytes = $"0161 {IdBytes} 00 05 0C 0E 016D 01 00 0109";
+
+    private static readonly Guid Id = new(1, 0, 0, new byte[8]);
+    private static readonly SaveSnapshotPart Save = new("a", Id, 0, new SnapshotHeader(5, 6, 7, "m", 1), 0, new byte[] { 9 });
+    private static readonly StoredEvent Stored = new(4, "a", "w", Event(1));
+
+    private static readonly (EntityCommand Command, string Bytes)[] Commands =
+    [
+        (Append("a", 0, 1), $"0101 01 0161 0177 00 01 {EventBytes}"),
+        (new DeleteEvents("a", 300), "0102 0161 D804"),
+        (Save, $"0103 {SaveBytes}"),
+        (new DeleteSnapshotRange("a", Id, 0, new SnapshotRange(1, 2, 3, 4)), $"0104 0161 {IdBytes} 00 02040608"),
+        (new ImportEvents("a", 0, [Stored], 2), $"0105 0161 00 01 04 0161 0177 {EventBytes} 02"),
+        (new ImportSnapshotPart(Save), $"0106 {SaveBytes}"),
+        (new RestoreItems(Id, 1, [new("b", 2, 3)], [], [], -1), $"0107 {IdBytes} 01 01 0162 02 03 00 00 01"),
+        (new RestoreItems(Id, 1, [], [Stored], [], -1), $"0107 {IdBytes} 01 00 01 04 0161 0177 {EventBytes} 00 01"),
+        (new RestoreItems(Id, 1, [], [], [Save], 4), $"0107 {IdBytes} 01 00 00 01 {SaveBytes} 08"),
+    ];
+
+    [Fact]
+    public void Commands_keep_their_bytes() => Assert.All(Commands, static golden =>
+    {
+        var bytes = Convert.FromHexString(string.Concat(golden.Bytes.Split(' ')));
+        Assert.Equal(bytes, EntityCodec.Encode(golden.Command));
+        Assert.Equal(bytes, EntityCodec.Encode(EntityCodec.DecodeCommand(bytes)));
+    });
+
+    [Fact]
+    public void A_damaged_command_is_answered_and_one_that_is_not_accepted_changes_nothing()
+    {
+        using Replica empty = new(), restoring = new();
+        restoring.Apply(new RestoreItems(Id, 0, [new("a", 0, 0)], [], [], -1));
+        restoring.Commit();
+        foreach (var (command, _) in Commands)
+        {
+            var (replica, whole) = (command is RestoreItems ? restoring : empty, EntityCodec.Encode(command));
+            var before = replica.Store.Totals;
+            foreach (var bytes in Damaged(whole))
+            {
+                var isRefused = replica.Apply(bytes) is NotAccepted or EventsAppended { Results: [{ Fate: WriteFate.Invalid }] };
+                Assert.True(isRefused ? replica.Store.Totals == before : bytes.Length >= whole.Length && bytes[0] == 1);
+
+                // Nor does it leave a trap for later commands.
+                replica.Apply(whole);
+                replica.Apply(Append("z", 0, 2));
+                Assert.InRange(replica.Store.Totals.LastPosition, 0, long.MaxValue / 2);
+                replica.Store.Rollback();
+            }
+        }
+    }
+
+    [Fact]
+    public void A_damaged_query_is_answered()
+    {
+        using var replica = new Replica();
+        replica.Apply(Append("a", 0, 3));
+        replica.Apply(Save);
+        EntityQuery[] queries =
+        [
+            new ReadEntity("a"), new ReadHistory("a", 1, 3, 3, 99), new FindSnapshot("a", SnapshotRange.All), new ReadStatistics(),
+            new ReadSnapshotPart("a", 5, 2, 0), new ReadEvents("t", 0, 3, 99), new FindStart("t", 1, 3), new ReadEntities(0, 9),
+        ];
+
+        Assert.All(
+            queries.Select(EntityCodec.Encode).SelectMany(Damaged).Append<object>("no bytes"),
+            query => EntityCodec.DecodeAnswer((byte[])replica.Log.Query(query)!));
+    }
+
+    [Fact]
+    public void A_write_that_can_never_be_stored_does_not_harm_its_neighbours()
+    {
+        using var replica = new Replica();
+        var good = Append("a", 0, 1).Writes[0];
+
+        var answer = (EventsAppended)replica.Apply(new AppendEvents(
+        [
+            good with { Events = [] }, good with { Events = [Event(2), Event(2)] }, good with { Entity = string.Empty },
+            good with { Entity = new string('x', 1025) }, good with { Events = [Event(1, EntityLimits.MaxItemBytes)] }, good,
+        ]));
+
+        Assert.Equal([.. Enumerable.Repeat(WriteFate.Invalid, 5), WriteFate.Stored], answer.Results.Select(one => one.Fate));
+    }
+
+    /// <summary>Cut at each place, and with small and with the largest numbers at each place.</summary>
+    private static IEnumerable<byte[]> Damaged(byte[] bytes)
+    {
+        string[] numbers = ["00", "01", "02", "7F", "FF", "FFFFFFFF07", "FFFFFFFFFFFFFFFF7F", "FEFFFFFFFFFFFFFFFF01"];
+        return Enumerable.Range(0, bytes.Length).SelectMany(place => numbers
+            .Select(number => (byte[])[.. bytes[..place], .. Convert.FromHexString(number), .. bytes[(place + 1)..]])
+            .Append(bytes[..place]));
+    }
+}

@@ -1,0 +1,114 @@
+using Raft.Persistence.Messages;
+using Raft.Persistence.Migration;
+using Raft.Persistence.Store.Sqlite;
+using Raft.TestKit.World;
+
+namespace Raft.Tests.Persistence.Store;
+
+/// <summary>Replicas that commit, clean, restart and transfer at different times, against lists.</summary>
+public sealed class EntityModelTests
+{
+    public static TheoryData<int> Seeds => [.. Enumerable.Range(1, 3)];
+
+    [Theory]
+    [MemberData(nameof(Seeds))]
+    public void Replicas_answer_as_the_model_and_end_with_equal_states_and_without_garbage(int seed)
+    {
+        var random = SeededRandom.Stream((ulong)seed, "entities");
+        var entities = new RandomEntities(random);
+        using var eager = new Replica(new StoreLimits(RecentHeads: 400, Backlog: 100_000, WriteAheadLog: 4 << 20));
+        using var slow = new Replica(new StoreLimits(Cleaning: 1, CleaningFactor: 0));
+        using var untidy = new Replica(new StoreLimits(Cleaning: 0, CleaningFactor: 0));
+        for (var step = 0; step < 150; step++)
+        {
+            for (var commands = random.Next(10); commands > 0; commands--)
+            {
+                entities.Draw();
+            }
+
+            Disturb(random, entities, random.Pick(eager, slow, untidy), random.Pick(eager, slow, untidy));
+        }
+
+        foreach (var replica in new[] { untidy, eager, slow })
+        {
+            entities.CatchUp(replica);
+            entities.Check(replica);
+            Assert.Equal(untidy.Blocks().Select(Convert.ToBase64String), replica.Blocks().Select(Convert.ToBase64String));
+        }
+
+        AssertCleans(eager, entities);
+        AssertCleans(slow, entities);
+    }
+
+    [Fact]
+    public void A_restore_that_is_interrupted_and_repeated_gives_all_at_the_same_positions()
+    {
+        var random = SeededRandom.Stream(1, "backup");
+        var entities = new RandomEntities(random);
+        using Replica old = new(new StoreLimits(Cleaning: 0, CleaningFactor: 0)), fresh = new();
+        while (entities.Log.Count < 300)
+        {
+            entities.Draw();
+        }
+
+        entities.CatchUp(old);
+        old.Commit();
+        using var backup = new BackupFile(old.File);
+        for (var progress = new RestoreProgress(0, false); !progress.IsComplete;)
+        {
+            var command = backup.Commands(progress.Items, random.Pick(300, 70_000)).First();
+            progress = (RestoreProgress)fresh.Apply(command);
+            Assert.Equal(progress, fresh.Apply(command));
+            Assert.IsType<NotAccepted>(fresh.Apply(command with { Backup = new Guid(1, 0, 0, new byte[8]) }));
+            Assert.Equal(progress.IsComplete, fresh.Ask<EntityAnswer>(new ReadEntity("a")) is not NotAccepted);
+            Assert.Equal(progress.IsComplete, fresh.Apply(new DeleteEvents("a", 0)) is not NotAccepted);
+        }
+
+        for (var round = 0; round < 10; round++)
+        {
+            entities.Check(fresh);
+        }
+    }
+
+    private static void Disturb(SeededRandom random, RandomEntities entities, Replica replica, Replica leader)
+    {
+        switch (random.Next(10))
+        {
+            case 0:
+                replica.Reopen();
+                break;
+            case 1:
+                replica.Commit();
+                break;
+            case 2:
+                entities.CatchUp(replica);
+                entities.Check(replica);
+                break;
+            case < 7 when replica != leader:
+                entities.CatchUp(leader);
+                var blocks = leader.Blocks(random.Chance(0.85) ? replica.Log.Mark() : default);
+                entities.CatchUp(replica, random.Pick(0, 0, 3));
+                replica.Restore(blocks, random.Chance(0.8) ? leader.Applied : null);
+                break;
+            default:
+                entities.CatchUp(replica, random.Next(10));
+                break;
+        }
+    }
+
+    private static void AssertCleans(Replica replica, RandomEntities entities)
+    {
+        for (var commits = 0; replica.Count("garbage") + replica.Count("retired") > 0; commits++)
+        {
+            Assert.InRange(commits, 0, 1000);
+            replica.Commit();
+        }
+
+        var live = entities.Model.Events.Where(one => !entities.Model.IsDeleted(one)).ToArray();
+        Assert.Equal(live.Length, replica.Count("event"));
+        Assert.Equal(live.Sum(static one => one.Data.Tags.Distinct().Count()), replica.Count("tagged"));
+        Assert.Equal(replica.Count("event WHERE stretch = 0"), replica.Count("milestone"));
+        Assert.Equal(
+            0, replica.Count("part WHERE snapshot NOT IN (SELECT stamp FROM snapshot UNION SELECT unfinished FROM entity)"));
+    }
+}

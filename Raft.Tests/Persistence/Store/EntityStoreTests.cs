@@ -1,0 +1,137 @@
+using Raft.Persistence.Messages;
+using Raft.Persistence.Store.Sqlite;
+using static Raft.Tests.Persistence.Store.Replica;
+
+namespace Raft.Tests.Persistence.Store;
+
+/// <summary>What the model cannot see: bounds, files, and readers beside the writer.</summary>
+public sealed class EntityStoreTests
+{
+    private static readonly ReadHistory AllOfA = new("a", 1, long.MaxValue, long.MaxValue, 1 << 20);
+
+    [Fact]
+    public void No_read_goes_through_all_of_a_long_history()
+    {
+        using var replica = new Replica(new StoreLimits(Cleaning: 0, CleaningFactor: 0));
+        replica.Apply(Append("a", 0, 12_000));
+
+        var stretch = replica.Store.Rows.Stretch(replica.Store.Rows.HeadOf("a")!, 200);
+        replica.Apply(new DeleteEvents("a", 11_990));
+
+        Assert.Equal((201, 256), (stretch[0].Data.Number, stretch[^1].Data.Number));
+        Assert.Equal(10_000, replica.Ask<EventPage>(new ReadEvents("t", 0, long.MaxValue, 1000)).Reached);
+        Assert.Equal(new StartFound(2000, 5), replica.Ask<StartFound>(new FindStart("t", 15, long.MaxValue)));
+    }
+
+    [Theory]
+    [InlineData(2000, long.MaxValue)]
+    [InlineData(long.MaxValue, 5000)]
+    public void Heads_in_memory_and_the_events_that_a_start_reads_are_bounded(long heads, long backlog)
+    {
+        using var replica = new Replica(new StoreLimits(heads, backlog));
+        for (var entity = 0; entity < 100; entity++)
+        {
+            replica.Apply(Append($"{entity}", 0, 1));
+            replica.Apply(Append($"{entity}", 1, 1));
+            replica.Commit();
+        }
+
+        Assert.InRange(replica.Count("entity WHERE highest = 1"), 0, 11);
+        Assert.InRange(replica.Count("event, state WHERE position > heads_to"), 0, 22);
+    }
+
+    [Fact]
+    public void A_query_that_runs_late_knows_of_what_was_cleaned_or_replaced_meanwhile()
+    {
+        using Replica replica = new(), other = new();
+        replica.Apply(Append("a", 0, 1));
+        replica.Apply(Append("a", 1, 4));
+        other.Apply(Append("b", 0, 2));
+        var (first, second) = (replica.Begin(AllOfA), replica.Begin(AllOfA));
+
+        replica.Apply(new DeleteEvents("a", 3));
+        replica.Commit();
+        Assert.True(first() is HistoryPage { Highest: 5, DeletedTo: 3, Events.Length: 2 });
+        replica.Restore(other.Blocks(), 1);
+        replica.Commit();
+        Assert.True(second() is HistoryPage { Highest: 0, Events: [] });
+    }
+
+    [Fact]
+    public void A_view_keeps_its_moment_and_the_log_that_grew_behind_it_is_given_back()
+    {
+        const int Limit = 256 << 10;
+        using var replica = new Replica(new StoreLimits(WriteAheadLog: Limit));
+        replica.Apply(Append("a", 0, 1));
+        replica.Apply(Append("a", 1, 1));
+        var before = replica.Blocks();
+        using (var view = replica.Log.TakeSnapshot())
+        {
+            while (LengthOfLog() < 8 * Limit)
+            {
+                Write(30_000);
+            }
+
+            replica.Log.Sync();
+            Assert.Equal(before, view.Blocks().Select(static block => block.ToArray()));
+        }
+
+        Assert.True(SpinWait.SpinUntil(() => Write(1) <= Limit, TimeSpan.FromMinutes(1)));
+
+        long LengthOfLog() => new FileInfo(replica.File + "-wal").Length;
+
+        long Write(int bytes)
+        {
+            replica.Apply(Append("a", replica.Applied, 1, bytes));
+            replica.Commit();
+            return LengthOfLog();
+        }
+    }
+
+    [Fact]
+    public void A_difference_has_only_what_is_new_and_fits_no_earlier_state()
+    {
+        using Replica leader = new(), follower = new(), empty = new();
+        leader.Apply(Append("a", 0, 10, 1000));
+        leader.Apply(new SaveSnapshotPart("a", default, 0, new SnapshotHeader(10, 0, 0, "m", 1), 0, new byte[1000]));
+        follower.Restore(leader.Blocks(), 2);
+        leader.Apply(Append("a", 10, 1));
+        leader.Apply(new DeleteEvents("a", 1));
+
+        var difference = leader.Blocks(follower.Log.Mark());
+
+        Assert.InRange(Assert.Single(difference).Length, 1, 100);
+        Assert.Throws<InvalidDataException>(() => empty.Restore(difference, 4));
+    }
+
+    [Fact]
+    public void A_transfer_that_lacks_any_block_leaves_the_old_state()
+    {
+        using Replica leader = new(), follower = new();
+        leader.Apply(Append("a", 0, 5, 40_000));
+        follower.Apply(Append("b", 0, 1));
+        follower.Apply(Append("b", 1, 1));
+        var (blocks, before) = (leader.Blocks(), follower.Blocks());
+
+        Assert.Equal(3, blocks.Count);
+        Assert.All(blocks, lost =>
+        {
+            Assert.Throws<InvalidDataException>(() => follower.Restore(blocks.Except([lost]), 1));
+            Assert.Equal(before, follower.Blocks());
+        });
+    }
+
+    [Theory]
+    [InlineData("user_version = 2", "has format 2")]
+    [InlineData("application_id = 0", "is no database of Raft.Persistence")]
+    public void A_file_of_a_newer_version_or_of_another_program_is_refused(string pragma, string message)
+    {
+        using var replica = new Replica();
+        using (var database = new Database(replica.File, isReadOnly: false))
+        {
+            database.Execute($"PRAGMA {pragma}");
+        }
+
+        Assert.Contains(message, Assert.Throws<InvalidDataException>(replica.Reopen).Message, StringComparison.Ordinal);
+    }
+}

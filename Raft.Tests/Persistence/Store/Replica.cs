@@ -1,0 +1,100 @@
+using Raft.Actors.StateMachine;
+using Raft.Persistence;
+using Raft.Persistence.Messages;
+using Raft.Persistence.Store.Sqlite;
+using Raft.Tests.Infrastructure;
+
+namespace Raft.Tests.Persistence.Store;
+
+/// <summary>An <see cref="EntityLog"/> on a file, with the test in the library's place. The bookmark counts commands.</summary>
+internal sealed class Replica : IDisposable
+{
+    private readonly StoreLimits _limits;
+
+    public Replica(StoreLimits? limits = null)
+    {
+        _limits = limits ?? new StoreLimits();
+        Reopen();
+    }
+
+    public TemporaryDirectory Directory { get; } = new();
+
+    public string File => Directory[Schema.FileName];
+
+    public SqliteEventStore Store { get; private set; } = null!;
+
+    public EntityLog Log { get; private set; } = null!;
+
+    public int Applied { get; private set; }
+
+    public static AppendEvents Append(string entity, long after, int count, int bytes = 1, string writer = "w") =>
+        new([new EntityWrite(entity, writer, after, [.. Enumerable.Range(1, count).Select(one => Event(after + one, bytes))])]);
+
+    public static EventData Event(long number, int bytes = 1) => new(number, 7, -3, "s", "a", new byte[bytes], ["t"]);
+
+    /// <summary>Drops what is not committed.</summary>
+    public void Reopen()
+    {
+        Log?.Dispose();
+        Log = new EntityLog(Store = new SqliteEventStore(_limits));
+        Applied = Log.Open(Directory.Path) is { IsEmpty: false } bookmark ? BitConverter.ToInt32(bookmark.Span) : 0;
+    }
+
+    public EntityAnswer Apply(EntityCommand command) => Apply(EntityCodec.Encode(command));
+
+    public EntityAnswer Apply(byte[] bytes) =>
+        EntityCodec.DecodeAnswer((byte[])Log.Apply(new Command(++Applied, 1, bytes, null, default, 0))!);
+
+    public void Commit() => Log.Commit(BitConverter.GetBytes(Applied));
+
+    public T Ask<T>(EntityQuery query) => Assert.IsAssignableFrom<T>(Begin(query)());
+
+    public Func<EntityAnswer> Begin(EntityQuery query)
+    {
+        ReadOnlyMemory<byte> bytes = EntityCodec.Encode(query);
+        if (Log.BeginQuery(bytes) is { } work)
+        {
+            Commit();
+            return () => EntityCodec.DecodeAnswer((byte[])work()!);
+        }
+
+        var answer = EntityCodec.DecodeAnswer((byte[])Log.Query(bytes)!);
+        return () => answer;
+    }
+
+    public List<byte[]> Blocks(ReadOnlyMemory<byte> mark = default)
+    {
+        Commit();
+        using var view = mark.IsEmpty ? Log.TakeSnapshot() : Log.TakeChanges(mark);
+        return [.. view.Blocks().Select(static block => block.ToArray())];
+    }
+
+    /// <summary>Takes the blocks of a state after so many commands; null: it breaks off before the completion.</summary>
+    public void Restore(IEnumerable<byte[]> blocks, int? applied)
+    {
+        Commit();
+        using var restore = Log.BeginRestore();
+        foreach (var block in blocks)
+        {
+            restore.Add(block);
+        }
+
+        if (applied is not null)
+        {
+            restore.Complete();
+            Applied = applied.Value;
+        }
+    }
+
+    public long Count(string rows)
+    {
+        using var database = new Database(File, isReadOnly: true);
+        return database[$"SELECT count(*) FROM {rows}"].Number()!.Value;
+    }
+
+    public void Dispose()
+    {
+        Log.Dispose();
+        Directory.Dispose();
+    }
+}
