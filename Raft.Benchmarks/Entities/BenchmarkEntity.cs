@@ -3,7 +3,7 @@ using Akka.Persistence;
 
 namespace Raft.Benchmarks.Entities;
 
-/// <summary>Write one event after the other, until there are so many or the time is over. The answer is their latencies.</summary>
+/// <summary>Write events one by one, until there are so many or the time is over. The answer is their latencies.</summary>
 internal sealed record WriteEvents(long Count, CancellationToken Stop);
 
 /// <summary>The answer is the number of events that the entity has recovered.</summary>

@@ -11,7 +11,8 @@ internal static class EntitiesCommand
     {
         var options = new CommandOptions(
             "entities", typed, "directory", "seconds", "warm-up", "rounds", "entities", "events", "beside", "hocon");
-        var (seconds, most, events) = (options.Number("seconds", 5), options.Number("entities", 1000), options.Number("events", 100));
+        var seconds = options.Number("seconds", 5);
+        var (most, events) = (options.Number("entities", 1000), options.Number("events", 100));
         var (directory, beside) = (options.Directory("entities"), options.Text("beside", "leader"));
         if (beside is not ("leader" or "follower"))
         {

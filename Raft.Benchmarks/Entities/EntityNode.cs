@@ -66,7 +66,8 @@ internal sealed class EntityNode(ActorSystem system)
     /// <returns>How many events they have recovered.</returns>
     private async Task<long> StartAsync(string prefix, int count)
     {
-        _entities = [.. Enumerable.Range(0, count).Select(one => system.ActorOf(Props.Create<BenchmarkEntity>($"{prefix}-{one}")))];
+        _entities =
+            [.. Enumerable.Range(0, count).Select(one => system.ActorOf(Props.Create<BenchmarkEntity>($"{prefix}-{one}")))];
         return (await Task.WhenAll(_entities.Select(static entity => entity.Ask<long>(new CountRecovered(), Patience)))).Sum();
     }
 
@@ -103,7 +104,8 @@ internal sealed class EntityNode(ActorSystem system)
 
     /// <summary>The last position, by a linearizable read of this server's own state; -1 while it cannot answer.</summary>
     private async Task<long> OwnPositionAsync() =>
-        await Server.Ask(new Read(EntityCodec.Encode(new ReadStatistics()), ReadConsistency.Follower), Patience) is ReadResult read
+        await Server.Ask(new Read(EntityCodec.Encode(new ReadStatistics()), ReadConsistency.Follower), Patience)
+            is ReadResult read
             ? EntityClient.AnswerOf<EntityStatistics>(read.Result).LastPosition
             : -1;
 }

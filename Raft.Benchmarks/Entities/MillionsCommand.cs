@@ -32,7 +32,8 @@ internal static class MillionsCommand
         Console.WriteLine($"\nThe memory of the leader, which also made the load: {await leader.AskAsync("memory")}.");
         return 0;
 
-        string Files() => $"{group.BytesOf(follower, "*") >> 20:N0} MiB (database {group.BytesOf(follower, "entities.db") >> 20:N0}, "
+        string Files() =>
+            $"{group.BytesOf(follower, "*") >> 20:N0} MiB (database {group.BytesOf(follower, "entities.db") >> 20:N0}, "
             + $"its log {group.BytesOf(follower, "entities.db-wal") >> 20:N0})";
 
         async Task RestartAsync(string title, bool losesDisk)

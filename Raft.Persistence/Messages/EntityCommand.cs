@@ -24,7 +24,7 @@ internal abstract record SnapshotChange(string Entity, Guid Change, long Revisio
 
 /// <summary>
 /// One part of a snapshot. Parts count from 0, and go one after the other, each with the revision that the one before was
-/// answered. The last makes the snapshot count, in the place of one with the same number. Any other change drops the parts so far.
+/// answered. The last makes the snapshot count, instead of one with the same number. Any other change drops the parts so far.
 /// </summary>
 internal sealed record SaveSnapshotPart(
     string Entity, Guid Change, long Revision, SnapshotHeader Header, int Part, ReadOnlyMemory<byte> Bytes)

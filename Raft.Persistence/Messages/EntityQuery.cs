@@ -1,7 +1,7 @@
 namespace Raft.Persistence.Messages;
 
 /// <summary>
-/// A question about entities. A server keeps nothing between two of them. A page has at most <c>MaxBytes</c>, but an event that is
+/// A question about entities. A server keeps nothing between two. A page has at most <c>MaxBytes</c>, but an event that is
 /// larger comes alone. No query shows a deleted event.
 /// </summary>
 internal abstract record EntityQuery;

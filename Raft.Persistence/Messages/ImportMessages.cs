@@ -20,7 +20,7 @@ internal sealed record WrittenOn(long ImportedTo) : EntityAnswer;
 internal sealed record RestoredEntity(string Entity, long DeletedTo, long Highest);
 
 /// <summary>
-/// The next items of a backup, all of one kind. Only an empty group begins a restore, and it takes nothing else until the end. The
+/// The next items of a backup, all of one kind. Only an empty group begins a restore, and takes nothing else until the end. The
 /// answer is <see cref="RestoreProgress"/>.
 /// </summary>
 /// <param name="Backup">Tells the backup from others.</param>

@@ -10,7 +10,7 @@ namespace Raft.Persistence.Migration;
 /// <param name="LastOffset">The last offset that its group had given out.</param>
 public sealed record BackupReport(long Entities, long LastOffset);
 
-/// <summary>Backups of all entities of a group (docs/entities-operations.md). They need none of the application's types.</summary>
+/// <summary>Backups of a group's entities (docs/entities-operations.md). They need none of the application's types.</summary>
 public static class EntityBackup
 {
     // Another process tells nobody of its commits. It makes one each 100 ms.
@@ -41,7 +41,8 @@ public static class EntityBackup
         source.StopAt(cancellation);
         try
         {
-            var totals = await Task.Run(() => BackupFile.Write(source, Path.GetFullPath(file)), cancellation).ConfigureAwait(false);
+            var totals = await Task.Run(() => BackupFile.Write(source, Path.GetFullPath(file)), cancellation)
+                .ConfigureAwait(false);
             return new BackupReport(totals.Entities, totals.LastPosition);
         }
         catch (IOException stopped) when (cancellation.IsCancellationRequested)
@@ -51,7 +52,7 @@ public static class EntityBackup
     }
 
     /// <summary>
-    /// Fills a new group from a backup, through its log. Events keep their offsets. From its beginning to its end the group serves
+    /// Fills a new group from a backup, through its log. Events keep their offsets. Until its end the group serves
     /// no entity. It may be interrupted and run again with the same file; after its end that changes nothing.
     /// </summary>
     /// <param name="group">The way to the group. No entity may have written there.</param>

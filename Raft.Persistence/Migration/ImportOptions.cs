@@ -59,7 +59,7 @@ public sealed record ImportedEntity(string PersistenceId, ImportOutcome Outcome,
 /// <param name="Conflicts">The entities with <see cref="ImportOutcome.Conflict"/>. Somebody must look at each.</param>
 /// <param name="Events">How many events were copied.</param>
 /// <param name="Snapshots">How many snapshots were copied.</param>
-/// <param name="LastOffset">The group's last offset afterwards. A projection that has read all of the source goes on here.</param>
+/// <param name="LastOffset">The group's last offset. A projection that has read the whole source goes on here.</param>
 public sealed record ImportReport(
     long Copied, long Unchanged, long WrittenOn, long Conflicts, long Events, long Snapshots, long LastOffset)
 {

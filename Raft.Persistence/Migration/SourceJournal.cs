@@ -74,7 +74,9 @@ internal sealed class SourceJournal
             0,
             entity,
             replayed.WriterGuid ?? string.Empty,
-            _events.Write(replayed, envelope.Timestamp) with { Tags = [.. (envelope.Tags ?? []).Order(StringComparer.Ordinal)] }))];
+            _events.Write(replayed, envelope.Timestamp) with { Tags = TagsOf(envelope) }))];
+
+        static ImmutableArray<string> TagsOf(EventEnvelope envelope) => [.. (envelope.Tags ?? []).Order(StringComparer.Ordinal)];
     }
 
     /// <summary>The last snapshot up to a number, as one part.</summary>

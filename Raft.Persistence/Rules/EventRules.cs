@@ -55,7 +55,7 @@ internal static class EventRules
         return new(WriteFate.Stored, head.Highest);
     }
 
-    /// <summary>A writer uses each number once. So a write is stored if the event with its last number is this writer's.</summary>
+    /// <summary>A writer uses each number once: a write is stored if the event with its last number is this writer's.</summary>
     private static WriteFate FateOfEarlierCopy(IEventRows rows, EntityHead? head, EntityWrite write)
     {
         var last = write.Events[^1].Number;

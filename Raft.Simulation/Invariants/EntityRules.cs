@@ -16,7 +16,7 @@ internal sealed class EntityRules(Action<string> report)
     public void Tell(string entity, long highest, long deletedTo) =>
         _told[entity] = new(Math.Max(ToldOf(entity).Highest, highest), Math.Max(ToldOf(entity).DeletedTo, deletedTo), 0);
 
-    /// <summary>Each server answers as the model does: a write is stored once, and only behind all that its writer knows.</summary>
+    /// <summary>Each server answers as the model does: a write is stored once, behind all that its writer knows.</summary>
     public void CheckApplied(long index, ReadOnlyMemory<byte> command, byte[] answer)
     {
         if (!_answers.TryGetValue(index, out var right))
@@ -34,8 +34,9 @@ internal sealed class EntityRules(Action<string> report)
     public void CheckRecovered(ReadHistory read, EntityState told, HistoryPage page)
     {
         var entity = _model[read.Entity];
-        var right = entity.Events.Where(stored =>
-            stored.Data.Number > Math.Max(read.From - 1, page.DeletedTo) && stored.Data.Number <= Math.Min(read.To, page.Highest));
+        var right = entity.Events
+            .Where(stored => stored.Data.Number > Math.Max(read.From - 1, page.DeletedTo))
+            .Where(stored => stored.Data.Number <= Math.Min(read.To, page.Highest));
         if (page.Highest < told.Highest || page.DeletedTo < told.DeletedTo
             || page.Highest > entity.Highest || page.DeletedTo > entity.DeletedTo)
         {

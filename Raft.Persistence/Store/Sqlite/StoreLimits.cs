@@ -5,7 +5,7 @@ namespace Raft.Persistence.Store.Sqlite;
 /// <param name="Backlog">The weight of the events that a start reads.</param>
 /// <param name="WriteAheadLog">The length at which SQLite's log is copied into the database.</param>
 /// <param name="Cleaning">The weight that each commit cleans at least, and ...</param>
-/// <param name="CleaningFactor">... how many times the weight of its new events beside that, so that the cleaner keeps up.</param>
+/// <param name="CleaningFactor">... how many times the weight of its new events beside that, to keep up.</param>
 internal sealed record StoreLimits(
     long RecentHeads = 32 << 20,
     long Backlog = 256 << 20,

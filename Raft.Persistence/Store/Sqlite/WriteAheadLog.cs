@@ -38,8 +38,8 @@ internal sealed class WriteAheadLog : IDisposable
     }
 
     /// <summary>
-    /// Makes all commits so far durable, from any thread. Each is in this file, or else in the database, which SQLite syncs before
-    /// it begins the log anew. A checkpoint would not do: behind an old reader it copies nothing, and syncs nothing.
+    /// Makes all commits so far durable, from any thread. Each is in this file, or in the database, which SQLite syncs before
+    /// it begins the log anew. A checkpoint would not do: behind an old reader it may copy and sync nothing.
     /// </summary>
     public void Sync() => DurableFile.Sync(_file, _path);
 

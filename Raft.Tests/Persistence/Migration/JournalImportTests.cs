@@ -30,9 +30,14 @@ public sealed class JournalImportTests
         using var system = StartApplication(server, database.ConnectionString);
         await FillAsync(system);
         await database.OpenAsync();
+        using var date = new SqliteCommand("UPDATE journal SET created = sequence_number, manifest = 'System.String'", database);
+        await date.ExecuteNonQueryAsync();
         await server.ApplyAsync(Replica.Append("taken", 0, 1));
         var queries = PersistenceQuery.Get(system).ReadJournalFor<SqlReadJournal>(SqlReadJournal.Identifier);
-        var options = new ImportOptions(Journal, Snapshots, queries) { MoreEntities = JournalImport.UnlistedSqlEntities(database) };
+        var options = new ImportOptions(Journal, Snapshots, queries)
+        {
+            MoreEntities = JournalImport.UnlistedSqlEntities(database),
+        };
         await Assert.ThrowsAsync<ArgumentException>(() => JournalImport.RunAsync(system, options with { Journal = "adapted" }));
 
         // The last event has tags that are too long, so the first run breaks off within its entity.
@@ -57,7 +62,7 @@ public sealed class JournalImportTests
     private static async Task AssertCopiedAsync(LoneServer server, Payloads payloads)
     {
         Assert.Equal(
-            WithHoles[2..].Select(static number => $"long {number} event {number} v2 {1000 + number} all+t{number % 2}"),
+            WithHoles[2..].Select(static number => $"long {number} event {number} System.String {number} all+t{number % 2}"),
             from stored in (await server.EventsAsync())[1..]
             let read = payloads.Read(stored)
             let tags = string.Join('+', stored.Data.Tags)
@@ -86,17 +91,19 @@ public sealed class JournalImportTests
             {{SqlReadJournal.Identifier}} {{source}}
             """);
         return ActorSystem.Create(
-            "import", BootstrapSetup.Create().WithConfig(config.WithFallback(SqlPersistence.DefaultConfiguration)).And(server.System));
+            "import",
+            BootstrapSetup.Create().WithConfig(config.WithFallback(SqlPersistence.DefaultConfiguration)).And(server.System));
     }
 
     private static async Task FillAsync(ActorSystem system)
     {
         var persistence = Akka.Persistence.Persistence.Instance.Apply(system);
         var journal = persistence.JournalFor(Journal);
-        foreach (var (entity, numbers, deleted) in new[] { ("long", WithHoles, 2), ("deleted", [1, 2, 3], 3), ("taken", [1, 2], 1) })
+        (string, long[], long)[] histories = [("long", WithHoles, 2), ("deleted", [1, 2, 3], 3), ("taken", [1, 2], 1)];
+        foreach (var (entity, numbers, deleted) in histories)
         {
             var write = new AtomicWrite([.. numbers.Select(number => new Persistent(
-                new Tagged($"event {number}", ["all", $"t{number % 2}"]), number, entity, "v2", timestamp: 1000 + number))]);
+                new Tagged($"event {number}", ["all", $"t{number % 2}"]), number, entity))]);
             await journal.Ask<WriteMessagesSuccessful>(asker => new WriteMessages([write], asker, 1), Patience, default);
             await journal.Ask<DeleteMessagesSuccess>(asker => new DeleteMessagesTo(entity, deleted, asker), Patience, default);
         }

@@ -115,7 +115,8 @@ internal sealed class RandomEntities(SeededRandom random)
         var number = after;
         var events = Enumerable.Range(0, random.Pick(1, 2, 12)).Select(_ => new EventData(
             number += random.Pick(1, 1, 3), random.Next(99), random.Next(9) - 4, $"m{random.Next(200)}",
-            random.Pick(string.Empty, "1"), SomeBytes(), random.Pick<ImmutableArray<string>>([], ["x"], ["x", string.Empty, "x"])));
+            random.Pick(string.Empty, "1"), SomeBytes(),
+            random.Pick<ImmutableArray<string>>([], ["x"], ["x", string.Empty, "x"])));
         var writer = SomeId().ToString();
         return new EntityWrite(name, random.Pick(writer, writer.ToUpperInvariant(), writer[..16]), after, [.. events]);
     }
@@ -123,7 +124,8 @@ internal sealed class RandomEntities(SeededRandom random)
     private SaveSnapshotPart NextPart(string name)
     {
         var header = new SnapshotHeader(random.Next(6), random.Next(6), 1, "m", random.Pick(1, 2, 3));
-        return _lastParts[name] = _lastParts.TryGetValue(name, out var last) && last.Part + 1 < last.Header.Parts && random.Chance(0.8)
+        var last = _lastParts.GetValueOrDefault(name);
+        return _lastParts[name] = last is not null && last.Part + 1 < last.Header.Parts && random.Chance(0.8)
             ? last with { Revision = Model[name].Revision, Part = last.Part + 1, Bytes = SomeBytes() }
             : new SaveSnapshotPart(name, SomeId(), Model[name].Revision, header, 0, SomeBytes());
     }
