@@ -61,6 +61,7 @@ public sealed class ApprovedApiTests
             .Where(static element => element.Name.LocalName is "PackageReference" or "ProjectReference")
             .Where(static element => element.Attribute("PrivateAssets") is null)
             .Select(static element => element.Attribute("Include")!.Value)
+            .Select(static name => name == "SQLitePCLRaw.bundle_e_sqlite3" ? "SQLitePCLRaw.batteries_v2" : name) // Its assembly.
             .Select(static name => name.Contains('/', StringComparison.Ordinal) ? Path.GetFileNameWithoutExtension(name) : name);
 
         // Groups in users' tests carry the users' types, which is done by a package that is found by its name.

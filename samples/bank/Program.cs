@@ -5,8 +5,13 @@ var hosts = (Environment.GetEnvironmentVariable("BANK_HOSTS") ?? "127.0.0.1,127.
 Branch[] branches =
     [.. hosts.Select((host, place) => new Branch($"{place + 1}", host, 4111 + place, 4121 + place, 5111 + place))];
 
-if (args is [var id] && branches.FirstOrDefault(one => one.Id == id) is { } branch)
+if (args is [var id, .. var command] && branches.FirstOrDefault(one => one.Id == id) is { } branch)
 {
+    if (command is not [])
+    {
+        return await new Maintenance(branch, branches).RunAsync(command);
+    }
+
     await branch.Build(branches).RunAsync();
     return Environment.ExitCode;
 }
@@ -14,6 +19,7 @@ if (args is [var id] && branches.FirstOrDefault(one => one.Id == id) is { } bran
 if (args is not ["customers", var text] || !int.TryParse(text, out var seconds))
 {
     Console.Error.WriteLine("bank 1|2|3: runs this branch. bank customers SECONDS: customers that pay one another.");
+    Console.Error.WriteLine(Maintenance.Usage);
     return 2;
 }
 

@@ -1,0 +1,110 @@
+using Akka.Cluster.Sharding;
+using Akka.Configuration;
+using Akka.Persistence.Query;
+using Akka.Persistence.Sql;
+using Akka.Persistence.Sql.Query;
+using Microsoft.Data.Sqlite;
+using Raft.Persistence;
+using Raft.Persistence.Client;
+using Raft.Persistence.Migration;
+
+namespace ShardedBank;
+
+/// <summary>An operator's commands, each on the machine of one branch (docs/entities-operations.md).</summary>
+public sealed class Maintenance(Branch here, IReadOnlyList<Branch> all)
+{
+    public const string Usage = """
+        bank 1|2|3 backup FILE   writes a backup from this running branch.
+        bank 1|2|3 server        runs only this branch's server. Start all three so for the next two commands.
+        bank 1|2|3 restore FILE  fills new servers from a backup.
+        bank 1|2|3 import FILE   copies the accounts from a SQLite file of Akka.Persistence.Sql.
+        """;
+
+    private Config Client => $$"""
+        akka.loglevel = WARNING
+        akka.persistence.raft {
+          contacts = [{{string.Join(", ", all.Select(AddressOf))}}]
+          system.akka.remote.dot-netty.tcp.hostname = "{{here.Host}}"
+        }
+        """;
+
+    /// <summary>Returns the exit code.</summary>
+    public async Task<int> RunAsync(string[] command)
+    {
+        try
+        {
+            return command switch
+            {
+                ["server"] => await ServeAsync(),
+                ["backup", var file] =>
+                    await ReportAsync(group => EntityBackup.WriteAsync(group, $"data/entities/{here.Id}/state", file)),
+                ["restore", var file] => await ReportAsync(group => EntityBackup.RestoreAsync(group, file)),
+                ["import", var file] => await ImportAsync(file),
+                _ => Fail(Usage),
+            };
+        }
+        catch (Exception failure) when (failure is RaftPersistenceException or IOException or InvalidDataException)
+        {
+            return Fail(failure.Message);
+        }
+    }
+
+    private static string AddressOf(Branch branch) => $"\"akka.tcp://raft@{branch.Host}:{branch.RaftPort}\"";
+
+    private static int Fail(string message)
+    {
+        Console.Error.WriteLine(message);
+        return 1;
+    }
+
+    private async Task<int> ServeAsync()
+    {
+        await using var server = EntitySystem.Start($$"""
+            akka.persistence.raft.system.raft {
+              server-id = {{here.Id}}
+              servers = [{{string.Join(", ", all.Select(static one => $"{{ id = {one.Id}, address = {AddressOf(one)} }}"))}}]
+              storage.directory = data
+            }
+            """);
+        await server.ActorSystem.WhenTerminated;
+        return 0;
+    }
+
+    private async Task<int> ReportAsync(Func<EntitySystem, Task<BackupReport>> work)
+    {
+        await using var group = EntitySystem.Start(Client);
+        Console.WriteLine(await work(group));
+        return 0;
+    }
+
+    private async Task<int> ImportAsync(string file)
+    {
+        if (!File.Exists(file))
+        {
+            return Fail($"{file} does not exist.");
+        }
+
+        await using var database = new SqliteConnection($"Data Source={file.Replace('\\', '/')}");
+        await database.OpenAsync();
+        var source = $$"""{ connection-string = "{{database.ConnectionString}}", provider-name = SQLite.MS }""";
+        Config plugins = $"""
+            akka.persistence.journal.plugin = akka.persistence.journal.sql
+            akka.persistence.journal.sql {source}
+            akka.persistence.snapshot-store.sql {source}
+            akka.persistence.query.journal.sql {source}
+            """;
+
+        // Sharding's own entities remember which accounts run. Their events need its serializer.
+        var defaults = SqlPersistence.DefaultConfiguration.WithFallback(ClusterSharding.DefaultConfig());
+        using var system = ActorSystem.Create("import", plugins.WithFallback(Client).WithFallback(defaults));
+        var queries = PersistenceQuery.Get(system).ReadJournalFor<SqlReadJournal>(SqlReadJournal.Identifier);
+        var options = new ImportOptions("akka.persistence.journal.sql", "akka.persistence.snapshot-store.sql", queries)
+        {
+            MoreEntities = JournalImport.UnlistedSqlEntities(database),
+            OnEntity = Console.WriteLine,
+        };
+        var report = await JournalImport.RunAsync(system, options);
+        Console.WriteLine(report);
+        return report.Conflicts == 0 ? 0 : 1;
+    }
+}
