@@ -62,13 +62,14 @@ public sealed class BankTests : IDisposable
         var random = new Random(TestSeed.Value);
         Array.ForEach(_processes, static process => process.Start());
         await using var auditor = new Application(null, $$"""
+            akka { actor.provider = remote, remote.dot-netty.tcp { hostname = 127.0.0.1, port = 0 } }
             akka.persistence.raft {
               contacts = {{JsonSerializer.Serialize(_branches.Select(AddressOf))}}
               system.akka.remote.dot-netty.tcp.hostname = 127.0.0.1
             }
             """);
 
-        // Sharding's own events are among all events.
+        // Sharding's own events are among all events. They need its serializer, and those of Akka.Remote.
         auditor.System.Settings.InjectTopLevelFallback(Akka.Cluster.Sharding.ClusterSharding.DefaultConfig());
         var seen = new ConcurrentQueue<EventEnvelope>();
         var projection = auditor.Queries.AllEvents(Offset.NoOffset()).RunForeach(seen.Enqueue, auditor.System);
@@ -76,6 +77,7 @@ public sealed class BankTests : IDisposable
         using var stop = new CancellationTokenSource();
         var paying = _customers.PayAsync(stop.Token);
         await StepAsync("the customers pay", MoreTransfersAsync());
+        Assert.Null(projection.Exception);
 
         for (var round = 0; round < kills; round++)
         {
