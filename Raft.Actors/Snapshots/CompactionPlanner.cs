@@ -45,12 +45,12 @@ internal sealed class CompactionPlanner(int maxEventsPerDelete)
 
     /// <summary>The event of a completed snapshot is in the journal.</summary>
     /// <param name="sequenceNr">Its sequence number.</param>
-    /// <param name="replacesUpTo">Where it discards the log, the snapshot's index: no entry before it counts any more, and the
-    /// log begins with the event itself. Null where the log is as it was.</param>
-    public void AddCompleted(long sequenceNr, long? replacesUpTo)
+    /// <param name="index">The snapshot's index. The event stands for that entry: the log may begin with it.</param>
+    /// <param name="discardsLog">Whether no entry before the event counts any more.</param>
+    public void AddCompleted(long sequenceNr, long index, bool discardsLog = false)
     {
         CompletedSequenceNr = sequenceNr;
-        if (replacesUpTo is not null)
+        if (discardsLog)
         {
             for (var i = 0; i < _slices.Count; i++)
             {
@@ -59,7 +59,7 @@ internal sealed class CompactionPlanner(int maxEventsPerDelete)
         }
 
         // A slice ends here, so that all before the event can go.
-        _slices.Add(new Slice(sequenceNr, replacesUpTo ?? 0, _eventsPerSlice));
+        _slices.Add(new Slice(sequenceNr, index, _eventsPerSlice));
     }
 
     /// <summary>

@@ -265,6 +265,8 @@ internal sealed record Mutation(string Name, string File, string Right, string W
             "is \"never\" and { } reason)\n        {\n            // At once"),
         new("found once: a candidate goes on receiving a snapshot", "Node/Snapshotting/Installation.cs",
             "first.Header.Term != state.Term", "first.Header.Term != state.Term && state.VotedFor != state.Self"),
+        new("found once: the event that a log begins with is deleted", "Snapshots/CompactionPlanner.cs",
+            "new Slice(sequenceNr, index,", "new Slice(sequenceNr, discardsLog ? index : 0,"),
         new("found once: each late look at the lease is excused", "Node/Leading/LeaderRole.cs",
             "!_hasExcusedTick && now - _lastTick", "now - _lastTick"),
         OnDisk("on disk: compaction beyond what was synced", "Applying/StateMachineActor.Disk.cs",

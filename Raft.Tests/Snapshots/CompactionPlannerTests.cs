@@ -22,7 +22,7 @@ public sealed class CompactionPlannerTests
             planner.Add(sequenceNr, 10 * sequenceNr);
         }
 
-        planner.AddCompleted(7, null);
+        planner.AddCompleted(7, 60);
         Assert.Null(planner.Next(20));
         Assert.Equal(2, planner.Next(21));
         Assert.Equal(2, planner.Next(1000));
@@ -34,7 +34,7 @@ public sealed class CompactionPlannerTests
         Assert.Null(planner.Next(1000));
 
         planner.Add(8, 80);
-        planner.AddCompleted(9, null);
+        planner.AddCompleted(9, 80);
         Assert.Equal(7, planner.Next(1000));
         Assert.Equal(6, planner.DeletedSequenceNr);
     }
@@ -45,7 +45,7 @@ public sealed class CompactionPlannerTests
         var planner = new CompactionPlanner(1);
         planner.Add(1, 60);
         planner.Add(2, 52);
-        planner.AddCompleted(3, null);
+        planner.AddCompleted(3, 52);
         Assert.Null(planner.Next(58));
         Assert.Equal(1, planner.Next(61));
     }
@@ -55,11 +55,11 @@ public sealed class CompactionPlannerTests
     {
         var planner = new CompactionPlanner(1);
         planner.Add(1, 500);
-        planner.AddCompleted(2, 100);
+        planner.AddCompleted(2, 100, discardsLog: true);
         Assert.Equal(1, planner.Next(100));
         planner.Deleted(1);
         planner.Add(3, 101);
-        planner.AddCompleted(4, null);
+        planner.AddCompleted(4, 101);
         Assert.Null(planner.Next(100));
         Assert.Equal(2, planner.Next(101));
     }
@@ -78,7 +78,7 @@ public sealed class CompactionPlannerTests
                 planner.Add(written, written);
             }
 
-            planner.AddCompleted(++written, null);
+            planner.AddCompleted(++written, written - 1);
             planner.Deleted(planner.Next(written)!.Value);
             Assert.InRange(written - planner.DeletedSequenceNr, 0, 150);
         }
@@ -93,7 +93,7 @@ public sealed class CompactionPlannerTests
             planner.Add(sequenceNr, sequenceNr);
         }
 
-        planner.AddCompleted(100_001, null);
+        planner.AddCompleted(100_001, 100_000);
         var deletions = 0;
         while (planner.Next(50_000) is { } sequenceNr)
         {

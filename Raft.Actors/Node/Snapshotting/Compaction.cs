@@ -31,7 +31,7 @@ internal sealed class Compaction(NodeState state, Outbox outbox, KeptSnapshots k
     {
         if (written is SnapshotCompleted completed)
         {
-            _planner.AddCompleted(sequenceNr, completed.DiscardsLog ? completed.Newest.Index : null);
+            _planner.AddCompleted(sequenceNr, completed.Newest.Index, completed.DiscardsLog);
         }
         else
         {
