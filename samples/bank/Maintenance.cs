@@ -87,7 +87,12 @@ public sealed class Maintenance(Branch here, IReadOnlyList<Branch> all)
         await using var database = new SqliteConnection($"Data Source={file.Replace('\\', '/')}");
         await database.OpenAsync();
         var source = $$"""{ connection-string = "{{database.ConnectionString}}", provider-name = SQLite.MS }""";
+
+        // Akka.Remote brings serializers that the branches use, such as the one for strings.
         Config plugins = $"""
+            akka.actor.provider = remote
+            akka.remote.dot-netty.tcp.hostname = 127.0.0.1
+            akka.remote.dot-netty.tcp.port = 0
             akka.persistence.journal.plugin = akka.persistence.journal.sql
             akka.persistence.journal.sql {source}
             akka.persistence.snapshot-store.sql {source}
