@@ -37,6 +37,8 @@ public static class RaftPersistence
     {
         public override Link CreateExtension(ExtendedActorSystem system)
         {
+            // Akka's scheduler starts lazily. Let it do so now, and not while entities recover.
+            system.Scheduler.Advanced.ScheduleOnce(TimeSpan.Zero, static () => { });
             if (system.Settings.Setup.Get<EntitySystem>() is { HasValue: true } given)
             {
                 return new Link(given.Value);

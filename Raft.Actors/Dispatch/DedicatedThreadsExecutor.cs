@@ -46,7 +46,7 @@ internal sealed class DedicatedThreadsExecutor : ExecutorServiceConfigurator
     /// <inheritdoc />
     public override ExecutorService Produce(string id) => new Threads(id, _count, _isChained, _borrowBelow);
 
-    private sealed class Threads : ExecutorService, IOwnThreads
+    internal sealed class Threads : ExecutorService, IOwnThreads
     {
         // The newest duration is so small a part of the average: one long piece of work counts for dozens of short ones after it.
         private const int Smoothing = 8;

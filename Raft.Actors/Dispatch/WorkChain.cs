@@ -26,7 +26,7 @@ internal sealed class WorkChain
 
     // The guard touches a chain only while _blockingSince is set, and only under this lock.
     private readonly Lock _gate = new();
-    private readonly Queue<IRunnable> _short = new();
+    private readonly Queue<(IRunnable Work, IOwnThreads? Home)> _short = new();
     private readonly Queue<BlockingWork> _borrowing = new();
     private readonly Queue<BlockingWork> _handedOver = new();
     private long? _blockingSince;
@@ -36,7 +36,10 @@ internal sealed class WorkChain
     private TimeSpan _toLend;
 
     /// <summary>Adds short work to the chain that this thread is in; false: it is in none.</summary>
-    public static bool TryAdd(IRunnable work) => _ofThread is { _isRunning: true } chain && chain.TryEnqueue(chain._short, work);
+    /// <param name="work">The work.</param>
+    /// <param name="home">The threads that do it if the chain does not; null: .NET's pool.</param>
+    public static bool TryAddShort(IRunnable work, IOwnThreads? home = null) =>
+        _ofThread is { _isRunning: true } chain && chain.TryEnqueue(chain._short, (work, home));
 
     /// <summary>Adds work that may block to the end of the chain that this thread is in; false: it is in none.</summary>
     public static bool TryAdd(IRunnable work, IOwnThreads owner)
@@ -94,9 +97,18 @@ internal sealed class WorkChain
     public static void RunOwn(IRunnable work, IOwnThreads owner) =>
         Run(static first => _ofThread!.RunGuarded(first), new BlockingWork(work, owner));
 
-    /// <summary>Begins a chain on a thread of .NET's pool.</summary>
-    public static void Elsewhere(IRunnable work) =>
-        ThreadPool.UnsafeQueueUserWorkItem(static first => Run(static first => first.Run(), first), work, preferLocal: false);
+    /// <summary>Begins a chain on another thread: one of the work's own, or else one of .NET's pool.</summary>
+    public static void Elsewhere(IRunnable work, IOwnThreads? home = null)
+    {
+        if (home is null)
+        {
+            ThreadPool.UnsafeQueueUserWorkItem(new Beginning(work), preferLocal: false);
+        }
+        else
+        {
+            home.Begin(new Beginning(work));
+        }
+    }
 
     /// <summary>For the guard: if one piece of work has taken so long by now, nothing waits for it any more.</summary>
     public void DissolveAfter(TimeSpan patience)
@@ -137,7 +149,7 @@ internal sealed class WorkChain
         {
             if (_short.TryDequeue(out var next))
             {
-                next.Run();
+                next.Work.Run();
             }
             else if (lent < LongestLoan && _borrowing.TryDequeue(out var blocking))
             {
@@ -180,7 +192,7 @@ internal sealed class WorkChain
         HandOver(_borrowing);
         while (_short.TryDequeue(out var rest))
         {
-            Elsewhere(rest);
+            Elsewhere(rest.Work, rest.Home);
         }
     }
 
@@ -193,6 +205,13 @@ internal sealed class WorkChain
     }
 
     private readonly record struct BlockingWork(IRunnable Work, IOwnThreads Owner);
+
+    private sealed class Beginning(IRunnable first) : IRunnable
+    {
+        public void Run() => WorkChain.Run(static work => work.Run(), first);
+
+        public void Execute() => Run();
+    }
 }
 
 /// <summary>The threads that some work has because it may block.</summary>

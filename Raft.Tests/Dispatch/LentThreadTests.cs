@@ -21,7 +21,7 @@ public sealed class LentThreadTests
             WorkChain.TryAdd(Work(), new Threads("slow disk", null, _steps));
             WorkChain.TryAdd(Work(), new Threads("first", Write, _steps));
             WorkChain.TryAdd(Work(), new Threads("second", Write, _steps));
-            WorkChain.TryAdd(Work(() => _steps.Enqueue("short")));
+            WorkChain.TryAddShort(Work(() => _steps.Enqueue("short")));
         });
         Assert.Equal(["short", "slow disk is woken", "second is woken", "first borrows"], _steps);
     }
@@ -60,19 +60,19 @@ public sealed class LentThreadTests
 
         Assert.False(goesOn);
         Assert.Equal(["journal borrows", "state machine is woken"], _steps.Order(StringComparer.Ordinal));
-        Assert.True(InChain(static () => Assert.True(WorkChain.TryAdd(Work()))));
+        Assert.True(InChain(static () => Assert.True(WorkChain.TryAddShort(Work()))));
 
         void Block()
         {
             var told = Work(() => others.Signal());
-            if (!WorkChain.TryAdd(told))
+            if (!WorkChain.TryAddShort(told))
             {
                 // On a busy machine the guard may have come already.
                 WorkChain.Elsewhere(told);
             }
 
             Assert.True(others.Wait(Patience));
-            Assert.False(WorkChain.TryAdd(Work()));
+            Assert.False(WorkChain.TryAddShort(Work()));
         }
     }
 

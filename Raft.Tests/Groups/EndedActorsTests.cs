@@ -1,4 +1,3 @@
-using Akka.Persistence;
 using Raft.Actors.Node;
 using Raft.Tests.Infrastructure;
 

@@ -17,8 +17,6 @@ public sealed class ProcessWideFault
 [Collection(ProcessWideFault.Name)]
 public sealed class StarvedThreadPoolTests(ITestOutputHelper output) : GroupTest(output, TestTime.Real)
 {
-    private const int Blockers = 500;
-
     protected override RaftSettings SettingsOf(int number, int size) =>
         base.SettingsOf(number, size) with { Dispatcher = "raft.node-dispatcher" };
 
@@ -30,34 +28,13 @@ public sealed class StarvedThreadPoolTests(ITestOutputHelper output) : GroupTest
         await Apply(leader, "before");
         var before = await StatusOf(leader);
 
-        Starve(TimeSpan.FromSeconds(4));
+        using (var blocked = new BlockedPool())
+        {
+            blocked.KeepFor(TimeSpan.FromSeconds(4));
+        }
 
         var after = await StatusOf(leader);
         Assert.Equal((before.LeaderId, before.Term), (after.LeaderId, after.Term));
         await Apply(leader, "after");
-    }
-
-    /// <summary>
-    /// Keeps the pool's threads for a while: each one that the pool adds meanwhile takes the next of these items, and
-    /// whatever else wants a thread stands behind them.
-    /// </summary>
-    private static void Starve(TimeSpan duration)
-    {
-        using var release = new ManualResetEventSlim();
-        using var ended = new CountdownEvent(Blockers);
-        for (var i = 0; i < Blockers; i++)
-        {
-            ThreadPool.QueueUserWorkItem(
-                _ =>
-                {
-                    release.Wait();
-                    ended.Signal();
-                },
-                null);
-        }
-
-        Assert.False(ended.Wait(duration));
-        release.Set();
-        ended.Wait();
     }
 }
