@@ -1,3 +1,4 @@
+using Raft.Persistence.Messages;
 using Raft.Tests.Groups;
 using Raft.Tests.Infrastructure;
 
@@ -7,17 +8,26 @@ namespace Raft.Tests.Persistence.Plugin;
 [Collection(ProcessWideFault.Name)]
 public sealed class BusyApplicationTests(EntityGroup group) : IClassFixture<EntityGroup>
 {
+    private const string Server = "/user/raft-entities";
+
     [Fact]
     public async Task The_leader_goes_on_committing_while_the_pool_is_blocked()
     {
         using var answered = new ManualResetEventSlim();
-        var leader = await group[0].Client.Actor.Ask<RaftStatus>(new GetStatus(), EntityGroup.Patience);
-        var leading = group[int.Parse(leader.LeaderId.Value, provider: null)].ActorSystem;
-        var server = await leading.ActorSelection("/user/raft-entities").ResolveOne(EntityGroup.Patience);
+        var systems = Enumerable.Range(0, 3).Select(server => group[server].ActorSystem).ToArray();
+        var servers = await Task.WhenAll(
+            systems.Select(static one => one.ActorSelection(Server).ResolveOne(EntityGroup.Patience)));
+
+        // Connections are made on the pool, so all must stand.
+        await Task.WhenAll(Enumerable.Range(0, 3).Select(
+            server => group[server].Entities.ReadAsync<EntityStatistics>(new ReadStatistics())));
 
         // Longer than any election timeout, so the heartbeats' timers must have fired too.
         using var blocked = new BlockedPool();
-        leading.Scheduler.ScheduleTellOnce(TimeSpan.FromSeconds(3), server, new ApplyBarrier(), new Listener(answered));
+        foreach (var (system, server) in systems.Zip(servers))
+        {
+            system.Scheduler.ScheduleTellOnce(TimeSpan.FromSeconds(3), server, new ApplyBarrier(), new Listener(answered));
+        }
 
         Assert.True(answered.Wait(TimeSpan.FromSeconds(30)));
     }
