@@ -29,6 +29,10 @@ internal sealed class BackupFile : IDisposable
             }
 
             _rows.Load();
+            if (_rows.Totals.IsRestoring)
+            {
+                throw new InvalidDataException($"{path} holds only a part of a backup: its restore never ended. Use the backup.");
+            }
 
             // The bookmark names the group and the place in its log.
             Id = new Guid(SHA256.HashData(StateRow.ReadBookmark(database)).AsSpan(0, 16));

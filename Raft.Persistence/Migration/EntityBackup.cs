@@ -25,7 +25,7 @@ public static class EntityBackup
     /// <param name="file">The backup's path. Its directory must exist, and the file must not.</param>
     /// <param name="cancellation">Interrupts it. No file is left.</param>
     /// <exception cref="IOException">A file cannot be read or written.</exception>
-    /// <exception cref="RaftPersistenceException">The group does not answer, or the server stays behind it.</exception>
+    /// <exception cref="RaftPersistenceException">The group does not answer, or the state does not match it.</exception>
     public static async Task<BackupReport> WriteAsync(
         EntitySystem group, string stateDirectory, string file, CancellationToken cancellation = default)
     {
@@ -38,6 +38,7 @@ public static class EntityBackup
         using var source = new Database(Path.GetFullPath(Path.Combine(stateDirectory, Schema.FileName)), isReadOnly: true);
         Schema.Check(source);
         await AwaitAcknowledgedAsync(group.Entities, source, cancellation).ConfigureAwait(false);
+        await RefuseIfAheadAsync(group.Entities, source, cancellation).ConfigureAwait(false);
         source.StopAt(cancellation);
         try
         {
@@ -83,6 +84,19 @@ public static class EntityBackup
 
         Task<RestoreProgress> ApplyAsync(RestoreItems items) =>
             group.Entities.ApplyAsync<RestoreProgress>(items, null, cancellation);
+    }
+
+    /// <summary>A server applies only what is committed, so a later read of its own group shows all that it has.</summary>
+    private static async Task RefuseIfAheadAsync(EntityClient group, Database source, CancellationToken cancellation)
+    {
+        var own = StateMark.Of(StateRow.Read(source).Totals);
+        var held = await group.ReadAsync<EntityStatistics>(new ReadStatistics(), null, cancellation).ConfigureAwait(false);
+        if (!new StateMark(held.LastPosition, held.Changes).Reaches(own))
+        {
+            throw new RaftPersistenceException(
+                $"{source.Path} has changes that the group lacks, at offset {own.Position} of {held.LastPosition}. It is of "
+                + "another group, or from before a restore. Name the directory of a server that runs.");
+        }
     }
 
     private static async Task AwaitAcknowledgedAsync(EntityClient group, Database source, CancellationToken cancellation)

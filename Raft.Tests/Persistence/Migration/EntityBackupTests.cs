@@ -9,6 +9,31 @@ namespace Raft.Tests.Persistence.Migration;
 public sealed class EntityBackupTests
 {
     [Fact]
+    public async Task The_directory_of_a_larger_group_gives_no_backup()
+    {
+        await using LoneServer old = new(), fresh = new();
+        await Task.WhenAll(old.ApplyAsync(Append("a", 0, 9)), fresh.ApplyAsync(Append("b", 0, 1)));
+        var file = fresh.Directory["backup.db"];
+
+        await Assert.ThrowsAsync<RaftPersistenceException>(() => EntityBackup.WriteAsync(fresh.System, old.StateDirectory, file));
+
+        Assert.False(File.Exists(file));
+    }
+
+    [Fact]
+    public async Task The_state_of_an_interrupted_restore_is_no_backup()
+    {
+        await using LoneServer half = new();
+        await half.ApplyAsync(new RestoreItems(Guid.NewGuid(), 0, [new RestoredEntity("a", 0, 0)], [], [], -1));
+
+        // A query that another thread answers makes the server commit.
+        await Assert.ThrowsAsync<RaftPersistenceException>(
+            () => half.System.Entities.ReadAsync<EntityPage>(new ReadEntities(0, 1024)));
+
+        Assert.Throws<InvalidDataException>(() => new BackupFile(Path.Combine(half.StateDirectory, "entities.db")));
+    }
+
+    [Fact]
     public async Task A_backup_has_all_that_was_acknowledged_and_fills_only_a_new_group()
     {
         await using LoneServer old = new(), fresh = new();
