@@ -53,10 +53,10 @@ internal sealed partial class StateMachineActor
             return null;
         }
 
-        var own = settings;
+        var (own, clock) = (settings, Context.System.Scheduler);
         var state = new OutgoingState(
             link.Header, wanted.Stream, Bookmark.Write(_sessions), view,
-            own.Replication.MaxBytesPerMessage, own.Snapshots.MaxMessagesInFlight);
+            own.Replication.MaxBytesPerMessage, own.Snapshots.MaxMessagesInFlight, () => clock.HighResMonotonicClock);
         var props = Props.Create(() => new StateSender(send, state, own)).On(DiskWorkers.Dispatcher);
         var sender = Context.Watch(Context.ActorOf(props, $"sender-{++_sendersStarted}"));
         _senders.Add((link.Follower, wanted.Stream, sender));

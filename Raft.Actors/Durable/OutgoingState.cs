@@ -14,9 +14,14 @@ namespace Raft.Actors.Durable;
 /// <param name="view">The view, which is disposed with this.</param>
 /// <param name="pieceBytes">The length of a piece.</param>
 /// <param name="window">How many pieces may be unanswered.</param>
+/// <param name="clock">A clock that never goes back.</param>
 internal sealed class OutgoingState(
-    PeerHeader header, long stream, byte[] bookmark, IStateMachineSnapshot view, int pieceBytes, int window) : IDisposable
+    PeerHeader header, long stream, byte[] bookmark, IStateMachineSnapshot view, int pieceBytes, int window, Func<TimeSpan> clock)
+    : IDisposable
 {
+    // A view of changes may read much and give little. The follower gives up if it hears nothing meanwhile.
+    private static readonly TimeSpan LongestFilling = TimeSpan.FromMilliseconds(100);
+
     private readonly Queue<StatePiece> _unanswered = new();
     private IEnumerator<ReadOnlyMemory<byte>>? _frames;
     private ReadOnlyMemory<byte> _rest;
@@ -59,7 +64,8 @@ internal sealed class OutgoingState(
     {
         _frames ??= SnapshotFrames.Write(BookmarkBlocks(), [], view.Blocks()).GetEnumerator();
         var (bytes, length) = (GC.AllocateUninitializedArray<byte>(pieceBytes), 0);
-        while (length < bytes.Length && !_isAtEnd)
+        var dueAt = clock() + LongestFilling;
+        while (length < bytes.Length && !_isAtEnd && (length == 0 || clock() < dueAt))
         {
             if (_rest.IsEmpty)
             {

@@ -51,6 +51,17 @@ public sealed class StateStreamTests
     }
 
     [Fact]
+    public void A_slow_view_is_sent_before_a_piece_is_full()
+    {
+        var (now, view) = (TimeSpan.Zero, new StreamSnapshot(static stream => stream.WriteByte(1)));
+        using var outgoing = new OutgoingState(Header, 1, [1], view, pieceBytes: 1000, window: 1, () => now += Milliseconds(60));
+
+        var piece = Assert.Single(outgoing.PiecesFor(Wanted(0)));
+
+        Assert.False(piece.IsLast || piece.Bytes.IsEmpty);
+    }
+
+    [Fact]
     public void A_bookmark_keeps_its_bytes_for_ever_and_shows_damage()
     {
         var bookmark = new Bookmark(new GroupIdentity(7), 300, 5, 2, 40);
@@ -64,7 +75,7 @@ public sealed class StateStreamTests
     }
 
     private static OutgoingState Outgoing(byte[] state) =>
-        new(Header, 1, [1, 2, 3], new StreamSnapshot(stream => stream.Write(state)), pieceBytes: 16, window: 4);
+        new(Header, 1, [1, 2, 3], new StreamSnapshot(stream => stream.Write(state)), pieceBytes: 16, window: 4, () => default);
 
     private static StateWanted Wanted(long offset, bool isRepeated = false) =>
         new(Header, 1, offset, isRepeated, default, default);
