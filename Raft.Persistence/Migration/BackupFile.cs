@@ -51,8 +51,8 @@ internal sealed class BackupFile : IDisposable
     /// <summary>Copies the last commit of a database. The file gets its name only when all of it is on the disk.</summary>
     public static Totals Write(Database source, string path)
     {
-        var partial = path + ".partial";
-        File.Delete(partial);
+        // A name of its own: of two backups at once, neither may finish with the other's half.
+        var partial = $"{path}.{Path.GetRandomFileName()}.partial";
         try
         {
             source["VACUUM INTO ?"].With(partial).Run();

@@ -4,7 +4,7 @@ using Raft.Persistence.Messages;
 
 namespace Raft.Persistence.Migration;
 
-/// <summary>Copies one entity: its events, then its snapshots. Only the group knows how far an earlier run has come.</summary>
+/// <summary>Copies one entity: its snapshots, then its events. Only the group knows how far an earlier run has come.</summary>
 internal sealed class EntityImport(SourceJournal source, EntityClient group, string entity, CancellationToken cancellation)
 {
     private long _events;
@@ -28,14 +28,15 @@ internal sealed class EntityImport(SourceJournal source, EntityClient group, str
     {
         var highest = await source.HighestAsync(entity, cancellation).ConfigureAwait(false);
         var first = await ApplyAsync(new ImportEvents(entity, 0, [], 0)).ConfigureAwait(false);
-        var answer = first;
+
+        // Snapshots first: an entity that has got its last number before it writes on has then got everything.
+        var answer = first is EntityState begun ? await CopySnapshotsAsync(begun.Revision).ConfigureAwait(false) ?? first : first;
         while (answer is EntityState state && state.Highest < highest)
         {
             answer = await CopyPageAsync(state.Highest, highest).ConfigureAwait(false);
         }
 
-        var written = answer as WrittenOn ?? await CopySnapshotsAsync(((EntityState)answer).Revision).ConfigureAwait(false);
-        return written is not null ? (written.ImportedTo < highest ? ImportOutcome.Conflict : ImportOutcome.WrittenOn)
+        return answer is WrittenOn written ? (written.ImportedTo < highest ? ImportOutcome.Conflict : ImportOutcome.WrittenOn)
             : answer == first && _snapshots == 0 ? ImportOutcome.Unchanged
             : ImportOutcome.Copied;
     }

@@ -49,9 +49,10 @@ public sealed class JournalImportTests
         Assert.Contains("'long'", failure.Message, StringComparison.Ordinal);
         await mend.ExecuteNonQueryAsync();
 
+        // Its two snapshots have come before its events.
         var missing = 525 - await server.HighestAsync("long");
         Assert.InRange(missing, 1, 18);
-        Assert.Equal(new ImportReport(3, 0, 0, 1, missing, 3, 519), await JournalImport.RunAsync(system, options));
+        Assert.Equal(new ImportReport(3, 0, 0, 1, missing, 1, 519), await JournalImport.RunAsync(system, options));
         await AssertCopiedAsync(server, new Payloads(system));
 
         await server.ApplyAsync(Replica.Append("long", 525, 1));
