@@ -46,6 +46,8 @@ internal sealed class EntityClient
 
     public ChangeSignal Changes { get; }
 
+    public LoadedSnapshots Loaded { get; } = new();
+
     /// <summary>The time by which deadlines are given.</summary>
     public TimeSpan Now => _clock.HighResMonotonicClock;
 

@@ -91,6 +91,11 @@ internal sealed class RaftJournal : WriteJournalBase
         var read = new ReadHistory(
             replay.PersistenceId, replay.FromSequenceNr, replay.ToSequenceNr, replay.Max, _client.Settings.PageBytes);
         var page = await _client.ReadAsync<HistoryPage>(read).ConfigureAwait(false);
+        if (await HasMissedSnapshotAsync(replay, page).ConfigureAwait(false))
+        {
+            throw DeletedMeanwhile(read, page);
+        }
+
         var highest = page.Highest;
         while (true)
         {
@@ -113,11 +118,22 @@ internal sealed class RaftJournal : WriteJournalBase
             page = await _client.ReadAsync<HistoryPage>(read).ConfigureAwait(false);
             if (page.DeletedTo >= read.From)
             {
-                throw new RaftPersistenceException(
-                    $"The events of '{read.Entity}' up to {page.DeletedTo} were deleted during its recovery. Start it again.");
+                throw DeletedMeanwhile(read, page);
             }
         }
     }
+
+    /// <summary>
+    /// Whether the first events have gone into a snapshot since the actor loaded its own. It would go on with a wrong state and
+    /// the right number. A gap alone is no fault: entities may delete events without a snapshot.
+    /// </summary>
+    private async Task<bool> HasMissedSnapshotAsync(ReplayMessages replay, HistoryPage first) =>
+        _client.Loaded.Take(replay.PersistentActor) is { } newer && newer.Entity == replay.PersistenceId
+        && first.DeletedTo >= replay.FromSequenceNr
+        && await _client.ReadAsync<EntityAnswer>(newer).ConfigureAwait(false) is SnapshotPart;
+
+    private static RaftPersistenceException DeletedMeanwhile(ReadHistory read, HistoryPage page) =>
+        new($"The events of '{read.Entity}' up to {page.DeletedTo} were deleted during its recovery. Start it again.");
 
     private async Task DeleteAsync(DeleteMessagesTo delete)
     {

@@ -37,7 +37,7 @@ internal sealed class RaftSnapshotStore : UntypedActor
                 Sender.Tell(new LoadSnapshotResult(null, load.ToSequenceNr));
                 break;
             case LoadSnapshot load:
-                Join(new Work(load.PersistenceId, Sender, () => LoadAsync(load), static cause => new LoadSnapshotFailed(cause)));
+                OnLoad(load, Sender);
                 break;
             case SaveSnapshot save:
                 OnSave(save);
@@ -119,9 +119,22 @@ internal sealed class RaftSnapshotStore : UntypedActor
         }
     }
 
-    private async Task<object> LoadAsync(LoadSnapshot load)
+    private void OnLoad(LoadSnapshot load, IActorRef actor)
     {
         var range = RangeOf(load.Criteria, load.ToSequenceNr);
+        Join(new Work(load.PersistenceId, actor, LoadAndNoteAsync, static cause => new LoadSnapshotFailed(cause)));
+
+        async Task<object> LoadAndNoteAsync()
+        {
+            var loaded = await LoadAsync(load, range).ConfigureAwait(false);
+            var newer = range with { MinNumber = (loaded.Snapshot?.Metadata.SequenceNr + 1) ?? range.MinNumber };
+            _client.Loaded.Note(actor, new FindSnapshot(load.PersistenceId, newer));
+            return loaded;
+        }
+    }
+
+    private async Task<LoadSnapshotResult> LoadAsync(LoadSnapshot load, SnapshotRange range)
+    {
         if (await _snapshots.LoadAsync(load.PersistenceId, range).ConfigureAwait(false) is not var (header, bytes))
         {
             return new LoadSnapshotResult(null, load.ToSequenceNr);

@@ -192,6 +192,28 @@ public sealed class IncarnationTests(EntityGroup group)
         Assert.Equal(2, (await actor.NextAsync<RecoverySuccess>()).HighestSequenceNr);
     }
 
+    [Theory]
+    [InlineData(true, typeof(ReplayMessagesFailure))]
+    [InlineData(false, typeof(RecoverySuccess))]
+    public async Task A_recovery_fails_if_its_events_go_into_a_snapshot_after_its_load(bool saves, Type expected)
+    {
+        var other = await _application.StartAsync(_id);
+        await other.WriteAsync("a", "b");
+        var (actor, snapshots) = (new Letters(_application), _application.Plugins.SnapshotStoreFor(null));
+        snapshots.Tell(new LoadSnapshot(_id, SnapshotSelectionCriteria.Latest, 9), actor.Actor);
+        Assert.Null((await actor.NextAsync<LoadSnapshotResult>()).Snapshot);
+        if (saves)
+        {
+            var save = new SaveSnapshot(new SnapshotMetadata(_id, 2, DateTime.UnixEpoch), "ab");
+            await snapshots.Ask<SaveSnapshotSuccess>(save, EntityGroup.Patience);
+        }
+
+        await other.DeleteAsync(2);
+        _application.Plugins.JournalFor(null).Tell(new ReplayMessages(1, 9, 9, _id, actor.Actor));
+
+        Assert.IsType(expected, await actor.NextAsync<object>());
+    }
+
     [Fact]
     public async Task Writes_that_wait_share_a_command_and_are_bounded()
     {
