@@ -131,20 +131,11 @@ public sealed class HangingDiskTests(ITestOutputHelper output)
         Assert.Equal(before, await StatusAsync(n1, "kv"));
     }
 
-    /// <summary>.NET's pool adds threads at any burst of work. So its threads count only while they wait for a disk.</summary>
-    private static int ThreadsOf(HostProcess host) => Directory.GetDirectories($"/proc/{host.ProcessId}/task").Count(thread =>
+    private static int ThreadsOf(HostProcess host)
     {
-        try
-        {
-            var stat = File.ReadAllText(Path.Combine(thread, "stat"));
-            return !stat.Contains("(.NET TP Worker)", StringComparison.Ordinal) || stat[stat.LastIndexOf(')') + 2] == 'D';
-        }
-        catch (IOException)
-        {
-            // The thread has ended meanwhile.
-            return false;
-        }
-    });
+        using var process = Process.GetProcessById(host.ProcessId);
+        return process.Threads.Count;
+    }
 
     private static async Task LeadAsync(HttpClient host, string group)
     {
