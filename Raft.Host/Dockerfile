@@ -7,6 +7,7 @@ COPY Directory.Build.props Directory.Build.targets Directory.Packages.props Bann
 COPY Remoting.Sockets/Remoting.Sockets.csproj Remoting.Sockets/
 COPY Raft.Actors/Raft.Actors.csproj Raft.Actors/
 COPY Raft.Cluster/Raft.Cluster.csproj Raft.Cluster/
+COPY Raft.Collections/Raft.Collections.csproj Raft.Collections/
 COPY Raft.Coordination/Raft.Coordination.csproj Raft.Coordination/
 COPY Raft.Hyperion/Raft.Hyperion.csproj Raft.Hyperion/
 COPY Raft.Sql/Raft.Sql.csproj Raft.Sql/
@@ -18,6 +19,7 @@ COPY hocon/ hocon/
 COPY Remoting.Sockets/ Remoting.Sockets/
 COPY Raft.Actors/ Raft.Actors/
 COPY Raft.Cluster/ Raft.Cluster/
+COPY Raft.Collections/ Raft.Collections/
 COPY Raft.Coordination/ Raft.Coordination/
 COPY Raft.Hyperion/ Raft.Hyperion/
 COPY Raft.Sql/ Raft.Sql/

@@ -12,8 +12,8 @@ using Raft.Benchmarks.Failover;
 using Raft.Benchmarks.Flood;
 using Raft.Benchmarks.Floor;
 using Raft.Benchmarks.Load;
+using Raft.Collections.KeyValue;
 using Raft.Host.Hosting;
-using Raft.Host.KeyValue;
 
 namespace Raft.Benchmarks.Processes;
 

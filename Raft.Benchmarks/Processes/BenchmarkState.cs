@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Text;
 using Raft.Actors.Protocol;
 using Raft.Actors.StateMachine;
-using Raft.Host.KeyValue;
+using Raft.Collections.KeyValue;
 
 namespace Raft.Benchmarks.Processes;
 

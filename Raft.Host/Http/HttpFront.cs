@@ -6,6 +6,7 @@ using Microsoft.Extensions.Logging.Console;
 using Raft.Actors.Health;
 using Raft.Actors.Protocol;
 using Raft.Actors.Watching;
+using Raft.Collections.KeyValue;
 using Raft.Host.Access;
 using BadHttpRequestException = Microsoft.AspNetCore.Http.BadHttpRequestException;
 
@@ -15,7 +16,7 @@ namespace Raft.Host.Http;
 internal static class HttpFront
 {
     /// <summary>Room for a key of 1 MiB, each byte percent-encoded, and for the rest of the line.</summary>
-    public const int MaxRequestLineBytes = (3 * KeyValue.KeyValueLimits.MaxKeyBytes) + (256 * 1024);
+    public const int MaxRequestLineBytes = (3 * KeyValueLimits.MaxKeyBytes) + (256 * 1024);
 
     // After a grace period, a client that takes an answer more slowly is cut off. It would hold the answer for hours.
     private static readonly MinDataRate SlowestReader = new(bytesPerSecond: 4096, gracePeriod: TimeSpan.FromSeconds(10));

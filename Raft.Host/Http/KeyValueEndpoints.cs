@@ -1,6 +1,6 @@
 using System.Globalization;
 using Raft.Actors.Protocol;
-using Raft.Host.KeyValue;
+using Raft.Collections.KeyValue;
 
 namespace Raft.Host.Http;
 

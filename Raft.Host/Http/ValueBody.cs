@@ -1,5 +1,5 @@
 using Microsoft.AspNetCore.Http.Features;
-using Raft.Host.KeyValue;
+using Raft.Collections.KeyValue;
 
 namespace Raft.Host.Http;
 

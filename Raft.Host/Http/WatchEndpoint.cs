@@ -4,7 +4,7 @@ using System.Text;
 using Raft.Actors.Model;
 using Raft.Actors.Protocol;
 using Raft.Actors.Watching;
-using Raft.Host.KeyValue;
+using Raft.Collections.KeyValue;
 
 namespace Raft.Host.Http;
 

@@ -7,11 +7,11 @@ using Raft.Actors.Protocol;
 using Raft.Actors.Remoting;
 using Raft.Actors.Settings;
 using Raft.Actors.Watching;
+using Raft.Collections.KeyValue;
 using Raft.Coordination;
 using Raft.Host.Dashboard;
 using Raft.Host.Hosting;
 using Raft.Host.Http;
-using Raft.Host.KeyValue;
 using Raft.Host.Telemetry;
 
 namespace Raft.Host.Running;

@@ -16,6 +16,7 @@ public sealed partial class FolderCycleTests
     public static TheoryData<string, string[]> Standing => new()
     {
         { "Raft.Actors", [] },
+        { "Raft.Collections", [] },
         { "Raft.Coordination", [] },
         { "Raft.Persistence", [] },
         { "Raft.Sql", [] },
@@ -50,6 +51,7 @@ public sealed partial class FolderCycleTests
     [Theory]
     [InlineData("Raft.Actors")]
     [InlineData("Raft.Cluster")]
+    [InlineData("Raft.Collections")]
     [InlineData("Raft.Coordination")]
     [InlineData("Raft.Hosting")]
     [InlineData("Raft.Hyperion")]

@@ -1,9 +1,9 @@
 using Akka.Configuration;
 using Raft.Actors.Remoting;
 using Raft.Actors.Settings;
+using Raft.Collections.KeyValue;
 using Raft.Host.Hosting;
 using Raft.Host.Http;
-using Raft.Host.KeyValue;
 using Raft.Host.Running;
 using Raft.Tests.Infrastructure;
 

@@ -8,10 +8,10 @@ using Microsoft.AspNetCore.Hosting.Server.Features;
 using Microsoft.Extensions.DependencyInjection;
 using Raft.Actors.StateMachine;
 using Raft.Actors.Watching;
+using Raft.Collections.KeyValue;
 using Raft.Host.Dashboard;
 using Raft.Host.Hosting;
 using Raft.Host.Http;
-using Raft.Host.KeyValue;
 
 namespace Raft.Tests.Host;
 

@@ -2,7 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text;
 using System.Text.Json;
-using Raft.Host.KeyValue;
+using Raft.Collections.KeyValue;
 
 namespace Raft.Tests.Host;
 

@@ -1,7 +1,7 @@
 using System.Net;
 using System.Text.Json;
+using Raft.Collections.KeyValue;
 using Raft.Host.Hosting;
-using Raft.Host.KeyValue;
 
 namespace Raft.Tests.Host;
 

@@ -1,5 +1,5 @@
 using CsCheck;
-using Raft.Host.KeyValue;
+using Raft.Collections.KeyValue;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Host;

@@ -3,7 +3,7 @@ using Microsoft.Data.Sqlite;
 using Raft.Actors.Serialization;
 using Raft.Actors.Settings;
 using Raft.Actors.Storage.Segments;
-using Raft.Host.KeyValue;
+using Raft.Collections.KeyValue;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Processes;

@@ -1,7 +1,7 @@
 using System.Text;
 using Raft.Actors.StateMachine;
 using Raft.Actors.Watching;
-using Raft.Host.KeyValue;
+using Raft.Collections.KeyValue;
 
 namespace Raft.Tests.Watching;
 

@@ -1,6 +1,6 @@
 using System.Buffers.Binary;
 
-namespace Raft.Host.KeyValue;
+namespace Raft.Collections.KeyValue;
 
 /// <summary>Fills an array of exactly the right size. Integers are little-endian; a byte string follows its length.</summary>
 internal ref struct ByteWriter(Span<byte> target)

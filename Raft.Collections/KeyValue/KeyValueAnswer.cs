@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 
-namespace Raft.Host.KeyValue;
+namespace Raft.Collections.KeyValue;
 
 /// <summary>The answer to a <see cref="KeyValueQuery"/>.</summary>
 internal abstract record KeyValueAnswer

@@ -1,4 +1,4 @@
-namespace Raft.Host.KeyValue;
+namespace Raft.Collections.KeyValue;
 
 /// <summary>
 /// Size limits. The state machine enforces them too, so they are part of the command format: changing one changes what a

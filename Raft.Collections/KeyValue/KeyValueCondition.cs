@@ -1,4 +1,4 @@
-namespace Raft.Host.KeyValue;
+namespace Raft.Collections.KeyValue;
 
 /// <summary>The thing that a condition compares. The numbers are part of the command format.</summary>
 internal enum ConditionKind : byte

@@ -1,4 +1,4 @@
-namespace Raft.Host.KeyValue;
+namespace Raft.Collections.KeyValue;
 
 /// <summary>The kinds of queries. The numbers are part of the query format.</summary>
 internal enum KeyValueQueryKind : byte

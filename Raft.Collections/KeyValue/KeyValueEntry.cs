@@ -1,4 +1,4 @@
-namespace Raft.Host.KeyValue;
+namespace Raft.Collections.KeyValue;
 
 /// <summary>A key with its value. Immutable, so that a snapshot may share it with the state.</summary>
 /// <param name="Key">The key.</param>

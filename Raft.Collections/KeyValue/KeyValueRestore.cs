@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 using System.Collections.Immutable;
 using Raft.Actors.StateMachine;
 
-namespace Raft.Host.KeyValue;
+namespace Raft.Collections.KeyValue;
 
 /// <summary>Rebuilds the entries from the blocks of a <see cref="KeyValueSnapshot"/>, and checks each one.</summary>
 /// <param name="complete">Takes the entries, and the number of bytes of their keys and values, as the new state.</param>

@@ -1,6 +1,6 @@
 using System.Buffers.Binary;
 
-namespace Raft.Host.KeyValue;
+namespace Raft.Collections.KeyValue;
 
 /// <summary>
 /// Reads what <see cref="ByteWriter"/> wrote. It never reads beyond the end, and checks each length against the bytes that

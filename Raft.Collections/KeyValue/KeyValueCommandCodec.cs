@@ -1,4 +1,4 @@
-namespace Raft.Host.KeyValue;
+namespace Raft.Collections.KeyValue;
 
 /// <summary>
 /// A command as bytes: format version, kind, kind of condition, key, the condition's version or value, and the value of a

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 
-namespace Raft.Host.KeyValue;
+namespace Raft.Collections.KeyValue;
 
 /// <summary>Lists keys with a prefix, page by page. It seeks to the first key instead of visiting all keys.</summary>
 internal static class KeyValueList

@@ -3,7 +3,7 @@ using System.Buffers.Binary;
 using System.Collections.Immutable;
 using Raft.Actors.StateMachine;
 
-namespace Raft.Host.KeyValue;
+namespace Raft.Collections.KeyValue;
 
 /// <summary>
 /// The entries at one point in time. The first block holds "RKV", the format version and the number of entries. The other

@@ -1,4 +1,4 @@
-namespace Raft.Host.KeyValue;
+namespace Raft.Collections.KeyValue;
 
 /// <summary>A command's operation. The numbers are part of the command format.</summary>
 internal enum KeyValueCommandKind : byte

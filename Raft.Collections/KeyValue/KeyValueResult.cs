@@ -1,6 +1,6 @@
 using System.Text;
 
-namespace Raft.Host.KeyValue;
+namespace Raft.Collections.KeyValue;
 
 /// <summary>The outcome of a command. The numbers are part of the result format.</summary>
 internal enum KeyValueResultKind : byte

@@ -3,7 +3,7 @@ using Raft.Actors.Model;
 using Raft.Actors.StateMachine;
 using Raft.Actors.Watching;
 
-namespace Raft.Host.KeyValue;
+namespace Raft.Collections.KeyValue;
 
 /// <summary>
 /// The key-value store that the host replicates. It builds a sorted immutable set of entries: a change costs as much as in a
