@@ -23,4 +23,20 @@ internal sealed record RoleNeeded(Role Reading, Role Changing)
 {
     /// <summary>The roles for an endpoint that names none.</summary>
     public static RoleNeeded Otherwise { get; } = new(Role.Read, Role.Operate);
+
+    /// <summary>The role that a request needs at its endpoint.</summary>
+    public static Role By(HttpContext context)
+    {
+        var needed = context.GetEndpoint()?.Metadata.GetMetadata<RoleNeeded>() ?? Otherwise;
+        var reads = HttpMethods.IsGet(context.Request.Method) || HttpMethods.IsHead(context.Request.Method);
+        return reads ? needed.Reading : needed.Changing;
+    }
+}
+
+/// <summary>Gives routes their roles.</summary>
+internal static class RoleRoutes
+{
+    /// <summary>A place for endpoints that need these roles, unless they name others themselves.</summary>
+    public static RouteGroupBuilder Needing(this IEndpointRouteBuilder routes, Role reading, Role changing) =>
+        routes.MapGroup(string.Empty).WithMetadata(new RoleNeeded(reading, changing));
 }

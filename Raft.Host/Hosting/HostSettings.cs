@@ -7,16 +7,6 @@ using Raft.Host.Access;
 
 namespace Raft.Host.Hosting;
 
-/// <summary>The way in which a node that does not lead treats a request that only the leader can do.</summary>
-internal enum WritesOnFollower
-{
-    /// <summary>Passes the request on to the leader and gives the leader's answer.</summary>
-    Forward,
-
-    /// <summary>Answers 307 with the leader's URL.</summary>
-    Redirect,
-}
-
 /// <summary>The section <c>host</c>; hocon/defaults.conf describes each setting.</summary>
 internal sealed record HostSettings
 {

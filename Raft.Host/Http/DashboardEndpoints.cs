@@ -1,10 +1,7 @@
-using System.Collections.Immutable;
-using System.Net;
 using Akka.Actor;
 using Raft.Actors.Health;
 using Raft.Actors.Model;
 using Raft.Actors.Protocol;
-using Raft.Host.Access;
 using Raft.Host.Dashboard;
 
 namespace Raft.Host.Http;
@@ -12,38 +9,14 @@ namespace Raft.Host.Http;
 /// <summary>The dashboard's data: <c>/dashboard</c>. The page itself is <see cref="DashboardPage"/>.</summary>
 /// <param name="history">The actor that remembers it.</param>
 /// <param name="health">Knows the disk.</param>
-/// <param name="settings">The settings.</param>
-/// <param name="groups">The names of this server's groups, if it has several.</param>
-internal sealed class DashboardEndpoints(
-    IActorRef history, ServerHealth health, HttpFrontSettings settings, ImmutableArray<string> groups)
+/// <param name="process">The process around the group.</param>
+internal sealed class DashboardEndpoints(IActorRef history, ServerHealth health, ServedProcess process)
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan LongestSilence = TimeSpan.FromSeconds(3);
 
-    private readonly AccessCheck _access = new(settings.Users);
-
-    public void Map(IEndpointRouteBuilder routes) => routes.MapGet("/dashboard", (RequestDelegate)ShowAsync);
-
-    /// <summary>
-    /// Where a server's own page is: at the address in <c>host.http-addresses</c>, or else on the server's machine at the port
-    /// that this one has. That is a guess, and there is none where several servers are on a machine, or HTTP is for this machine
-    /// alone.
-    /// </summary>
-    internal static Uri? PageOf(Server server, Configuration configuration, HttpFrontSettings settings)
-    {
-        if (settings.HttpAddresses.TryGetValue(server.Id.Value, out var known))
-        {
-            return known;
-        }
-
-        var host = HostOf(server);
-        var isGuess = host is not null && configuration.Servers.Count(other => HostOf(other) == host) == 1
-            && (settings.Endpoint.Address is not { } address || !IPAddress.IsLoopback(address));
-        var scheme = settings.Endpoint.IsSecure ? Uri.UriSchemeHttps : Uri.UriSchemeHttp;
-        return isGuess ? new UriBuilder(scheme, host, settings.Endpoint.Port).Uri : null;
-    }
-
-    private static string? HostOf(Server server) => Address.TryParse(server.Address, out var address) ? address.Host : null;
+    public static void Map(IEndpointRouteBuilder routes, Func<HttpContext, DashboardEndpoints> of) =>
+        routes.MapGet("/dashboard", context => of(context).ShowAsync(context));
 
     private static object Show(Server server, RaftStatus? leader, Uri? page)
     {
@@ -88,7 +61,7 @@ internal sealed class DashboardEndpoints(
         {
             Now = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(),
             latest?.Group,
-            Groups = groups.IsEmpty ? null : groups.ToArray(),
+            Groups = process.SeveralGroups,
             Server = own?.ServerId.Value,
             own?.NotServing,
 
@@ -103,10 +76,9 @@ internal sealed class DashboardEndpoints(
             Snapshot = own?.Snapshot is { Index: > 0 } snapshot ? new { snapshot.Index, snapshot.Size } : null,
             Restore = own?.Restore is { } restore ? new { restore.BytesTaken, restore.Bytes } : null,
             Disk = disk is { } room ? new { room.Free, room.Total } : null,
-            MayOperate = _access.Of(
-                Role.Operate, context.Request.Headers.Authorization.ToString(), context.Connection.ClientCertificate) is null,
+            MayOperate = await process.MayOperate(context),
             Members = latest?.Configuration.Servers.Select(server =>
-                Show(server, leader, PageOf(server, latest.Configuration, settings))),
+                Show(server, leader, process.PageOf(server, latest.Configuration))),
             Moments = known.Moments.Select(static moment => new
             {
                 Time = moment.Time.ToUnixTimeMilliseconds(),

@@ -4,9 +4,10 @@ using Raft.Actors.Protocol;
 namespace Raft.Host.Http;
 
 /// <summary>Entries of the log, for operators: <c>POST /entries/{index}/skip?term=TERM</c> has the group skip an entry.</summary>
-internal sealed class EntryEndpoints(RaftGateway gateway, HttpFrontSettings settings)
+internal sealed class EntryEndpoints(RaftGateway gateway, EndpointSettings settings)
 {
-    public void Map(IEndpointRouteBuilder routes) => routes.MapPost("/entries/{index}/skip", (RequestDelegate)SkipAsync);
+    public static void Map(IEndpointRouteBuilder routes, Func<HttpContext, EntryEndpoints> of) =>
+        routes.MapPost("/entries/{index}/skip", context => of(context).SkipAsync(context));
 
     private static long Number(string? text, string what) =>
         long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) && number > 0

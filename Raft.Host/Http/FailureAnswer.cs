@@ -39,7 +39,7 @@ internal static class FailureAnswer
 
     /// <summary>Answers a request whose outcome is none of those that its endpoint knows.</summary>
     /// <exception cref="NotSupportedException">Raft gave an answer that is not one to this request.</exception>
-    public static Task WriteAsync(HttpContext context, GatewayAnswer answer, HttpFrontSettings settings) => answer switch
+    public static Task WriteAsync(HttpContext context, GatewayAnswer answer, EndpointSettings settings) => answer switch
     {
         GatewayAnswer.Failed failed => WriteAsync(context, failed.Failure, settings),
         GatewayAnswer.Silent silent => WriteAsync(context, silent),
@@ -47,7 +47,7 @@ internal static class FailureAnswer
     };
 
     /// <summary>Answers a request that Raft refused or could not finish. In redirect mode, names the leader's URL.</summary>
-    public static Task WriteAsync(HttpContext context, RaftFailure failure, HttpFrontSettings settings)
+    public static Task WriteAsync(HttpContext context, RaftFailure failure, EndpointSettings settings)
     {
         var leader = failure is NotLeader { LeaderId.IsNone: false } notLeader ? notLeader.LeaderId.Value : null;
         if (leader is not null && settings.WritesOnFollower == WritesOnFollower.Redirect)
@@ -65,7 +65,7 @@ internal static class FailureAnswer
         silent.Error,
         silent.Outcome);
 
-    private static Task RedirectAsync(HttpContext context, string leader, RaftFailure failure, HttpFrontSettings settings)
+    private static Task RedirectAsync(HttpContext context, string leader, RaftFailure failure, EndpointSettings settings)
     {
         if (!settings.HttpAddresses.TryGetValue(leader, out var address))
         {

@@ -1,14 +1,11 @@
-using System.Collections.Immutable;
 using Akka.Actor;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.Extensions.Logging.Console;
-using Raft.Actors.Health;
 using Raft.Actors.Protocol;
 using Raft.Actors.Watching;
 using Raft.Collections.KeyValue;
 using Raft.Host.Access;
-using BadHttpRequestException = Microsoft.AspNetCore.Http.BadHttpRequestException;
 
 namespace Raft.Host.Http;
 
@@ -57,40 +54,44 @@ internal static class HttpFront
         var application = builder.Build();
         var origins = new OriginCheck(settings.Names);
         application.Use((context, next) => WithMemoryAsync(context, next, budget));
-        application.Use(AnswerErrorsAsync);
+        application.Use(ErrorAnswers.AroundAsync);
+        application.Use(ExplainRoutesAsync);
         application.Use(RouteKeys);
         application.Use((context, next) => RefuseForeign(context, next, origins));
         application.UseRouting();
         var access = new AccessCheck(settings.Users);
         application.Use((context, next) => RequireRole(context, next, access));
-        var names = groups.Count > 1 ? groups.Select(static group => group.Name).ToImmutableArray() : [];
         var cluster = ClusterMembers.Of(system);
+        var process = new ServedProcess(
+            [.. groups.Select(static group => group.Name)],
+            context => Task.FromResult(RefusalOf(Role.Operate, context, access) is null))
+        {
+            PageOf = (server, configuration) => ServerPages.PageOf(server, configuration, settings),
+            Cluster = () => cluster?.View(),
+        };
         foreach (var group in groups)
         {
             var below = application.MapGroup(RequestTarget.GroupPrefix + group.Name);
-            var gateway = new RaftGateway(system, group, settings);
-            Map(EndpointsOf(group, gateway, system, settings, names, cluster), Places(group == groups[0]));
+            var gateway = new RaftGateway(system, group.Name, group.Raft, settings);
+            var endpoints = new GroupEndpoints(system, gateway, group.History, settings, process);
+            Array.ForEach(Places(group == groups[0]), place => GroupEndpoints.Map(place, _ => endpoints));
             var data = group.Feed is { } feed
                 ? KeyEndpoints(group, feed, gateway, settings, application)
-                : [new EndpointPart(new LockEndpoints(gateway, settings).Map, new(Role.Read, Role.Write))];
+                : [routes => LockEndpoints.Map(routes, _ => new LockEndpoints(gateway, settings))];
 
             // The short paths of what only one kind of group has are those of the first group of that kind.
-            Map(data, Places(group == groups.First(other => other.Feed is null == group.Feed is null)));
+            foreach (var place in Places(group == groups.First(other => other.Feed is null == group.Feed is null)))
+            {
+                Array.ForEach(data, map => map(place.Needing(Role.Read, Role.Write)));
+            }
 
             IEndpointRouteBuilder[] Places(bool isShort) => isShort ? [below, application] : [below];
         }
 
         new SupportEndpoints(system).Map(application);
-        DashboardPage.Map(application.MapGroup(string.Empty).WithMetadata(new RoleNeeded(Role.None, Role.Operate)));
+        SettingsEndpoint.Map(application, _ => system, "host", "raft", "akka.remote");
+        DashboardPage.Map(application.Needing(Role.None, Role.Operate));
         return application;
-
-        static void Map(EndpointPart[] parts, IEndpointRouteBuilder[] places)
-        {
-            foreach (var part in parts)
-            {
-                Array.ForEach(places, place => part.Map(place.MapGroup(string.Empty).WithMetadata(part.Needs)));
-            }
-        }
     }
 
     private static void AddConsole(ILoggingBuilder logging, bool isJson)
@@ -114,37 +115,17 @@ internal static class HttpFront
         }
     }
 
-    /// <summary>Makes what answers for any group. Each part can be mapped at several paths.</summary>
-    private static EndpointPart[] EndpointsOf(
-        ServedGroup group,
-        RaftGateway gateway,
-        ActorSystem system,
-        HttpFrontSettings settings,
-        ImmutableArray<string> names,
-        ClusterMembers? cluster)
-    {
-        var health = new ServerHealth(system, group.Name, HealthLimits.Default);
-        return
-        [
-            new(new MemberEndpoints(gateway, system, settings).Map, new(Role.Read, Role.Operate)),
-            new(new SnapshotEndpoints(gateway, settings).Map, new(Role.Operate, Role.Operate)),
-            new(new EntryEndpoints(gateway, settings).Map, new(Role.Read, Role.Operate)),
-            new(new StatusEndpoints(gateway, health, settings, names, cluster).Map, new(Role.Read, Role.Operate)),
-            new(new DashboardEndpoints(group.History, health, settings, names).Map, new(Role.Read, Role.Operate)),
-        ];
-    }
-
     /// <summary>Makes what answers for the keys of a group.</summary>
-    private static EndpointPart[] KeyEndpoints(
+    private static Action<IEndpointRouteBuilder>[] KeyEndpoints(
         ServedGroup group, ChangeFeed feed, RaftGateway gateway, HttpFrontSettings settings, WebApplication application)
     {
         var shares = new SessionShares(settings.Limits.MaxSessionsPerClient, group.SessionTimeout, TimeProvider.System);
         var (log, stopping) = (LogOf(application.Services), application.Lifetime.ApplicationStopping);
         return
         [
-            new(new KeyValueEndpoints(gateway, settings, shares).Map, new(Role.Read, Role.Write)),
-            new(new SessionEndpoints(gateway, settings, shares).Map, new(Role.Read, Role.Write)),
-            new(new WatchEndpoint(feed, gateway, settings, log, stopping).Map, new(Role.Read, Role.Write)),
+            new KeyValueEndpoints(gateway, settings, shares).Map,
+            new SessionEndpoints(gateway, settings, shares).Map,
+            new WatchEndpoint(feed, gateway, settings, log, stopping).Map,
         ];
     }
 
@@ -213,13 +194,7 @@ internal static class HttpFront
 
     private static Task RefuseForeign(HttpContext context, RequestDelegate next, OriginCheck origins)
     {
-        var headers = context.Request.Headers;
-        var source = new RequestSource(
-            context.Request.Method,
-            context.Features.GetRequired<RequestTargetFeature>().Target.Path,
-            headers.Host.ToString(),
-            headers.Origin.Count == 0 ? null : headers.Origin.ToString(),
-            headers["Sec-Fetch-Site"] is { Count: > 0 } site ? site.ToString() : null);
+        var source = RequestSource.Of(context);
         return origins.Refusal(source) is { } reason
             ? throw new RequestRefusedException(StatusCodes.Status403Forbidden, reason)
             : next(context);
@@ -227,12 +202,7 @@ internal static class HttpFront
 
     private static Task RequireRole(HttpContext context, RequestDelegate next, AccessCheck access)
     {
-        var needed = context.GetEndpoint()?.Metadata.GetMetadata<RoleNeeded>() ?? RoleNeeded.Otherwise;
-        var reads = HttpMethods.IsGet(context.Request.Method) || HttpMethods.IsHead(context.Request.Method);
-        if (access.Of(
-            reads ? needed.Reading : needed.Changing,
-            context.Request.Headers.Authorization.ToString(),
-            context.Connection.ClientCertificate) is not { } refusal)
+        if (RefusalOf(RoleNeeded.By(context), context, access) is not { } refusal)
         {
             return next(context);
         }
@@ -246,44 +216,15 @@ internal static class HttpFront
         throw new RequestRefusedException(StatusCodes.Status401Unauthorized, refusal.Reason);
     }
 
-    private static async Task AnswerErrorsAsync(HttpContext context, RequestDelegate next)
-    {
-        try
-        {
-            await next(context);
-            if (context.Response is { HasStarted: false, ContentType: null, StatusCode: >= StatusCodes.Status400BadRequest })
-            {
-                await NoRouteAsync(context);
-            }
-        }
-        catch (RequestRefusedException refused) when (!context.Response.HasStarted)
-        {
-            if (refused.Status == StatusCodes.Status503ServiceUnavailable)
-            {
-                context.Response.Headers.RetryAfter = "1";
-            }
+    private static AccessCheck.Refusal? RefusalOf(Role needed, HttpContext context, AccessCheck access) =>
+        access.Of(needed, context.Request.Headers.Authorization.ToString(), context.Connection.ClientCertificate);
 
-            await JsonAnswer.ErrorAsync(context, refused.Status, refused.Message, Outcome.NotDone);
-        }
-        catch (BadHttpRequestException bad) when (!context.Response.HasStarted)
+    private static async Task ExplainRoutesAsync(HttpContext context, RequestDelegate next)
+    {
+        await next(context);
+        if (context.Response is { HasStarted: false, ContentType: null, StatusCode: >= StatusCodes.Status400BadRequest })
         {
-            // Kestrel reports a body that is cut off or malformed. A body is read before anything is done.
-            await JsonAnswer.ErrorAsync(context, bad.StatusCode, bad.Message, Outcome.NotDone);
-        }
-        catch (OperationCanceledException) when (context.RequestAborted.IsCancellationRequested)
-        {
-            // The client has gone; there is nobody to answer.
-        }
-        catch (Exception unexpected) when (!context.Response.HasStarted)
-        {
-            var logger = context.RequestServices.GetRequiredService<ILoggerFactory>().CreateLogger(typeof(HttpFront));
-            logger.LogUnexpected(context.Request.Method, unexpected);
-            var readsOnly = HttpMethods.IsGet(context.Request.Method) || HttpMethods.IsHead(context.Request.Method);
-            await JsonAnswer.ErrorAsync(
-                context,
-                StatusCodes.Status500InternalServerError,
-                $"the host failed: {unexpected.Message}",
-                readsOnly ? Outcome.NotDone : Outcome.Unknown);
+            await NoRouteAsync(context);
         }
     }
 
@@ -296,22 +237,10 @@ internal static class HttpFront
                 + "/members, /snapshots/latest, /status, /health/live or /health/ready, or these below /groups/{group}",
         Outcome.NotDone);
 
-    /// <summary>Endpoints of one kind.</summary>
-    /// <param name="Map">Maps them; it can be called several times.</param>
-    /// <param name="Needs">The roles that may use them, where they do not say otherwise themselves.</param>
-    private sealed record EndpointPart(Action<IEndpointRouteBuilder> Map, RoleNeeded Needs);
-
     private sealed class NoLifetime : IHostLifetime
     {
         public Task WaitForStartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
         public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
     }
-}
-
-/// <summary>The HTTP front's log messages.</summary>
-internal static partial class HttpFrontLog
-{
-    [LoggerMessage(Level = Microsoft.Extensions.Logging.LogLevel.Error, Message = "{Method} request failed unexpectedly")]
-    public static partial void LogUnexpected(this ILogger logger, string method, Exception exception);
 }

@@ -6,19 +6,12 @@ using Raft.Host.Hosting;
 namespace Raft.Host.Http;
 
 /// <summary>The settings of one node's HTTP front.</summary>
-internal sealed record HttpFrontSettings
+internal sealed record HttpFrontSettings : EndpointSettings
 {
+    public override int ReadAheadBytes => HttpFront.MaxRequestLineBytes;
+
     /// <summary>Where it listens.</summary>
     public required HttpEndpoint Endpoint { get; init; }
-
-    /// <summary>The time within which each request is answered.</summary>
-    public TimeSpan RequestTimeout { get; init; } = TimeSpan.FromSeconds(10);
-
-    /// <summary>The way in which a follower treats a request that only the leader can do.</summary>
-    public WritesOnFollower WritesOnFollower { get; init; } = WritesOnFollower.Forward;
-
-    /// <summary>The servers' HTTP addresses, to redirect to.</summary>
-    public ImmutableDictionary<string, Uri> HttpAddresses { get; init; } = ImmutableDictionary<string, Uri>.Empty;
 
     /// <summary>The names by which clients reach this server, besides loopback names and addresses.</summary>
     public ImmutableArray<string> Names { get; init; } = [];

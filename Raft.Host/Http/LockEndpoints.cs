@@ -10,20 +10,20 @@ namespace Raft.Host.Http;
 /// Locks and counters for whoever speaks HTTP: <c>/locks/{name}</c> and <c>/counters/{name}</c>. A holder's time counts from when
 /// it sent its last successful request. Therefore nothing here renews a lock for it.
 /// </summary>
-internal sealed class LockEndpoints(RaftGateway gateway, HttpFrontSettings settings)
+internal sealed class LockEndpoints(RaftGateway gateway, EndpointSettings settings)
 {
     // In milliseconds, from the last request on. Longer than a request may wait.
     private const long PlaceIsKept = 10_000;
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
 
-    public void Map(IEndpointRouteBuilder routes)
+    public static void Map(IEndpointRouteBuilder routes, Func<HttpContext, LockEndpoints> of)
     {
-        routes.MapGet("/locks/{**name}", (RequestDelegate)(context => AnswerAsync(context, InspectAsync)));
-        routes.MapPost("/locks/{**name}", (RequestDelegate)(context => AnswerAsync(context, AcquireAsync)));
-        routes.MapPut("/locks/{**name}", (RequestDelegate)(context => AnswerAsync(context, RenewAsync)));
-        routes.MapDelete("/locks/{**name}", (RequestDelegate)(context => AnswerAsync(context, ReleaseAsync)));
-        routes.MapPost("/counters/{**name}", (RequestDelegate)(context => AnswerAsync(context, CountAsync)));
+        routes.MapGet("/locks/{**name}", context => of(context).AnswerAsync(context, of(context).InspectAsync));
+        routes.MapPost("/locks/{**name}", context => of(context).AnswerAsync(context, of(context).AcquireAsync));
+        routes.MapPut("/locks/{**name}", context => of(context).AnswerAsync(context, of(context).RenewAsync));
+        routes.MapDelete("/locks/{**name}", context => of(context).AnswerAsync(context, of(context).ReleaseAsync));
+        routes.MapPost("/counters/{**name}", context => of(context).AnswerAsync(context, of(context).CountAsync));
     }
 
     private static RequestTarget Target(HttpContext context) => context.Features.GetRequired<RequestTargetFeature>().Target;

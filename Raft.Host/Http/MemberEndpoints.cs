@@ -3,12 +3,11 @@ using System.Globalization;
 using Akka.Actor;
 using Raft.Actors.Model;
 using Raft.Actors.Protocol;
-using Raft.Host.Hosting;
 
 namespace Raft.Host.Http;
 
 /// <summary>The group's members, for operators: <c>/members</c>, <c>/members/{id}</c> and <c>/leader</c>.</summary>
-internal sealed class MemberEndpoints(RaftGateway gateway, ActorSystem system, HttpFrontSettings settings)
+internal sealed class MemberEndpoints(RaftGateway gateway, ActorSystem system, EndpointSettings settings)
 {
     /// <summary>
     /// How long a change may take. The answer for a new voter comes when it has caught up, so this is longer than the
@@ -16,14 +15,14 @@ internal sealed class MemberEndpoints(RaftGateway gateway, ActorSystem system, H
     /// </summary>
     public static readonly TimeSpan Patience = TimeSpan.FromSeconds(90);
 
-    public void Map(IEndpointRouteBuilder routes)
+    public static void Map(IEndpointRouteBuilder routes, Func<HttpContext, MemberEndpoints> of)
     {
-        routes.MapGet("/members", (RequestDelegate)ListAsync);
-        routes.MapPut("/members/{id}", (RequestDelegate)(context => ChangeAsync(context, Add)));
-        routes.MapDelete("/members/{id}", (RequestDelegate)(context => ChangeAsync(context, Remove)));
-        routes.MapPost("/members/{id}/promote", (RequestDelegate)PromoteAsync);
-        routes.MapPost("/members/{id}/demote", (RequestDelegate)(context => ChangeAsync(context, Demote)));
-        routes.MapPost("/leader", (RequestDelegate)TransferAsync);
+        routes.MapGet("/members", context => of(context).ListAsync(context));
+        routes.MapPut("/members/{id}", context => of(context).ChangeAsync(context, of(context).Add));
+        routes.MapDelete("/members/{id}", context => of(context).ChangeAsync(context, Remove));
+        routes.MapPost("/members/{id}/promote", context => of(context).PromoteAsync(context));
+        routes.MapPost("/members/{id}/demote", context => of(context).ChangeAsync(context, Demote));
+        routes.MapPost("/leader", context => of(context).TransferAsync(context));
     }
 
     private static RequestTarget Target(HttpContext context) => context.Features.GetRequired<RequestTargetFeature>().Target;
@@ -100,7 +99,7 @@ internal sealed class MemberEndpoints(RaftGateway gateway, ActorSystem system, H
         if (!address.Contains("://", StringComparison.Ordinal))
         {
             // The addresses of a group's servers differ only in host and port.
-            var own = system.GetAddress();
+            var own = ((ExtendedActorSystem)system).Provider.DefaultAddress;
             address = $"{own.Protocol}://{own.System}@{address}";
         }
 

@@ -4,14 +4,6 @@ using Raft.Host.Hosting;
 
 namespace Raft.Host.Http;
 
-/// <summary>The parts of a request that say who sent it.</summary>
-/// <param name="Method">The method.</param>
-/// <param name="Path">The path, as in the request line.</param>
-/// <param name="Host">The header Host; empty if there is none.</param>
-/// <param name="Origin">The header Origin; null if there is none.</param>
-/// <param name="FetchSite">The header Sec-Fetch-Site; null if there is none.</param>
-internal sealed record RequestSource(string Method, string Path, string Host, string? Origin, string? FetchSite);
-
 /// <summary>
 /// Refuses requests that a foreign web page makes a browser send. A browser reaches everything that its user's machine
 /// reaches, and a form or a script of any page may send requests there. Two headers that no page can omit or choose give
@@ -43,37 +35,16 @@ internal sealed class OriginCheck(IEnumerable<string> names)
     /// <summary>Why a request is refused; null if it is not.</summary>
     public string? Refusal(RequestSource source)
     {
-        var changes = !HttpMethods.IsGet(source.Method) && !HttpMethods.IsHead(source.Method);
-        if (!IsOwn(NameOf(source.Host)) && (changes || !IsHealth(source.Path)))
+        if (!IsOwn(NameOf(source.Host)) && (source.Changes || !IsHealth(source.Path)))
         {
             return $"'{RequestTarget.Shortened(source.Host)}' (Host) is not a name of this server; "
                 + "if clients reach it by this name, add it to host.http.allowed-hosts";
         }
 
-        if (!changes)
-        {
-            return null;
-        }
-
-        if (source.Origin is { } origin && !IsPageOf(origin, source.Host))
-        {
-            return $"a web page of '{RequestTarget.Shortened(origin)}' (Origin) sent this request, "
-                + $"but only pages of '{RequestTarget.Shortened(source.Host)}' may change anything here";
-        }
-
-        return source.FetchSite is not (null or "same-origin" or "none")
-            ? $"a web page of another site sent this request (Sec-Fetch-Site: {RequestTarget.Shortened(source.FetchSite)}), "
-                + "but only this server's own pages may change anything here"
-            : null;
+        return source.ForeignChange();
     }
 
     private static bool IsHealth(string path) => path is "/health/live" or "/health/ready";
-
-    // Behind a proxy that ends TLS and passes Host on, the page's scheme is https.
-    private static bool IsPageOf(string origin, string host) =>
-        host.Length > 0
-        && (string.Equals(origin, "http://" + host, StringComparison.OrdinalIgnoreCase)
-            || string.Equals(origin, "https://" + host, StringComparison.OrdinalIgnoreCase));
 
     private static string NameOf(string host)
     {

@@ -11,22 +11,22 @@ namespace Raft.Host.Http;
 /// Passes requests from HTTP to this server's node, once, and reports their outcome. A node that does not lead passes them on to
 /// the leader, or names it (<c>raft.apply-on-follower</c>). Only a restore, which has many steps, follows the leader from here.
 /// </summary>
-internal sealed class RaftGateway(ActorSystem system, ServedGroup group, HttpFrontSettings settings)
+internal sealed class RaftGateway(ActorSystem system, string group, IActorRef raft, EndpointSettings settings)
 {
     private static readonly ShuttingDown Stopped = new(Outcome.NotDone);
 
     private readonly Lazy<RaftClient> _client = new(() => RaftClient.Start(system, new RaftClientSettings
     {
-        Group = group.Name,
+        Group = group,
         Contacts = [((ExtendedActorSystem)system).Provider.DefaultAddress.ToString()],
         AttemptTimeout = settings.RequestTimeout,
     }));
 
     // After the node's end, while HTTP still drains, a request would wait in vain until its time is over.
-    private readonly Task _stopped = group.Raft.WatchAsync();
+    private readonly Task _stopped = raft.WatchAsync();
 
     /// <summary>The group's name.</summary>
-    public string Group => group.Name;
+    public string Group => group;
 
     /// <summary>
     /// Has a command applied. It is sent only once, because sending it again could apply it twice. In a session the client may
@@ -89,7 +89,7 @@ internal sealed class RaftGateway(ActorSystem system, ServedGroup group, HttpFro
         var patience = deadline.Remaining;
         try
         {
-            return await group.Raft.Ask<object>(new GetStatus(), patience, aborted) switch
+            return await raft.Ask<object>(new GetStatus(), patience, aborted) switch
             {
                 RaftStatus status => (status, null),
                 RaftFailure failure => (null, failure.Message),
@@ -117,7 +117,7 @@ internal sealed class RaftGateway(ActorSystem system, ServedGroup group, HttpFro
         object reply;
         try
         {
-            reply = await ClientAsk.AskAsync(system, group.Raft, request, client, deadline.Remaining, aborted);
+            reply = await ClientAsk.AskAsync(system, raft, request, client, deadline.Remaining, aborted);
         }
         catch (AskTimeoutException)
         {

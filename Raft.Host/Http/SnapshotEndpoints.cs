@@ -12,7 +12,7 @@ namespace Raft.Host.Http;
 /// Snapshots, for operators: <c>POST /snapshots</c> takes one, <c>GET /snapshots/latest</c> gives the latest as a file, and
 /// <c>PUT /snapshots/latest</c> restores one into the group.
 /// </summary>
-internal sealed class SnapshotEndpoints(RaftGateway gateway, HttpFrontSettings settings)
+internal sealed class SnapshotEndpoints(RaftGateway gateway, EndpointSettings settings)
 {
     /// <summary>How long a snapshot may take, because the state may be large.</summary>
     public static readonly TimeSpan Patience = TimeSpan.FromMinutes(10);
@@ -24,11 +24,11 @@ internal sealed class SnapshotEndpoints(RaftGateway gateway, HttpFrontSettings s
     private static readonly TimeSpan RaisePatience = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
 
-    public void Map(IEndpointRouteBuilder routes)
+    public static void Map(IEndpointRouteBuilder routes, Func<HttpContext, SnapshotEndpoints> of)
     {
-        routes.MapPost("/snapshots", (RequestDelegate)TakeAsync);
-        routes.MapGet("/snapshots/latest", (RequestDelegate)ExportAsync);
-        routes.MapPut("/snapshots/latest", (RequestDelegate)ImportAsync);
+        routes.MapPost("/snapshots", context => of(context).TakeAsync(context));
+        routes.MapGet("/snapshots/latest", context => of(context).ExportAsync(context));
+        routes.MapPut("/snapshots/latest", context => of(context).ImportAsync(context));
     }
 
     private static RequestTarget Target(HttpContext context) => context.Features.GetRequired<RequestTargetFeature>().Target;
@@ -95,7 +95,7 @@ internal sealed class SnapshotEndpoints(RaftGateway gateway, HttpFrontSettings s
         }
 
         // A file may be as large as a state, but is never held as a whole: Kestrel reads ahead only this much.
-        context.Features.GetRequired<RequestMemory>().Hold(HttpFront.MaxRequestLineBytes);
+        context.Features.GetRequired<RequestMemory>().Hold(settings.ReadAheadBytes);
         context.Features.GetRequired<IHttpMaxRequestBodySizeFeature>().MaxRequestBodySize = null;
         var (body, aborted) = (context.Request.Body, context.RequestAborted);
         var head = await HeadAsync(body, aborted);

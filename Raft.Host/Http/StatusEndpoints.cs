@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using Raft.Actors.Health;
 using Raft.Actors.Protocol;
 using Raft.Host.Access;
@@ -10,27 +9,21 @@ namespace Raft.Host.Http;
 /// <param name="gateway">The way to this server's node.</param>
 /// <param name="health">Answers questions about its health.</param>
 /// <param name="settings">The settings.</param>
-/// <param name="groups">The names of this server's groups, if it has several.</param>
-/// <param name="cluster">The members of Akka.Cluster, if there is one.</param>
-internal sealed class StatusEndpoints(
-    RaftGateway gateway,
-    ServerHealth health,
-    HttpFrontSettings settings,
-    ImmutableArray<string> groups,
-    ClusterMembers? cluster)
+/// <param name="process">The process around the group.</param>
+internal sealed class StatusEndpoints(RaftGateway gateway, ServerHealth health, EndpointSettings settings, ServedProcess process)
 {
     private const string Well = "ok";
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
 
-    public void Map(IEndpointRouteBuilder routes)
+    public static void Map(IEndpointRouteBuilder routes, Func<HttpContext, StatusEndpoints> of)
     {
-        routes.MapGet("/status", (RequestDelegate)StatusAsync);
-        routes.MapGet("/health", (RequestDelegate)HealthAsync);
+        routes.MapGet("/status", context => of(context).StatusAsync(context));
+        routes.MapGet("/health", context => of(context).HealthAsync(context));
 
         // A supervisor of processes asks these, and has no password.
         var open = new RoleNeeded(Role.None, Role.Operate);
-        routes.MapGet("/health/live", (RequestDelegate)LiveAsync).WithMetadata(open);
-        routes.MapGet("/health/ready", (RequestDelegate)ReadyAsync).WithMetadata(open);
+        routes.MapGet("/health/live", context => of(context).LiveAsync(context)).WithMetadata(open);
+        routes.MapGet("/health/ready", context => of(context).ReadyAsync(context)).WithMetadata(open);
     }
 
     private static double? Milliseconds(TimeSpan? span) => span is { } value ? Math.Round(value.TotalMilliseconds, 1) : null;
@@ -107,7 +100,7 @@ internal sealed class StatusEndpoints(
         await JsonAnswer.WriteAsync(context, StatusCodes.Status200OK, new
         {
             status.Group,
-            Groups = groups.IsEmpty ? null : groups.ToArray(),
+            Groups = process.SeveralGroups,
             Identity = status.Identity.IsNone ? null : status.Identity.ToString(),
             Journal = status.Journal.IsNone ? null : status.Journal.ToString(),
             ServerId = status.ServerId.Value,
@@ -153,7 +146,7 @@ internal sealed class StatusEndpoints(
                     ? new { transfer.Index, transfer.BytesSent, transfer.Bytes, transfer.Percent }
                     : null,
             }),
-            Cluster = cluster?.View(),
+            Cluster = process.Cluster(),
         });
     }
 }

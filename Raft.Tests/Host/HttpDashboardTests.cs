@@ -38,7 +38,7 @@ public sealed class HttpDashboardTests
         Assert.Equal("none none http://three:81/ none", Pages());
 
         string Pages() => string.Join(
-            ' ', group.Servers.Select(server => DashboardEndpoints.PageOf(server, group, settings)?.ToString() ?? "none"));
+            ' ', group.Servers.Select(server => ServerPages.PageOf(server, group, settings)?.ToString() ?? "none"));
     }
 
     /// <summary>Each member is on the machine that has its name; n3b is on that of n3.</summary>
