@@ -6,6 +6,8 @@ WORKDIR /source
 COPY Directory.Build.props Directory.Build.targets Directory.Packages.props BannedSymbols.txt .editorconfig ./
 COPY Remoting.Sockets/Remoting.Sockets.csproj Remoting.Sockets/
 COPY Raft.Actors/Raft.Actors.csproj Raft.Actors/
+COPY Raft.AspNetCore/Raft.AspNetCore.csproj Raft.AspNetCore/
+COPY Raft.Hosting/Raft.Hosting.csproj Raft.Hosting/
 COPY Raft.Cluster/Raft.Cluster.csproj Raft.Cluster/
 COPY Raft.Collections/Raft.Collections.csproj Raft.Collections/
 COPY Raft.Coordination/Raft.Coordination.csproj Raft.Coordination/
@@ -18,6 +20,8 @@ RUN dotnet restore Raft.Host/Raft.Host.csproj --use-current-runtime -p:PublishRe
 COPY hocon/ hocon/
 COPY Remoting.Sockets/ Remoting.Sockets/
 COPY Raft.Actors/ Raft.Actors/
+COPY Raft.AspNetCore/ Raft.AspNetCore/
+COPY Raft.Hosting/ Raft.Hosting/
 COPY Raft.Cluster/ Raft.Cluster/
 COPY Raft.Collections/ Raft.Collections/
 COPY Raft.Coordination/ Raft.Coordination/

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Raft.AspNetCore.Requests;
 
 namespace Raft.Host.Access;
 

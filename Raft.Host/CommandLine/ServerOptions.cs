@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using System.CommandLine;
+using Raft.AspNetCore.Endpoints;
 using Raft.Host.Hosting;
-using Raft.Host.Http;
 
 namespace Raft.Host.CommandLine;
 

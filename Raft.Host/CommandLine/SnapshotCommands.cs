@@ -2,7 +2,7 @@ using System.CommandLine;
 using System.Net;
 using Raft.Actors.Snapshots;
 using Raft.Actors.Storage.Files;
-using Raft.Host.Http;
+using Raft.AspNetCore.Endpoints;
 using Spectre.Console;
 
 namespace Raft.Host.CommandLine;

@@ -3,6 +3,7 @@ using Akka.Configuration;
 using Raft.Actors.Model;
 using Raft.Actors.Remoting.Identity;
 using Raft.Actors.Settings;
+using Raft.AspNetCore.Requests;
 using Raft.Host.Access;
 
 namespace Raft.Host.Hosting;

@@ -7,6 +7,7 @@ using Akka.Configuration;
 using Akka.Remote;
 using Raft.Actors.Remoting;
 using Raft.Actors.Settings;
+using Raft.AspNetCore.Requests;
 
 namespace Raft.Host.Hosting;
 

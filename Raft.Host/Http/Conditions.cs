@@ -1,5 +1,6 @@
 using System.Globalization;
 using Microsoft.Extensions.Primitives;
+using Raft.AspNetCore.Requests;
 using Raft.Collections.KeyValue;
 
 namespace Raft.Host.Http;

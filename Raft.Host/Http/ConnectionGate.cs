@@ -1,5 +1,6 @@
 using System.IO.Pipelines;
 using Microsoft.AspNetCore.Connections;
+using Raft.AspNetCore.Requests;
 
 namespace Raft.Host.Http;
 

@@ -1,6 +1,7 @@
 using System.IO.Pipelines;
 using System.Runtime.CompilerServices;
 using Microsoft.AspNetCore.Connections;
+using Raft.AspNetCore.Requests;
 
 namespace Raft.Host.Http;
 

@@ -4,6 +4,10 @@ using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.Extensions.Logging.Console;
 using Raft.Actors.Protocol;
 using Raft.Actors.Watching;
+using Raft.AspNetCore.Dashboard;
+using Raft.AspNetCore.Endpoints;
+using Raft.AspNetCore.Gateway;
+using Raft.AspNetCore.Requests;
 using Raft.Collections.KeyValue;
 using Raft.Host.Access;
 

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Net;
+using Raft.AspNetCore.Requests;
 using Raft.Host.Hosting;
 
 namespace Raft.Host.Http;

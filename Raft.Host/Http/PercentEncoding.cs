@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Text;
+using Raft.AspNetCore.Requests;
 
 namespace Raft.Host.Http;
 

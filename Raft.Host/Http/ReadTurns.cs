@@ -1,4 +1,5 @@
 using Raft.Actors.Protocol;
+using Raft.AspNetCore.Requests;
 
 namespace Raft.Host.Http;
 

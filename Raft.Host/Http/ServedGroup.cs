@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Raft.Actors.Watching;
+using Raft.AspNetCore.Dashboard;
 
 namespace Raft.Host.Http;
 
@@ -9,7 +10,7 @@ namespace Raft.Host.Http;
 /// <param name="Feed">The changes of keys, for watchers; null: the group gives out locks and has no keys.</param>
 internal sealed record ServedGroup(string Name, IActorRef Raft, ChangeFeed? Feed)
 {
-    /// <summary>Remembers what happens to the group, for the dashboard: a <see cref="Dashboard.HistoryActor"/>.</summary>
+    /// <summary>Remembers what happens to the group, for the dashboard: a <see cref="HistoryActor"/>.</summary>
     public IActorRef History { get; init; } = ActorRefs.Nobody;
 
     /// <summary>How long an unused client session lives; <c>raft.sessions.timeout</c>.</summary>

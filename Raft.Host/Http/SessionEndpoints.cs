@@ -1,6 +1,8 @@
 using System.Globalization;
 using Raft.Actors.Model;
 using Raft.Actors.Protocol;
+using Raft.AspNetCore.Gateway;
+using Raft.AspNetCore.Requests;
 
 namespace Raft.Host.Http;
 

@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Raft.Actors.Protocol;
-using Raft.Host.Access;
+using Raft.AspNetCore.Endpoints;
+using Raft.AspNetCore.Requests;
 using Raft.Host.Hosting;
 using LogLevel = Akka.Event.LogLevel;
 

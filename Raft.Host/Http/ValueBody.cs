@@ -1,4 +1,5 @@
 using Microsoft.AspNetCore.Http.Features;
+using Raft.AspNetCore.Requests;
 using Raft.Collections.KeyValue;
 
 namespace Raft.Host.Http;

@@ -4,6 +4,8 @@ using System.Text;
 using Raft.Actors.Model;
 using Raft.Actors.Protocol;
 using Raft.Actors.Watching;
+using Raft.AspNetCore.Gateway;
+using Raft.AspNetCore.Requests;
 using Raft.Collections.KeyValue;
 
 namespace Raft.Host.Http;

@@ -16,6 +16,7 @@ public sealed partial class FolderCycleTests
     public static TheoryData<string, string[]> Standing => new()
     {
         { "Raft.Actors", [] },
+        { "Raft.AspNetCore", [] },
         { "Raft.Collections", [] },
         { "Raft.Coordination", [] },
         { "Raft.Persistence", [] },
@@ -54,6 +55,7 @@ public sealed partial class FolderCycleTests
     [InlineData("Raft.Collections")]
     [InlineData("Raft.Coordination")]
     [InlineData("Raft.Hosting")]
+    [InlineData("Raft.AspNetCore")]
     [InlineData("Raft.Hyperion")]
     [InlineData("Raft.Persistence")]
     [InlineData("Raft.Sql")]

@@ -1,6 +1,6 @@
 using System.Net;
 using Raft.Actors.Node.Leading;
-using Raft.Host.Http;
+using Raft.AspNetCore.Gateway;
 
 namespace Raft.Tests.Host;
 

@@ -1,6 +1,7 @@
 using Akka.Configuration;
 using Raft.Actors.Remoting;
 using Raft.Actors.Settings;
+using Raft.AspNetCore.Requests;
 using Raft.Collections.KeyValue;
 using Raft.Host.Hosting;
 using Raft.Host.Http;

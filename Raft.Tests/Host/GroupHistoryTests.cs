@@ -1,5 +1,5 @@
 using Microsoft.Extensions.Time.Testing;
-using Raft.Host.Dashboard;
+using Raft.AspNetCore.Dashboard;
 
 namespace Raft.Tests.Host;
 

@@ -3,7 +3,8 @@ using System.Text.Json;
 using Akka.Actor.Dsl;
 using Akka.Configuration;
 using Raft.Actors.Settings;
-using Raft.Host.Dashboard;
+using Raft.AspNetCore.Dashboard;
+using Raft.AspNetCore.Endpoints;
 using Raft.Host.Hosting;
 using Raft.Host.Http;
 

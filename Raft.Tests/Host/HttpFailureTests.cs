@@ -1,6 +1,6 @@
 using System.Net;
 using System.Text.Json;
-using Raft.Host.Hosting;
+using Raft.AspNetCore.Requests;
 
 namespace Raft.Tests.Host;
 

@@ -1,6 +1,6 @@
 using System.Net;
 using System.Text.Json;
-using Raft.Host.Hosting;
+using Raft.AspNetCore.Requests;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Host;

@@ -3,6 +3,7 @@ using System.Net.Sockets;
 using System.Runtime.CompilerServices;
 using System.Text;
 using Raft.Actors.Watching;
+using Raft.AspNetCore.Requests;
 using Raft.Host.Hosting;
 using Raft.Host.Http;
 using Raft.Tests.Infrastructure;

@@ -2,7 +2,7 @@ using System.Net;
 using System.Text.Json;
 using Raft.Actors.Serialization;
 using Raft.Actors.Snapshots;
-using Raft.Host.Hosting;
+using Raft.AspNetCore.Requests;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Host;

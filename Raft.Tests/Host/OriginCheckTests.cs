@@ -1,3 +1,4 @@
+using Raft.AspNetCore.Requests;
 using Raft.Host.Hosting;
 using Raft.Host.Http;
 

@@ -1,0 +1,82 @@
+using System.Collections.Immutable;
+using Raft.Actors.Model;
+using Raft.Actors.Protocol;
+
+namespace Raft.AspNetCore.Dashboard;
+
+/// <summary>A group's state at a moment.</summary>
+/// <param name="Time">When.</param>
+/// <param name="CommitIndex">The last entry known to be committed.</param>
+/// <param name="Term">The term.</param>
+/// <param name="Leader">The leader's id; null if none was known.</param>
+/// <param name="Times">How long commands took; null if there were none since the moment before.</param>
+internal sealed record Moment(DateTimeOffset Time, long CommitIndex, long Term, string? Leader, CommandTimes? Times);
+
+/// <summary>Something that an operator may want to know.</summary>
+/// <param name="Time">When this server saw it.</param>
+/// <param name="Text">The event, in words.</param>
+/// <param name="IsWarning">Whether it is bad news.</param>
+internal sealed record GroupEvent(DateTimeOffset Time, string Text, bool IsWarning);
+
+/// <summary>A server's record of its group's last ten minutes.</summary>
+/// <param name="Own">The server's own state; null while it has none to report.</param>
+/// <param name="Leader">The leader's state; null while none is heard.</param>
+/// <param name="Moments">The oldest first, one every <see cref="Interval"/>.</param>
+/// <param name="Events">The latest first.</param>
+internal sealed record GroupHistory(
+    RaftStatus? Own, RaftStatus? Leader, ImmutableList<Moment> Moments, ImmutableList<GroupEvent> Events)
+{
+    /// <summary>How far apart moments are.</summary>
+    public static readonly TimeSpan Interval = TimeSpan.FromSeconds(5);
+
+    private const int MostMoments = 121;
+    private const int MostEvents = 50;
+
+    public static GroupHistory Empty { get; } = new(null, null, [], []);
+
+    /// <summary>Adds the present moment.</summary>
+    public GroupHistory Remember(DateTimeOffset now)
+    {
+        var (commitIndex, term) = Leader is { } leader
+            ? (leader.CommitIndex, leader.Term)
+            : (Own?.CommitIndex ?? 0, Own?.Term ?? 0);
+        var hasMoved = !Moments.IsEmpty && commitIndex > Moments[^1].CommitIndex;
+        var moment = new Moment(
+            now, commitIndex, term, Leader?.ServerId.Value, hasMoved ? Leader?.CommandTimes : null);
+        return this with { Moments = (Moments.Count < MostMoments ? Moments : Moments.RemoveAt(0)).Add(moment) };
+    }
+
+    /// <summary>Adds what was observed, if it is worth a line.</summary>
+    public GroupHistory Remember(RaftObservation observed, DateTimeOffset now)
+    {
+        (string Text, bool IsWarning)? line = observed switch
+        {
+            LeaderChanged { LeaderId.IsNone: true } changed => ($"no leader is known in term {changed.Term}", true),
+            LeaderChanged changed => ($"{changed.LeaderId} leads term {changed.Term}", false),
+            MembershipChanged { IsCommitted: true } changed =>
+                ($"the members are {string.Join(", ", changed.Configuration.Servers.Select(InWords))}", false),
+            HeartbeatFailed failed => ($"{failed.Follower} does not answer", true),
+            HeartbeatResumed resumed => ($"{resumed.Follower} answers again", false),
+            SnapshotProgress { Activity: SnapshotActivity.Taken } taken =>
+                ($"{taken.ServerId} has taken a snapshot up to entry {taken.Index}", false),
+            SnapshotProgress { Activity: SnapshotActivity.Sent } sent =>
+                ($"{sent.Peer} has the snapshot up to entry {sent.Index}", false),
+            SnapshotProgress { Activity: SnapshotActivity.Installed } installed =>
+                ($"{installed.ServerId} has installed the snapshot up to entry {installed.Index}", false),
+            SnapshotProgress { Activity: SnapshotActivity.Failed, Peer.IsNone: true } failed =>
+                ($"{failed.ServerId} could not take a snapshot", true),
+            SnapshotProgress { Activity: SnapshotActivity.Failed } failed =>
+                ($"the snapshot did not get to {failed.Peer}", true),
+            _ => null,
+        };
+        return line is not { } known ? this
+            : this with
+            {
+                Events = (Events.Count < MostEvents ? Events : Events.RemoveAt(Events.Count - 1))
+                    .Insert(0, new GroupEvent(now, known.Text, known.IsWarning)),
+            };
+    }
+
+    private static string InWords(Server server) =>
+        server.Suffrage == Suffrage.Voter ? server.Id.Value : $"{server.Id} (without a vote)";
+}

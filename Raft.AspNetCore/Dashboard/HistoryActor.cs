@@ -1,0 +1,116 @@
+using Akka.Actor;
+using Raft.Actors.Model;
+using Raft.Actors.Protocol;
+
+namespace Raft.AspNetCore.Dashboard;
+
+/// <summary>Asks for the <see cref="GroupHistory"/>.</summary>
+internal sealed record GetHistory
+{
+    public static GetHistory Instance { get; } = new();
+}
+
+/// <summary>
+/// Remembers what happens to a group. It asks its own server and the leader, which alone knows how far the others are, so that
+/// each server can show the whole group.
+/// </summary>
+internal sealed class HistoryActor : ReceiveActor, IWithTimers
+{
+    private static readonly TimeSpan LongestSilence = TimeSpan.FromMilliseconds(500);
+
+    private readonly string _group;
+    private readonly ServerId _self;
+    private readonly IActorRef _raft;
+    private readonly List<IActorRef> _waiting = [];
+    private GroupHistory _history = GroupHistory.Empty;
+    private DateTimeOffset _heardLeaderAt;
+
+    /// <param name="group">The group's name.</param>
+    /// <param name="self">The id of this process's server.</param>
+    /// <param name="raft">That server.</param>
+    /// <param name="time">The time.</param>
+    public HistoryActor(string group, ServerId self, IActorRef raft, TimeProvider time)
+    {
+        (_group, _self, _raft) = (group, self, raft);
+        Receive<Tick>(_ =>
+        {
+            _history = _history.Remember(time.GetUtcNow());
+            AskAround(time.GetUtcNow());
+        });
+        Receive<GetHistory>(_ =>
+        {
+            // The answer waits for the latest news, but not for a leader that is silent.
+            _waiting.Add(Sender);
+            if (_waiting.Count == 1)
+            {
+                AskAround(time.GetUtcNow());
+                Timers.StartSingleTimer(Answer.Instance, Answer.Instance, LongestSilence);
+            }
+        });
+        Receive<RaftStatus>(status => Hear(status, time.GetUtcNow()));
+        Receive<RaftFailure>(_ =>
+        {
+            _history = _history with { Own = null };
+            AnswerAll();
+        });
+        Receive<Answer>(_ => AnswerAll());
+        Receive<RaftObservation>(observed => _history = _history.Remember(observed, time.GetUtcNow()));
+    }
+
+    /// <inheritdoc />
+    public ITimerScheduler Timers { get; set; } = null!;
+
+    /// <inheritdoc />
+    protected override void PreStart()
+    {
+        _raft.Tell(new Observe(Self));
+        Timers.StartPeriodicTimer(Tick.Instance, Tick.Instance, TimeSpan.Zero, GroupHistory.Interval);
+    }
+
+    private void AskAround(DateTimeOffset now)
+    {
+        if (now - _heardLeaderAt > GroupHistory.Interval)
+        {
+            _history = _history with { Leader = null };
+        }
+
+        _raft.Tell(new GetStatus());
+    }
+
+    private void Hear(RaftStatus status, DateTimeOffset now)
+    {
+        if (status.ServerId == _self)
+        {
+            _history = _history with { Own = status };
+            if (status is { Role: not RaftRole.Leader, LeaderAddress: { } leader })
+            {
+                Context.ActorSelection($"{leader}/user/raft-{_group}").Tell(new GetStatus());
+                return;
+            }
+        }
+
+        if (status.Role == RaftRole.Leader && status.Term >= (_history.Own?.Term ?? 0))
+        {
+            (_history, _heardLeaderAt) = (_history with { Leader = status }, now);
+        }
+
+        AnswerAll();
+    }
+
+    private void AnswerAll()
+    {
+        Timers.Cancel(Answer.Instance);
+        _waiting.ForEach(asker => asker.Tell(_history));
+        _waiting.Clear();
+    }
+
+    private sealed record Answer
+    {
+        public static Answer Instance { get; } = new();
+    }
+
+    private sealed record Tick
+    {
+        public static Tick Instance { get; } = new();
+    }
+}

@@ -1,0 +1,94 @@
+using Akka.Actor;
+using Raft.Actors.Health;
+using Raft.Actors.Model;
+using Raft.Actors.Protocol;
+using Raft.AspNetCore.Dashboard;
+using Raft.AspNetCore.Requests;
+
+namespace Raft.AspNetCore.Endpoints;
+
+/// <summary>The dashboard's data: <c>/dashboard</c>. The page itself is <see cref="DashboardPage"/>.</summary>
+/// <param name="history">The actor that remembers it.</param>
+/// <param name="health">Knows the disk.</param>
+/// <param name="process">The process around the group.</param>
+internal sealed class DashboardEndpoints(IActorRef history, ServerHealth health, ServedProcess process)
+{
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan LongestSilence = TimeSpan.FromSeconds(3);
+
+    public static void Map(IEndpointRouteBuilder routes, Func<HttpContext, DashboardEndpoints> of) =>
+        routes.MapGet("/dashboard", context => of(context).ShowAsync(context));
+
+    private static object Show(Server server, RaftStatus? leader, Uri? page)
+    {
+        var leads = leader?.ServerId == server.Id;
+        var follower = leader?.Followers.FirstOrDefault(one => one.ServerId == server.Id);
+        return new
+        {
+            Id = server.Id.Value,
+            server.Address,
+            Page = page,
+            Votes = server.Suffrage == Suffrage.Voter,
+            Role = leads ? "leader"
+                : leader is null ? "unknown"
+                : follower?.LastContact < LongestSilence ? "follower"
+                : "silent",
+            MatchIndex = leads ? leader!.DurableIndex : follower?.MatchIndex,
+            LastContactMs = (long?)follower?.LastContact?.TotalMilliseconds,
+            Software = leads ? leader!.Software : follower?.Software,
+            Snapshot = follower?.Transfer is { } transfer ? new { transfer.BytesSent, transfer.Bytes, transfer.Percent } : null,
+        };
+    }
+
+    private async Task ShowAsync(HttpContext context)
+    {
+        GroupHistory known;
+        try
+        {
+            known = await history.Ask<GroupHistory>(GetHistory.Instance, Patience, context.RequestAborted);
+        }
+        catch (AskTimeoutException)
+        {
+            const string Busy = "this server is too busy to say how the group is, or it stops";
+            await JsonAnswer.ErrorAsync(context, StatusCodes.Status503ServiceUnavailable, Busy, Outcome.NotDone);
+            return;
+        }
+
+        var (own, leader) = (known.Own, known.Leader);
+        var latest = leader ?? own;
+        var disk = health.DiskRoom();
+        context.Response.Headers.CacheControl = "no-store";
+        await JsonAnswer.WriteAsync(context, StatusCodes.Status200OK, new
+        {
+            Now = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(),
+            latest?.Group,
+            Groups = process.SeveralGroups,
+            Server = own?.ServerId.Value,
+            own?.NotServing,
+
+            // A server that waits to be added has an empty log.
+            WasRemoved = own is { LastLogIndex: > 0 } && !own.Configuration.Contains(own.ServerId),
+            Leader = leader?.ServerId.Value,
+            latest?.Term,
+            latest?.CommitIndex,
+            own?.LastApplied,
+            own?.FirstLogIndex,
+            own?.LastLogIndex,
+            Snapshot = own?.Snapshot is { Index: > 0 } snapshot ? new { snapshot.Index, snapshot.Size } : null,
+            Restore = own?.Restore is { } restore ? new { restore.BytesTaken, restore.Bytes } : null,
+            Disk = disk is { } room ? new { room.Free, room.Total } : null,
+            MayOperate = await process.MayOperate(context),
+            Members = latest?.Configuration.Servers.Select(server =>
+                Show(server, leader, process.PageOf(server, latest.Configuration))),
+            Moments = known.Moments.Select(static moment => new
+            {
+                Time = moment.Time.ToUnixTimeMilliseconds(),
+                moment.CommitIndex,
+                moment.Leader,
+                MedianMs = moment.Times?.Median.TotalMilliseconds,
+                SlowestMs = moment.Times?.Slowest.TotalMilliseconds,
+            }),
+            Events = known.Events.Select(static one => new { Time = one.Time.ToUnixTimeMilliseconds(), one.Text, one.IsWarning }),
+        });
+    }
+}

@@ -1,0 +1,40 @@
+using Akka.Actor;
+using Raft.Actors.Health;
+using Raft.AspNetCore.Gateway;
+using Raft.AspNetCore.Requests;
+
+namespace Raft.AspNetCore.Endpoints;
+
+/// <summary>The endpoints that every group has, whatever its state machine is.</summary>
+internal sealed class GroupEndpoints
+{
+    private readonly MemberEndpoints _members;
+    private readonly SnapshotEndpoints _snapshots;
+    private readonly EntryEndpoints _entries;
+    private readonly StatusEndpoints _status;
+    private readonly DashboardEndpoints _dashboard;
+
+    public GroupEndpoints(
+        ActorSystem system, RaftGateway gateway, IActorRef history, EndpointSettings settings, ServedProcess process)
+    {
+        var health = new ServerHealth(system, gateway.Group, HealthLimits.Default);
+        _members = new(gateway, system, settings);
+        _snapshots = new(gateway, settings);
+        _entries = new(gateway, settings);
+        _status = new(gateway, health, settings, process);
+        _dashboard = new(history, health, process);
+    }
+
+    /// <summary>Maps them, each with the role that it needs.</summary>
+    /// <param name="routes">The place.</param>
+    /// <param name="of">Finds a request's group. An application maps its routes before its groups run.</param>
+    public static void Map(IEndpointRouteBuilder routes, Func<HttpContext, GroupEndpoints> of)
+    {
+        var readable = routes.Needing(Role.Read, Role.Operate);
+        MemberEndpoints.Map(readable, context => of(context)._members);
+        EntryEndpoints.Map(readable, context => of(context)._entries);
+        StatusEndpoints.Map(readable, context => of(context)._status);
+        DashboardEndpoints.Map(readable, context => of(context)._dashboard);
+        SnapshotEndpoints.Map(routes.Needing(Role.Operate, Role.Operate), context => of(context)._snapshots);
+    }
+}

@@ -1,0 +1,238 @@
+using System.Globalization;
+using Raft.Actors.Protocol;
+using Raft.AspNetCore.Gateway;
+using Raft.AspNetCore.Requests;
+using Raft.Coordination.Client;
+using Raft.Coordination.Messages;
+using Done = Raft.Coordination.Messages.Done;
+
+namespace Raft.AspNetCore.Endpoints;
+
+/// <summary>
+/// Locks and counters for whoever speaks HTTP: <c>/locks/{name}</c> and <c>/counters/{name}</c>. A holder's time counts from when
+/// it sent its last successful request. Therefore nothing here renews a lock for it.
+/// </summary>
+internal sealed class LockEndpoints(RaftGateway gateway, EndpointSettings settings)
+{
+    // In milliseconds, from the last request on. Longer than a request may wait.
+    private const long PlaceIsKept = 10_000;
+
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
+
+    public static void Map(IEndpointRouteBuilder routes, Func<HttpContext, LockEndpoints> of)
+    {
+        routes.MapGet("/locks/{**name}", context => of(context).AnswerAsync(context, of(context).InspectAsync));
+        routes.MapPost("/locks/{**name}", context => of(context).AnswerAsync(context, of(context).AcquireAsync));
+        routes.MapPut("/locks/{**name}", context => of(context).AnswerAsync(context, of(context).RenewAsync));
+        routes.MapDelete("/locks/{**name}", context => of(context).AnswerAsync(context, of(context).ReleaseAsync));
+        routes.MapPost("/counters/{**name}", context => of(context).AnswerAsync(context, of(context).CountAsync));
+    }
+
+    private static RequestTarget Target(HttpContext context) => context.Features.GetRequired<RequestTargetFeature>().Target;
+
+    private static string NewOwner() => Guid.NewGuid().ToString("N");
+
+    /// <summary>Renewals and releases are of somebody who has the lock, and knows as whom.</summary>
+    private static string NoOwner() => throw new RequestRefusedException(
+        StatusCodes.Status400BadRequest, "the parameter 'owner' is missing; use the one that POST was answered");
+
+    private static RequestRefusedException NoToken() => new(
+        StatusCodes.Status400BadRequest, "the parameter 'token' is missing; use the one that POST was answered");
+
+    private static Task DoneAsync(HttpContext context, object body) =>
+        JsonAnswer.WriteAsync(context, StatusCodes.Status200OK, body);
+
+    private static Task RefusedAsync(HttpContext context, CoordinationAnswer answer) => answer switch
+    {
+        Refused refused =>
+            JsonAnswer.ErrorAsync(context, StatusCodes.Status400BadRequest, refused.Reason, Outcome.NotDone),
+        Expired or Outdated => JsonAnswer.ErrorAsync(
+            context, StatusCodes.Status410Gone, "this owner's time is over, and another one may have the lock", Outcome.NotDone),
+        _ => throw new NotSupportedException(answer.GetType().Name),
+    };
+
+    private async Task AnswerAsync(HttpContext context, Func<HttpContext, LockGroup, Task> answer)
+    {
+        try
+        {
+            var deadline = Deadline.After(settings.RequestTimeout);
+            await answer(context, new LockGroup(gateway, context.Connection.RemoteIpAddress, deadline));
+        }
+        catch (GatewayFailureException failure)
+        {
+            await FailureAnswer.WriteAsync(context, failure.Answer, settings);
+        }
+    }
+
+    private async Task InspectAsync(HttpContext context, LockGroup group)
+    {
+        var asked = LockRequest.Read(Target(context), static () => string.Empty);
+        var found = await group.InspectAsync(asked.Name, context.RequestAborted);
+        await DoneAsync(context, new
+        {
+            Holders = found.Holders.Select(holder => new { Owner = asked.NameOf(holder.Claim), holder.Token, holder.Value }),
+            Waiting = found.Waiting.Select(asked.NameOf),
+        });
+    }
+
+    /// <summary>
+    /// Takes the lock, or a place in line. A client that repeats the request with the owner's name keeps its lock or its place.
+    /// A claim that it has begun under another name ends with it, as nobody could ask for that again.
+    /// </summary>
+    private async Task AcquireAsync(HttpContext context, LockGroup group)
+    {
+        var wanted = LockRequest.Read(Target(context), NewOwner, "owner", "ttl-ms", "wait-ms", "permits", "value");
+        var (owner, life, isHeld) = (wanted.Claim.Owner, 0L, false);
+        try
+        {
+            // A place in line is kept for a while only: the client may never ask again.
+            var enter = new Enter(owner, Math.Min(wanted.TimeToLive, PlaceIsKept));
+            var entered = await group.ApplyAsync(enter, settings.RequestTimeout, context.RequestAborted);
+            if (entered is Entered alive)
+            {
+                life = alive.Life;
+                isHeld = await AcquireAsync(context, group, wanted, life) && !context.RequestAborted.IsCancellationRequested;
+            }
+            else
+            {
+                await RefusedAsync(context, entered);
+            }
+        }
+        finally
+        {
+            if (!isHeld && life > 0 && !wanted.IsNamed)
+            {
+                await EndAsync(context, new Leave(owner, life));
+            }
+        }
+    }
+
+    /// <returns>Whether the client was told that it has the lock.</returns>
+    private async Task<bool> AcquireAsync(HttpContext context, LockGroup group, LockRequest wanted, long life)
+    {
+        var (name, claim, aborted) = (wanted.Name, wanted.Claim, context.RequestAborted);
+        var acquire = new Acquire(
+            name, claim.Owner, claim.Ticket, wanted.Wait > TimeSpan.Zero, wanted.Permits, life, wanted.TimeToLive);
+
+        // The lock must be worth having when the answer comes, and the answer must come in time.
+        var patience = Deadline.After(wanted.Wait)
+            .AtMost(TimeSpan.FromMilliseconds(wanted.TimeToLive) / 2)
+            .AtMost(settings.RequestTimeout / 2)
+            .AtMost(TimeSpan.FromMilliseconds(PlaceIsKept) / 2);
+        var line = new WaitingLine(group, TimeProvider.System, PollInterval);
+        while (true)
+        {
+            switch (await group.ApplyAsync(acquire, settings.RequestTimeout, aborted))
+            {
+                case Granted granted:
+                    if (wanted.Value is { } value
+                        && await ProclaimAsync(group, new Proclaim(name, granted.Token, value), aborted)
+                            is var proclaimed and not Done)
+                    {
+                        await RefusedAsync(context, proclaimed);
+                        return false;
+                    }
+
+                    await DoneAsync(context, new { wanted.Owner, granted.Token, TimeToLiveMs = wanted.TimeToLive });
+                    return true;
+                case Held held:
+                    await HeldAsync(context, $"'{name}' is held by {wanted.NameOf(new Claim(held.Owner, 0))}");
+                    return false;
+                case Waiting waiting when patience.Remaining == TimeSpan.Zero:
+                    await HeldAsync(
+                        context,
+                        $"'{name}' is not free yet, {waiting.Ahead} ahead of {wanted.Owner} in line; " + (wanted.IsNamed
+                            ? $"ask again with this owner within {PlaceIsKept / 1000} s to keep the place"
+                            : "with an owner of your own you could ask again and keep the place"));
+                    return false;
+                case Waiting waiting:
+                    await line.TurnAsync(name, claim, waiting, patience.Remaining, aborted);
+                    break;
+                case var refused:
+                    await RefusedAsync(context, refused);
+                    return false;
+            }
+        }
+
+        static Task HeldAsync(HttpContext context, string reason) =>
+            JsonAnswer.ErrorAsync(context, StatusCodes.Status409Conflict, reason, Outcome.NotDone);
+    }
+
+    /// <summary>The lock is taken by now, so a refusal of this command must not tell the client that nothing was done.</summary>
+    private async Task<CoordinationAnswer> ProclaimAsync(LockGroup group, Proclaim proclaim, CancellationToken aborted)
+    {
+        try
+        {
+            return await group.ApplyAsync(proclaim, settings.RequestTimeout, aborted);
+        }
+        catch (GatewayFailureException failure)
+        {
+            throw new GatewayFailureException(new GatewayAnswer.Silent(
+                $"the lock was taken, but its value may not be set; send the request again ({failure.Message})",
+                Outcome.Unknown,
+                TimedOut: false));
+        }
+    }
+
+    /// <summary>
+    /// Ends an owner for which nobody asks again, whether its client still listens or not. If the group does not answer in time,
+    /// the owner's own time ends it.
+    /// </summary>
+    private async Task EndAsync(HttpContext context, Leave leave)
+    {
+        var deadline = Deadline.After(settings.RequestTimeout);
+        while (deadline.Remaining > TimeSpan.Zero)
+        {
+            try
+            {
+                var group = new LockGroup(gateway, context.Connection.RemoteIpAddress, deadline);
+                await group.ApplyAsync(leave, settings.RequestTimeout, CancellationToken.None);
+                return;
+            }
+            catch (GatewayFailureException)
+            {
+                await Task.Delay(PollInterval);
+            }
+        }
+    }
+
+    private async Task RenewAsync(HttpContext context, LockGroup group)
+    {
+        var held = LockRequest.Read(Target(context), NoOwner, "owner", "token");
+        var keep = new KeepAlive(held.Claim.Owner, Token: held.Token > 0 ? held.Token : throw NoToken());
+        var answer = await group.ApplyAsync(keep, settings.RequestTimeout, context.RequestAborted);
+        await (answer is KeptAlive alive
+            ? DoneAsync(context, new { held.Owner, held.Token, TimeToLiveMs = alive.TimeToLive })
+            : RefusedAsync(context, answer));
+    }
+
+    /// <summary>
+    /// Gives the lock back that has this token, or leaves the line. A holder may leave the token out only if it has asked
+    /// once: a request that comes late must not end a later hold.
+    /// </summary>
+    private async Task ReleaseAsync(HttpContext context, LockGroup group)
+    {
+        var held = LockRequest.Read(Target(context), NoOwner, "owner", "token");
+        var release = new Release(held.Name, held.Claim.Owner, held.Claim.Ticket, held.Token);
+        var answer = await group.ApplyAsync(release, settings.RequestTimeout, context.RequestAborted);
+        await (answer is Done
+            ? DoneAsync(context, new { Outcome = JsonAnswer.Text(Outcome.Done) })
+            : RefusedAsync(context, answer));
+    }
+
+    private async Task CountAsync(HttpContext context, LockGroup group)
+    {
+        var target = Target(context);
+        target.Allow("add");
+        var text = target.Parameter("add") ?? "0";
+        if (!long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var delta))
+        {
+            throw new RequestRefusedException(
+                StatusCodes.Status400BadRequest, $"add '{RequestTarget.Shortened(text)}' must be a whole number");
+        }
+
+        var name = Uri.UnescapeDataString(target.Path["/counters/".Length..]);
+        var answer = await group.ApplyAsync(new Add(name, delta), settings.RequestTimeout, context.RequestAborted);
+        await (answer is Counted counted ? DoneAsync(context, new { counted.Value }) : RefusedAsync(context, answer));
+    }
+}

@@ -1,0 +1,40 @@
+using System.Net;
+using Raft.Actors.Protocol;
+using Raft.AspNetCore.Gateway;
+using Raft.AspNetCore.Requests;
+using Raft.Coordination.Client;
+using Raft.Coordination.Messages;
+
+namespace Raft.AspNetCore.Endpoints;
+
+/// <summary>A group that gives out locks, as one HTTP client sees it.</summary>
+/// <param name="gateway">The way to this server's node.</param>
+/// <param name="client">The client's address.</param>
+/// <param name="deadline">When all of the client's request must be answered.</param>
+internal sealed class LockGroup(RaftGateway gateway, IPAddress? client, Deadline deadline) : ICoordinationGroup
+{
+    /// <exception cref="GatewayFailureException">The command was not applied, or that is not known.</exception>
+    public async Task<CoordinationAnswer> ApplyAsync(
+        CoordinationCommand command, TimeSpan timeout, CancellationToken cancellation) =>
+        CoordinationJson.ReadAnswer(Carried(await gateway.WriteAsync(
+            CoordinationJson.Write(command), session: null, client, deadline.AtMost(timeout), cancellation)));
+
+    /// <exception cref="GatewayFailureException">There was no answer.</exception>
+    public async Task<ResourceInfo> InspectAsync(string name, CancellationToken cancellation)
+    {
+        ReadOnlyMemory<byte> query = CoordinationJson.Write(new Inspect(name));
+        return CoordinationJson.ReadResource(
+            Carried(await gateway.ReadAsync(new Read(query), client, deadline, cancellation)));
+    }
+
+    private static ReadOnlySpan<byte> Carried(GatewayAnswer answer) => answer is GatewayAnswer.Carried carried
+        ? carried.Result.Span
+        : throw new GatewayFailureException(answer);
+}
+
+/// <summary>Raft refused a request, or does not know its outcome.</summary>
+internal sealed class GatewayFailureException(GatewayAnswer answer) : Exception(answer.ToString())
+{
+    /// <summary>Its answer.</summary>
+    public GatewayAnswer Answer { get; } = answer;
+}

@@ -1,0 +1,39 @@
+using Akka.Actor;
+using Akka.Configuration.Hocon;
+using Raft.AspNetCore.Requests;
+
+namespace Raft.AspNetCore.Endpoints;
+
+/// <summary>Sections of an actor system's settings, at <c>/settings</c>.</summary>
+internal static class SettingsEndpoint
+{
+    private static readonly string[] Secrets = ["password", "token", "secret", "connection-string"];
+
+    public static void Map(IEndpointRouteBuilder routes, Func<HttpContext, ActorSystem> of, params string[] sections) =>
+        routes.Needing(Role.Operate, Role.Operate).MapGet("/settings", context =>
+        {
+            var config = of(context).Settings.Config;
+            return TextAsync(
+                context, sections.Where(config.HasPath).SelectMany(section => Lines(section, config.GetValue(section))));
+        });
+
+    public static Task TextAsync(HttpContext context, IEnumerable<string> lines)
+    {
+        context.Response.ContentType = "text/plain; charset=utf-8";
+        return context.Response.WriteAsync(string.Concat(lines.Select(static line => line + "\n")), context.RequestAborted);
+    }
+
+    /// <summary>All settings below a value, one a line, without those that are secret.</summary>
+    private static IEnumerable<string> Lines(string path, HoconValue value) => !value.IsObject()
+        ? [$"{path} = {(Secrets.Any(secret => path.Contains(secret, StringComparison.Ordinal)) ? "(hidden)" : InText(value))}"]
+        : value.GetObject().Items.OrderBy(static item => item.Key, StringComparer.Ordinal)
+            .SelectMany(item => Lines($"{path}.{item.Key}", item.Value));
+
+    // Akka's parser writes no objects within lists, and what it makes of an empty list is of no kind.
+    private static string InText(HoconValue value) =>
+        value.IsObject() ? $"{{ {string.Join(", ", value.GetObject().Items.SelectMany(
+            static item => Lines(item.Key, item.Value)))} }}"
+        : value.IsArray() ? $"[{string.Join(", ", value.GetArray().Select(InText))}]"
+        : value.IsString() ? value.ToString()
+        : "[]";
+}

@@ -1,0 +1,153 @@
+using Raft.Actors.Health;
+using Raft.Actors.Protocol;
+using Raft.AspNetCore.Gateway;
+using Raft.AspNetCore.Requests;
+using Remoting.Sockets.Tls;
+
+namespace Raft.AspNetCore.Endpoints;
+
+/// <summary><c>/status</c>, <c>/health</c>, <c>/health/live</c> and <c>/health/ready</c>.</summary>
+/// <param name="gateway">The way to this server's node.</param>
+/// <param name="health">Answers questions about its health.</param>
+/// <param name="settings">The settings.</param>
+/// <param name="process">The process around the group.</param>
+internal sealed class StatusEndpoints(RaftGateway gateway, ServerHealth health, EndpointSettings settings, ServedProcess process)
+{
+    private const string Well = "ok";
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
+
+    public static void Map(IEndpointRouteBuilder routes, Func<HttpContext, StatusEndpoints> of)
+    {
+        routes.MapGet("/status", context => of(context).StatusAsync(context));
+        routes.MapGet("/health", context => of(context).HealthAsync(context));
+
+        // A supervisor of processes asks these, and has no password.
+        var open = new RoleNeeded(Role.None, Role.Operate);
+        routes.MapGet("/health/live", context => of(context).LiveAsync(context)).WithMetadata(open);
+        routes.MapGet("/health/ready", context => of(context).ReadyAsync(context)).WithMetadata(open);
+    }
+
+    private static double? Milliseconds(TimeSpan? span) => span is { } value ? Math.Round(value.TotalMilliseconds, 1) : null;
+
+    private static string? Id(Actors.Model.ServerId id) => id.IsNone ? null : id.Value;
+
+    private static string Name<T>(T value)
+        where T : struct, Enum
+    {
+        var name = value.ToString();
+        return char.ToLowerInvariant(name[0]) + name[1..];
+    }
+
+    /// <summary>
+    /// Whether the server is in the configuration that it knows. A server that waits to be added knows none, or one without
+    /// itself.
+    /// </summary>
+    private static bool IsMember(RaftStatus status) => status.Configuration.Contains(status.ServerId);
+
+    private Task<(RaftStatus? Status, string? Reason)> AskAsync(HttpContext context) =>
+        gateway.StatusAsync(Deadline.After(settings.RequestTimeout).AtMost(Patience), context.RequestAborted);
+
+    private Task<string?> WhyNotAsync(HealthQuestion question, HttpContext context) =>
+        health.WhyNotAsync(question, Deadline.After(settings.RequestTimeout).AtMost(Patience).Remaining, context.RequestAborted);
+
+    /// <summary>Everything that can be asked, for people and their monitoring: ok, or what is wrong.</summary>
+    private async Task HealthAsync(HttpContext context)
+    {
+        var answers = new Dictionary<string, object>();
+        foreach (var question in Enum.GetValues<HealthQuestion>())
+        {
+            answers[Name(question)] = await WhyNotAsync(question, context) ?? Well;
+        }
+
+        var isWell = answers.Values.All(static answer => answer is Well);
+        if (CertificateMeter.DaysLeft is { } days)
+        {
+            answers["certificateDaysLeft"] = (long)Math.Floor(days);
+            isWell &= days > 0;
+        }
+
+        await JsonAnswer.WriteAsync(
+            context, isWell ? StatusCodes.Status200OK : StatusCodes.Status503ServiceUnavailable, answers);
+    }
+
+    private async Task LiveAsync(HttpContext context)
+    {
+        var reason = await WhyNotAsync(HealthQuestion.Live, context);
+        await JsonAnswer.WriteAsync(
+            context,
+            reason is null ? StatusCodes.Status200OK : StatusCodes.Status503ServiceUnavailable,
+            new { Live = reason is null, Reason = reason });
+    }
+
+    private async Task ReadyAsync(HttpContext context)
+    {
+        var (status, silence) = await AskAsync(context);
+        var reason = status is null ? silence : HealthRules.WhyNotReady(status);
+        await JsonAnswer.WriteAsync(
+            context,
+            reason is null ? StatusCodes.Status200OK : StatusCodes.Status503ServiceUnavailable,
+            new { Ready = reason is null, Reason = reason, Leader = status is null ? null : Id(status.LeaderId) });
+    }
+
+    private async Task StatusAsync(HttpContext context)
+    {
+        var (status, silence) = await AskAsync(context);
+        if (status is null)
+        {
+            await JsonAnswer.ErrorAsync(context, StatusCodes.Status503ServiceUnavailable, silence!, Outcome.NotDone);
+            return;
+        }
+
+        await JsonAnswer.WriteAsync(context, StatusCodes.Status200OK, new
+        {
+            status.Group,
+            Groups = process.SeveralGroups,
+            Identity = status.Identity.IsNone ? null : status.Identity.ToString(),
+            Journal = status.Journal.IsNone ? null : status.Journal.ToString(),
+            ServerId = status.ServerId.Value,
+            Role = Name(status.Role),
+            IsMember = IsMember(status),
+            status.Term,
+            VotedFor = Id(status.VotedFor),
+            Leader = Id(status.LeaderId),
+            status.LeaderAddress,
+            LastLeaderContactMs = Milliseconds(status.LastLeaderContact),
+            status.CommitIndex,
+            status.LastApplied,
+            status.DurableIndex,
+            status.FirstLogIndex,
+            status.LastLogIndex,
+            status.LastLogTerm,
+            status.InFlight,
+            Snapshot = status.Snapshot.Index == 0
+                ? null
+                : new { status.Snapshot.Index, status.Snapshot.Term, status.Snapshot.Size },
+            status.NotServing,
+            status.Software,
+            status.Configuration.StateMachineVersion,
+            Restore = status.Restore is { } restore ? new { restore.RestoreId, restore.BytesTaken, restore.Bytes } : null,
+            StateMachineFailure = status.Failure is { } failure ? new { failure.Index, failure.Term, failure.Reason } : null,
+            Servers = status.Configuration.Servers.Select(static server => new
+            {
+                Id = server.Id.Value,
+                server.Address,
+                Suffrage = Name(server.Suffrage),
+                Journal = server.Journal.IsNone ? null : server.Journal.ToString(),
+            }),
+            Followers = status.Followers.IsDefaultOrEmpty ? null : status.Followers.Select(static follower => new
+            {
+                Id = follower.ServerId.Value,
+                State = Name(follower.State),
+                follower.MatchIndex,
+                follower.NextIndex,
+                LastContactMs = Milliseconds(follower.LastContact),
+                follower.Software,
+                follower.LacksTypes,
+                Snapshot = follower.Transfer is { } transfer
+                    ? new { transfer.Index, transfer.BytesSent, transfer.Bytes, transfer.Percent }
+                    : null,
+            }),
+            Cluster = process.Cluster(),
+        });
+    }
+}

@@ -1,0 +1,159 @@
+using System.Net;
+using Akka.Actor;
+using Raft.Actors.Client;
+using Raft.Actors.Model;
+using Raft.Actors.Protocol;
+using Raft.Actors.Telemetry;
+using Raft.AspNetCore.Requests;
+
+namespace Raft.AspNetCore.Gateway;
+
+/// <summary>
+/// Passes requests from HTTP to this server's node, once, and reports their outcome. A node that does not lead passes them on to
+/// the leader, or names it (<c>raft.apply-on-follower</c>). Only a restore, which has many steps, follows the leader from here.
+/// </summary>
+internal sealed class RaftGateway(ActorSystem system, string group, IActorRef raft, EndpointSettings settings)
+{
+    private static readonly ShuttingDown Stopped = new(Outcome.NotDone);
+
+    private readonly Lazy<RaftClient> _client = new(() => RaftClient.Start(system, new RaftClientSettings
+    {
+        Group = group,
+        Contacts = [((ExtendedActorSystem)system).Provider.DefaultAddress.ToString()],
+        AttemptTimeout = settings.RequestTimeout,
+    }));
+
+    // After the node's end, while HTTP still drains, a request would wait in vain until its time is over.
+    private readonly Task _stopped = raft.WatchAsync();
+
+    /// <summary>The group's name.</summary>
+    public string Group => group;
+
+    /// <summary>
+    /// Has a command applied. It is sent only once, because sending it again could apply it twice. In a session the client may
+    /// send it again.
+    /// </summary>
+    public async Task<GatewayAnswer> WriteAsync(
+        byte[] command, CommandSession? session, IPAddress? client, Deadline deadline, CancellationToken aborted)
+    {
+        if (deadline.Remaining == TimeSpan.Zero)
+        {
+            return new GatewayAnswer.Silent(
+                "the request's time was over before the command was sent", Outcome.NotDone, TimedOut: true);
+        }
+
+        var apply = new Apply(command) { Session = session, TraceParent = Traces.Current };
+        return await AskAsync(apply, deadline, Outcome.Unknown, aborted, client);
+    }
+
+    /// <summary>Asks the state machine.</summary>
+    public Task<GatewayAnswer> ReadAsync(Read read, IPAddress? client, Deadline deadline, CancellationToken aborted) =>
+        AskAsync(read, deadline, Outcome.NotDone, aborted, client);
+
+    /// <summary>Asks for a change of the group.</summary>
+    public Task<GatewayAnswer> AdministerAsync(IRaftRequest request, Deadline deadline, CancellationToken aborted) =>
+        AskAsync(request, deadline, Outcome.Unknown, aborted);
+
+    /// <summary>Asks this server's node for what every node answers.</summary>
+    public Task<GatewayAnswer> OwnAsync(IRaftRequest request, Deadline deadline, CancellationToken aborted) =>
+        AskAsync(request, deadline, Outcome.NotDone, aborted);
+
+    /// <summary>
+    /// Brings a step of a restore to the leader, whoever that is meanwhile, and repeats it until it is answered or the time is
+    /// over.
+    /// </summary>
+    public async Task<GatewayAnswer> RestoreAsync(RestoreRequest step, TimeSpan patience, CancellationToken aborted)
+    {
+        if (_stopped.IsCompleted)
+        {
+            return new GatewayAnswer.Failed(Stopped);
+        }
+
+        try
+        {
+            return new GatewayAnswer.Answered(await _client.Value.RequestAsync<IRaftReply>(step, patience, aborted));
+        }
+        catch (RaftRequestException failed)
+        {
+            return new GatewayAnswer.Failed(failed.Failure);
+        }
+    }
+
+    /// <summary>The state of this server's node, or the reason why it has none to report.</summary>
+    public async Task<(RaftStatus? Status, string? Reason)> StatusAsync(Deadline deadline, CancellationToken aborted)
+    {
+        if (_stopped.IsCompleted)
+        {
+            return (null, Stopped.Message);
+        }
+
+        var patience = deadline.Remaining;
+        try
+        {
+            return await raft.Ask<object>(new GetStatus(), patience, aborted) switch
+            {
+                RaftStatus status => (status, null),
+                RaftFailure failure => (null, failure.Message),
+                var other => (null, $"the node answers with {other.GetType().Name}, which is not a status"),
+            };
+        }
+        catch (AskTimeoutException)
+        {
+            return (null, $"the node does not answer within {patience.TotalSeconds:0} s");
+        }
+    }
+
+    private async Task<GatewayAnswer> AskAsync(
+        IRaftRequest request,
+        Deadline deadline,
+        Outcome withoutAnswer,
+        CancellationToken aborted,
+        IPAddress? client = null)
+    {
+        if (_stopped.IsCompleted)
+        {
+            return new GatewayAnswer.Failed(Stopped);
+        }
+
+        object reply;
+        try
+        {
+            reply = await ClientAsk.AskAsync(system, raft, request, client, deadline.Remaining, aborted);
+        }
+        catch (AskTimeoutException)
+        {
+            return new GatewayAnswer.Silent(
+                withoutAnswer == Outcome.Unknown
+                    ? "the command was not known to be committed within the request's time; it may have been, or may yet be"
+                    : "the read was not answered within the request's time; try again",
+                withoutAnswer,
+                TimedOut: true);
+        }
+        catch (Exception failure) when (failure is not OperationCanceledException)
+        {
+            return new GatewayAnswer.Silent($"the node could not be asked: {failure.Message}", withoutAnswer, TimedOut: false);
+        }
+
+        return reply switch
+        {
+            Applied applied => new GatewayAnswer.Carried(applied.Index, applied.Term, Bytes(applied.Result)),
+            ReadResult read => new GatewayAnswer.Carried(read.Index, 0, Bytes(read.Result)) { Staleness = read.Staleness },
+            RaftFailure failure => new GatewayAnswer.Failed(failure),
+            ConfigurationInfo or ConfigurationChanged or LeadershipTransferred or SnapshotTaken
+                or SessionRegistered or SessionKeptAlive or SessionClosed
+                or ChangesRead or RestoreBegun or RestoreBlockTaken or SnapshotRestored or SnapshotPiece or EntrySkipped =>
+                new GatewayAnswer.Answered((IRaftReply)reply),
+            _ => new GatewayAnswer.Silent(
+                $"the node answered with {reply.GetType().Name}, which is not an answer to {request.GetType().Name}",
+                withoutAnswer,
+                TimedOut: false),
+        };
+    }
+
+    private static ReadOnlyMemory<byte> Bytes(object? result) => result switch
+    {
+        byte[] bytes => bytes,
+        ReadOnlyMemory<byte> bytes => bytes,
+        _ => ReadOnlyMemory<byte>.Empty,
+    };
+}

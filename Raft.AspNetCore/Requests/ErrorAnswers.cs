@@ -1,0 +1,47 @@
+using Raft.Actors.Protocol;
+
+namespace Raft.AspNetCore.Requests;
+
+/// <summary>Turns exceptions into answers that say whether the request was done.</summary>
+internal static partial class ErrorAnswers
+{
+    public static async Task AroundAsync(HttpContext context, RequestDelegate next)
+    {
+        try
+        {
+            await next(context);
+        }
+        catch (RequestRefusedException refused) when (!context.Response.HasStarted)
+        {
+            if (refused.Status == StatusCodes.Status503ServiceUnavailable)
+            {
+                context.Response.Headers.RetryAfter = "1";
+            }
+
+            await JsonAnswer.ErrorAsync(context, refused.Status, refused.Message, Outcome.NotDone);
+        }
+        catch (BadHttpRequestException bad) when (!context.Response.HasStarted)
+        {
+            // Kestrel reports a body that is cut off or malformed. A body is read before anything is done.
+            await JsonAnswer.ErrorAsync(context, bad.StatusCode, bad.Message, Outcome.NotDone);
+        }
+        catch (OperationCanceledException) when (context.RequestAborted.IsCancellationRequested)
+        {
+            // The client has gone; there is nobody to answer.
+        }
+        catch (Exception unexpected) when (!context.Response.HasStarted)
+        {
+            var logger = context.RequestServices.GetRequiredService<ILoggerFactory>().CreateLogger(typeof(ErrorAnswers));
+            LogUnexpected(logger, context.Request.Method, unexpected);
+            var readsOnly = HttpMethods.IsGet(context.Request.Method) || HttpMethods.IsHead(context.Request.Method);
+            await JsonAnswer.ErrorAsync(
+                context,
+                StatusCodes.Status500InternalServerError,
+                $"the host failed: {unexpected.Message}",
+                readsOnly ? Outcome.NotDone : Outcome.Unknown);
+        }
+    }
+
+    [LoggerMessage(Level = LogLevel.Error, Message = "{Method} request failed unexpectedly")]
+    private static partial void LogUnexpected(ILogger logger, string method, Exception exception);
+}
