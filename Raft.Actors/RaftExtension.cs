@@ -18,6 +18,7 @@ public sealed class RaftExtension : IExtension
 {
     private readonly ExtendedActorSystem _system;
     private readonly PayloadCodec _codec;
+    private ImmutableList<StartedServer> _servers = [];
     private int _hasLookedAtRemoting;
 
     internal RaftExtension(ExtendedActorSystem system)
@@ -32,6 +33,9 @@ public sealed class RaftExtension : IExtension
         RaftSerialization.Require(system);
         _codec = RaftSerialization.CodecOf(system);
     }
+
+    /// <summary>The servers that were started here, in their order.</summary>
+    internal ImmutableList<StartedServer> Servers => Volatile.Read(ref _servers);
 
     /// <summary>The extension of an actor system; made at the first call, which registers the library's serializer.</summary>
     /// <exception cref="RaftConfigurationException">
@@ -66,7 +70,8 @@ public sealed class RaftExtension : IExtension
         };
         var resolver = new DiscoveredPeerResolver(
             new ShortcutResolver(new RemotePeerResolver(_system, settings.Group), Shortcuts.Of(_system), _codec));
-        var environment = new RaftEnvironment(settings, resolver, stateMachine, _codec, NewSeed())
+        Type? made = null;
+        var environment = new RaftEnvironment(settings, resolver, Make, _codec, NewSeed())
         {
             Changes = changes,
             StateDirectory = () => RaftStorage.CreateStateDirectory(_system.Settings.Config, settings.Group, settings.ServerId),
@@ -86,7 +91,16 @@ public sealed class RaftExtension : IExtension
 
         ShutDownWithSystem(supervisor, settings);
         EarlyCompilation.Begin(_system);
+        var started = new StartedServer(_system, settings, supervisor, () => Volatile.Read(ref made));
+        ImmutableInterlocked.Update(ref _servers, known => known.Add(started));
         return supervisor;
+
+        IStateMachine Make()
+        {
+            var machine = stateMachine();
+            Volatile.Write(ref made, machine.GetType());
+            return machine;
+        }
     }
 
     private void StartDiscovery(

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Akka.Actor;
 using Akka.Configuration;
 using Raft.Actors.Settings;
@@ -7,11 +8,18 @@ namespace Raft.Hosting;
 /// <summary>Where a server listens: at its own address in <c>raft.servers</c>, unless <c>akka.remote</c> says another.</summary>
 internal static class ListeningAddress
 {
-    private const string Tcp = "akka.remote.dot-netty.tcp";
+    public const string Tcp = "akka.remote.dot-netty.tcp";
 
     /// <summary>This server's address in <c>raft.servers</c>; null if it is not there, such as one that is added later.</summary>
     public static Address? Of(RaftSettings settings) =>
         settings.InitialConfiguration.Find(settings.ServerId) is { } own ? Address.Parse(own.Address) : null;
+
+    /// <summary>The contacts of a client beside a server, which is first: it needs no connection and knows who leads.</summary>
+    public static ImmutableArray<string> ContactsOf(ActorSystem system, RaftSettings settings) =>
+    [
+        .. settings.InitialConfiguration.Servers.Select(static server => server.Address)
+            .Prepend(((ExtendedActorSystem)system).Provider.DefaultAddress.ToString()).Distinct(),
+    ];
 
     /// <summary>Whether a configuration says where Akka.Remote listens.</summary>
     public static bool IsIn(Config config) => Has(config, "hostname") || Has(config, "port");

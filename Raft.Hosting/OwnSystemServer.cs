@@ -1,7 +1,9 @@
+using System.Collections.Immutable;
 using Akka.Actor;
 using Akka.Actor.Setup;
 using Akka.Configuration;
 using Akka.Hosting.Logging;
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Raft.Actors;
@@ -14,33 +16,40 @@ using Raft.Actors.Watching;
 
 namespace Raft.Hosting;
 
+/// <summary>A server that is about to start.</summary>
+internal sealed record PlannedServer(RaftSettings Settings, Func<IStateMachine> StateMachine, ChangeFeed? Changes);
+
+/// <summary>An actor system with servers, and a client beside each, by the groups' names.</summary>
+internal sealed record RunningServers(ActorSystem System, ImmutableDictionary<string, RaftClient> Clients);
+
 /// <summary>
-/// A server in an actor system of its own, and a client beside it. It starts with the host, or earlier if a service asks for the
+/// Servers in an actor system of their own, and a client beside each. It starts with the host, or earlier if a service asks for a
 /// client, and ends when all hosted services have stopped.
 /// </summary>
-internal sealed class OwnSystemServer : IHostedLifecycleService
+/// <param name="start">Starts them.</param>
+/// <param name="application">The application's actor system. It may have leases of a group, and ends first.</param>
+internal sealed class OwnSystemServer(Func<RunningServers> start, LastingActorSystem? application) : IHostedLifecycleService
 {
-    private readonly Lazy<(ActorSystem System, RaftClient Client)> _running;
-    private readonly LastingActorSystem? _application;
+    /// <summary>The actor system's name, unless the server's address has another.</summary>
+    public const string DefaultName = "raft";
 
-    /// <param name="config">The configuration of the system and the server.</param>
-    /// <param name="stateMachine">Makes a state machine.</param>
-    /// <param name="changes">The feed of its changes.</param>
-    /// <param name="loggers">Where the system logs.</param>
-    /// <param name="application">The application's actor system. It may have leases of the group, and ends first.</param>
-    public OwnSystemServer(
-        Config config,
-        Func<IStateMachine> stateMachine,
-        ChangeFeed? changes,
-        ILoggerFactory loggers,
-        LastingActorSystem? application)
+    private readonly Lazy<RunningServers> _running = new(start);
+
+    public RunningServers Running => _running.Value;
+
+    /// <summary>Adds one to a host, and returns the way to it. A host may have several.</summary>
+    public static Func<IServiceProvider, RunningServers> AddTo(
+        IServiceCollection services, Func<IServiceProvider, RunningServers> start)
     {
-        _application = application;
-        _running = new(() => Start(
-            LastingActorSystem.Settings.WithFallback(config), stateMachine, changes, loggers));
-    }
+        var key = new object();
+        services.AddKeyedSingleton(
+            key, (provider, _) => new OwnSystemServer(() => start(provider), provider.GetService<LastingActorSystem>()));
+        services.AddSingleton(Find);
+        services.Insert(0, ServiceDescriptor.Singleton<IHostedService>(Find));
+        return provider => Find(provider).Running;
 
-    public RaftClient Client => _running.Value.Client;
+        OwnSystemServer Find(IServiceProvider provider) => provider.GetRequiredKeyedService<OwnSystemServer>(key);
+    }
 
     public Task StartAsync(CancellationToken cancellationToken)
     {
@@ -58,9 +67,9 @@ internal sealed class OwnSystemServer : IHostedLifecycleService
 
     public async Task StoppedAsync(CancellationToken cancellationToken)
     {
-        if (_application is not null)
+        if (application is not null)
         {
-            await _application.EndAsync();
+            await application.EndAsync();
         }
 
         if (_running.IsValueCreated)
@@ -77,11 +86,10 @@ internal sealed class OwnSystemServer : IHostedLifecycleService
             .WithConfig(config.WithFallback($"akka.loggers = [\"{typeof(LoggerFactoryLogger).AssemblyQualifiedName}\"]"))
             .And(new LoggerFactorySetup(loggers));
 
-    /// <summary>Starts an actor system with a server and a client. Without loggers it logs as its configuration says.</summary>
-    public static (ActorSystem System, RaftClient Client) Start(
-        Config config, Func<IStateMachine> stateMachine, ChangeFeed? changes, ILoggerFactory? loggers)
+    /// <summary>Starts an actor system with servers and clients. Without loggers it logs as its configuration says.</summary>
+    public static RunningServers Start(Config config, IReadOnlyList<PlannedServer> servers, ILoggerFactory? loggers)
     {
-        var settings = RaftSettings.Create(config);
+        var settings = servers[0].Settings;
         var address = ListeningAddress.Of(settings);
         if (address is null && !ListeningAddress.IsIn(config))
         {
@@ -98,7 +106,7 @@ internal sealed class OwnSystemServer : IHostedLifecycleService
         ActorSystem system;
         try
         {
-            system = ActorSystem.Create(address?.System ?? "raft", storage.Apply(SetupOf(config, loggers)));
+            system = ActorSystem.Create(address?.System ?? DefaultName, storage.Apply(SetupOf(config, loggers)));
         }
         catch
         {
@@ -109,11 +117,15 @@ internal sealed class OwnSystemServer : IHostedLifecycleService
         storage.ReleaseWith(system);
         try
         {
-            RaftExtension.Get(system).Start(settings, stateMachine, changes);
-            var own = ((ExtendedActorSystem)system).Provider.DefaultAddress.ToString();
-            var contacts = settings.InitialConfiguration.Servers.Select(static server => server.Address).Prepend(own).Distinct();
-            return (
-                system, RaftClient.Start(system, new RaftClientSettings { Group = settings.Group, Contacts = [.. contacts] }));
+            var clients = ImmutableDictionary.CreateBuilder<string, RaftClient>();
+            foreach (var (own, stateMachine, changes) in servers)
+            {
+                RaftExtension.Get(system).Start(own, stateMachine, changes);
+                clients[own.Group] = RaftClient.Start(
+                    system, new RaftClientSettings { Group = own.Group, Contacts = ListeningAddress.ContactsOf(system, own) });
+            }
+
+            return new RunningServers(system, clients.ToImmutable());
         }
         catch
         {

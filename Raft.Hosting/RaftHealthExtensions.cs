@@ -1,8 +1,6 @@
 using Akka.Actor;
 using Akka.Hosting;
-using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Raft.Actors.Health;
-using Raft.Actors.Settings;
 
 namespace Raft.Hosting;
 
@@ -48,24 +46,13 @@ public static class RaftHealthExtensions
     internal static AkkaConfigurationBuilder Add(
         AkkaConfigurationBuilder builder, string? group, RaftHealthOptions options, Func<ActorSystem, ActorSystem> systemOfServer)
     {
-        var limits = new HealthLimits(options.MinFreeBytes, options.MaxLag, options.MaxSnapshotAge);
-        foreach (var question in Enum.GetValues<HealthQuestion>())
+        foreach (var check in ServerCheck.AllOf(group, options))
         {
-            var tag = question.ToString().ToLowerInvariant();
-            var failure = question is HealthQuestion.Live or HealthQuestion.Ready
-                ? HealthStatus.Unhealthy
-                : HealthStatus.Degraded;
             builder.WithHealthCheck(
-                group is null ? $"raft-{tag}" : $"raft-{group}-{tag}",
-                async (application, _, cancellation) =>
-                {
-                    var system = systemOfServer(application);
-                    var health = new ServerHealth(system, group ?? GroupSections.Main(system.Settings.Config), limits);
-                    var reason = await health.WhyNotAsync(question, options.Patience, cancellation);
-                    return reason is null ? HealthCheckResult.Healthy() : new HealthCheckResult(failure, reason);
-                },
-                failure,
-                [tag]);
+                check.Name,
+                (application, _, cancellation) => check.RunAsync(systemOfServer(application), cancellation),
+                check.Failure,
+                [check.Tag]);
         }
 
         return builder;

@@ -2,7 +2,6 @@ using Akka.Actor;
 using Akka.Configuration;
 using Akka.Hosting;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Raft.Actors;
 using Raft.Actors.Client;
@@ -148,16 +147,11 @@ public static class RaftHostingExtensions
     public static IServiceCollection AddRaftServer(
         this IServiceCollection services, Config config, Func<IStateMachine> stateMachine, ChangeFeed? changes = null)
     {
-        services.AddSingleton(provider =>
-            new OwnSystemServer(
-                config,
-                stateMachine,
-                changes,
-                provider.GetRequiredService<ILoggerFactory>(),
-                provider.GetService<LastingActorSystem>()));
-        services.Insert(0, ServiceDescriptor.Singleton<IHostedService>(
-            static provider => provider.GetRequiredService<OwnSystemServer>()));
-        services.AddSingleton(static provider => provider.GetRequiredService<OwnSystemServer>().Client);
+        var server = OwnSystemServer.AddTo(services, provider => OwnSystemServer.Start(
+            LastingActorSystem.Settings.WithFallback(config),
+            [new(RaftSettings.Create(config), stateMachine, changes)],
+            provider.GetRequiredService<ILoggerFactory>()));
+        services.AddSingleton(provider => server(provider).Clients.Values.Single());
         return services.AddSingleton(typeof(IRaftGroup<,>), typeof(RaftGroup<,>));
     }
 
@@ -185,12 +179,7 @@ public static class RaftHostingExtensions
             }
         });
         return StartClient(builder, settings.Group, isUnnamed, system =>
-        {
-            // Itself first, which needs no connection: it knows who leads.
-            var own = ((ExtendedActorSystem)system).Provider.DefaultAddress.ToString();
-            var contacts = settings.InitialConfiguration.Servers.Select(static server => server.Address).Prepend(own).Distinct();
-            return new RaftClientSettings { Group = settings.Group, Contacts = [.. contacts] };
-        });
+            new RaftClientSettings { Group = settings.Group, Contacts = ListeningAddress.ContactsOf(system, settings) });
     }
 
     private static AkkaConfigurationBuilder StartClient(

@@ -7,8 +7,8 @@ namespace Raft.Hosting;
 
 /// <summary>
 /// The settings of a group that applications set most often, for <see cref="RaftHostingExtensions"/>. An option that is null
-/// stays as HOCON says. Values are checked together with HOCON's, and an error names the HOCON path. The class can be bound to a
-/// section of appsettings.json.
+/// stays as HOCON says. Values are checked together with HOCON's, and an error names the HOCON path. For settings in
+/// appsettings.json, see <see cref="RaftConfiguration"/>.
 /// </summary>
 public sealed class RaftOptions
 {
@@ -78,6 +78,6 @@ public sealed class RaftOptions
         }
     }
 
-    private static string Quoted(string text) =>
+    internal static string Quoted(string text) =>
         $"\"{text.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("\"", "\\\"", StringComparison.Ordinal)}\"";
 }

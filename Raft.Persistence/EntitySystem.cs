@@ -67,10 +67,10 @@ public sealed class EntitySystem : Setup, IAsyncDisposable
     {
         var server = RaftSettings.Create(settings.System);
         var changes = new ChangeFeed(server.Watch.MaxBytes);
-        var (system, client) = OwnSystemServer.Start(settings.System, () => new EntityLog(changes), changes, loggers);
-        var own = ((ExtendedActorSystem)system).Provider.DefaultAddress.ToString();
-        var addresses = server.InitialConfiguration.Servers.Select(static one => one.Address).Prepend(own).Distinct();
-        return new EntitySystem(system, client, EntityClient.Start(system, settings, [.. addresses]));
+        var (system, clients) = OwnSystemServer.Start(
+            settings.System, [new(server, () => new EntityLog(changes), changes)], loggers);
+        var contacts = ListeningAddress.ContactsOf(system, server);
+        return new EntitySystem(system, clients[server.Group], EntityClient.Start(system, settings, contacts));
     }
 
     private static EntitySystem StartClient(EntitySettings settings, ILoggerFactory? loggers)

@@ -66,7 +66,8 @@ internal static class ConfigurationKeys
             .Concat(given.Items.TryGetValue("servers", out var servers) ? UnknownInServers(servers, $"{path}.servers") : []);
     }
 
-    private static bool IsShared(string key) => Shared.Contains(key.Split('.')[0]);
+    /// <summary>Whether all groups of an actor system share a key, which is given without <c>raft.</c></summary>
+    public static bool IsShared(string key) => Shared.Contains(key.Split('.')[0]);
 
     private static IEnumerable<UnknownKey> UnknownInServers(HoconValue servers, string path)
     {
@@ -163,7 +164,8 @@ internal static class ConfigurationKeys
         return Math.Min(whole, last + 2);
     }
 
-    private static int Edits(string from, string to)
+    /// <summary>How many letters must be added, removed or replaced to make one text of the other.</summary>
+    public static int Edits(string from, string to)
     {
         var row = Enumerable.Range(0, to.Length + 1).ToArray();
         for (var i = 1; i <= from.Length; i++)

@@ -2,6 +2,7 @@ using System.Text.Json;
 using Akka.Configuration;
 using Akka.Hosting;
 using Akka.Persistence;
+using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Raft.Actors.Settings;
 using Raft.Hosting;
@@ -56,8 +57,8 @@ public static class PersistenceHostingExtensions
             ?? new EntitySettings(builder.Configuration.Value);
         if (settings.HasServer)
         {
-            RaftHealthExtensions.Add(
-                builder, settings.Group, new RaftHealthOptions(), static system => RaftPersistence.Get(system).ActorSystem);
+            var second = new SecondSystem(static system => RaftPersistence.Get(system).ActorSystem);
+            RaftHealthExtensions.Add(builder.AddSetup(second), settings.Group, new RaftHealthOptions(), second.Of);
         }
 
         return builder.WithActors(static (system, _) => RaftPersistence.Get(system)).WithHealthCheck(
@@ -72,12 +73,23 @@ public static class PersistenceHostingExtensions
             ["raft", "ready"]);
     }
 
+    /// <summary>Does the same with the server's settings from appsettings.json (<see cref="RaftConfiguration"/>).</summary>
+    /// <param name="builder">The builder of the application's actor system.</param>
+    /// <param name="section">The section with the settings.</param>
+    /// <param name="isDefaultPlugin">False: the default plugins stay.</param>
+    /// <exception cref="RaftConfigurationException">A setting is wrong.</exception>
+    public static AkkaConfigurationBuilder WithRaftPersistence(
+        this AkkaConfigurationBuilder builder, IConfigurationSection section, bool isDefaultPlugin = true) => builder
+        .AddHocon(Below($"{EntitySettings.Path}.system", RaftConfiguration.Read(section)), HoconAddMode.Prepend)
+        .WithRaftPersistence(server: null, isDefaultPlugin);
+
     /// <summary>Does the same in a process that runs no server, and so needs no disk.</summary>
     /// <param name="builder">The builder of the application's actor system. Add your HOCON to it first.</param>
     /// <param name="contacts">The servers' addresses, such as <c>akka.tcp://raft@10.0.0.1:4053</c>.</param>
     /// <param name="hostname">The host at which the servers reach this process with their answers.</param>
     /// <param name="port">The port for that, which is not the application's own; 0: any that is free.</param>
-    /// <param name="isDefaultPlugin">As for <see cref="WithRaftPersistence"/>.</param>
+    /// <param name="isDefaultPlugin">As for
+    /// <see cref="WithRaftPersistence(AkkaConfigurationBuilder, RaftOptions, bool)"/>.</param>
     /// <exception cref="RaftConfigurationException">A setting is wrong.</exception>
     public static AkkaConfigurationBuilder WithRaftPersistenceClient(
         this AkkaConfigurationBuilder builder,
@@ -93,7 +105,7 @@ public static class PersistenceHostingExtensions
             }
             """,
             HoconAddMode.Prepend)
-        .WithRaftPersistence(null, isDefaultPlugin);
+        .WithRaftPersistence(server: null, isDefaultPlugin);
 
     private static Config Below(string path, Config section) =>
         Enumerable.Reverse(path.Split('.')).Aggregate(section, static (inner, name) => GroupSections.Under(name, inner.Root));

@@ -1,0 +1,144 @@
+using Akka.Configuration;
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.DependencyInjection.Extensions;
+using Microsoft.Extensions.Logging;
+using OpenTelemetry.Metrics;
+using OpenTelemetry.Trace;
+using Raft.Actors.Client;
+using Raft.Actors.Json;
+using Raft.Actors.Model;
+using Raft.Actors.Remoting;
+using Raft.Actors.Serialization;
+using Raft.Actors.Settings;
+using Raft.Actors.Telemetry;
+
+namespace Raft.Hosting;
+
+/// <summary>A host's groups of <c>AddRaftGroup</c>.</summary>
+internal sealed class ConfiguredGroups
+{
+    // Otherwise each server tells twice a second that another one is away.
+    private const string Quiet = "akka { log-dead-letters = off, remote.log-remote-lifecycle-events = off }";
+
+    private readonly OrderedDictionary<string, Func<RaftSettings, PlannedServer>> _groups = new(StringComparer.OrdinalIgnoreCase);
+    private readonly List<Type> _types = [];
+    private readonly Func<IServiceProvider, RunningServers> _running;
+
+    private ConfiguredGroups(IServiceCollection services)
+    {
+        _running = OwnSystemServer.AddTo(services, Start);
+        services.AddSingleton(this);
+        services.TryAddSingleton(Unnamed);
+        services.TryAddSingleton(typeof(IRaftGroup<,>), typeof(RaftGroup<,>));
+
+        // These do nothing unless the application turns OpenTelemetry on.
+        services.ConfigureOpenTelemetryMeterProvider(static metrics => metrics.AddMeter(RaftTelemetry.MeterName));
+        services.ConfigureOpenTelemetryTracerProvider(static traces => traces.AddSource(RaftTelemetry.ActivitySourceName));
+    }
+
+    public static IServiceCollection Add(
+        IServiceCollection services, string group, Type[] types, Func<RaftSettings, PlannedServer> plan)
+    {
+        ArgumentNullException.ThrowIfNull(services);
+        ArgumentNullException.ThrowIfNull(types);
+        if (!ServerId.IsValid(group))
+        {
+            throw new ArgumentException(
+                $"'{group}' is no name of a group; use 1 to {ServerId.MaxLength} characters out of A-Z a-z 0-9 . _ -",
+                nameof(group));
+        }
+
+        var all = services.FirstOrDefault(static service => service.ServiceType == typeof(ConfiguredGroups))
+            ?.ImplementationInstance as ConfiguredGroups ?? new ConfiguredGroups(services);
+        if (!all._groups.TryAdd(group, plan))
+        {
+            throw new ArgumentException($"The host has a group '{group}' already; give each its own name.", nameof(group));
+        }
+
+        all._types.AddRange(types.SelectMany(MeantBy));
+        foreach (var check in ServerCheck.AllOf(group, new RaftHealthOptions()))
+        {
+            services.AddHealthChecks().Add(check.Registration(provider => all._running(provider).System));
+        }
+
+        services.AddKeyedSingleton(group, (provider, _) => all._running(provider).Clients[group]);
+        return services.AddKeyedSingleton(typeof(IRaftGroup<,>), group, typeof(NamedRaftGroup<,>));
+    }
+
+    private static Type[] MeantBy(Type type)
+    {
+        // A generic one, such as IReadOnlyList<Item>, is a collection: its assembly is not the application's.
+        if (!type.IsAbstract || type.IsGenericType || JsonContract.DerivedTypes(type).Any())
+        {
+            return [type];
+        }
+
+        var derived = Array.FindAll(
+            type.Assembly.GetTypes(), one => one is { IsAbstract: false, IsGenericType: false } && one.IsAssignableTo(type));
+        return derived.Length > 0
+            ? derived
+            : throw new ArgumentException($"No type of {type.Assembly.GetName().Name} derives from {type}; list each by itself.");
+    }
+
+    /// <summary>Never simply the first: a change of the calls' order would send commands to another group.</summary>
+    private RaftClient Unnamed(IServiceProvider provider)
+    {
+        var (system, clients) = _running(provider);
+        return clients.Count == 1 ? clients.Values.Single()
+            : clients.GetValueOrDefault(system.Settings.Config.GetString("raft.group")) ?? throw new InvalidOperationException(
+                $"The host has several groups ({string.Join(", ", _groups.Keys)}); name one by [FromKeyedServices(…)], "
+                + $"or set {RaftConfiguration.SectionName}:Group to the one that is meant without a key.");
+    }
+
+    private RunningServers Start(IServiceProvider provider)
+    {
+        var section = provider.GetRequiredService<IConfiguration>().GetSection(RaftConfiguration.SectionName);
+        var reader = new SectionReader(section, OwnSystemServer.DefaultName, [.. _groups.Keys]);
+        try
+        {
+            var config = Complete(reader.Read());
+            Check(config);
+            return OwnSystemServer.Start(
+                config,
+                [.. _groups.Select(group => group.Value(RaftSettings.Create(config, group.Key)))],
+                provider.GetRequiredService<ILoggerFactory>());
+        }
+        catch (ConfigurationException wrong)
+        {
+            throw new RaftConfigurationException(reader.InOwnWords(wrong.Message), wrong);
+        }
+        catch (RaftConfigurationException wrong)
+        {
+            throw new RaftConfigurationException(reader.InOwnWords(wrong.Message), wrong);
+        }
+    }
+
+    /// <summary>Finds what the actor system would only warn of, or report deep within exceptions of its own.</summary>
+    private static void Check(Config config)
+    {
+        if (ConfigurationKeys.UnknownIn(config) is [var unknown, ..])
+        {
+            throw new RaftConfigurationException($"raft.hocon: {unknown}");
+        }
+
+        if (config.HasPath("raft.group"))
+        {
+            _ = GroupSections.Main(config);
+        }
+
+        _ = PayloadCodec.Of(config);
+        RaftRemoting.RequireCertificate(config);
+    }
+
+    private Config Complete(Config config)
+    {
+        var types = config.GetStringList("raft.types", []).Concat(_types.Select(static type => type.AssemblyQualifiedName!));
+        return _groups.Keys.Aggregate(
+            LastingActorSystem.Settings
+                .WithFallback($"raft.types = [{string.Join(", ", types.Select(RaftOptions.Quoted))}]")
+                .WithFallback(config)
+                .WithFallback(Quiet),
+            static (all, group) => all.WithFallback(new RaftOptions().ToConfig(group)));
+    }
+}
