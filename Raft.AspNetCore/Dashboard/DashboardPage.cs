@@ -11,21 +11,36 @@ internal static class DashboardPage
         "default-src 'none'; script-src 'self'; style-src 'self'; img-src data:; connect-src 'self'; frame-ancestors 'none'; "
         + "base-uri 'none'; form-action 'none'";
 
-    public static void Map(IEndpointRouteBuilder routes)
+    /// <summary>Maps the page and its files.</summary>
+    /// <param name="routes">The place.</param>
+    /// <param name="sendsToLogin">May answer in the page's place, and then says so.</param>
+    public static void Map(IEndpointRouteBuilder routes, Func<HttpContext, Task<bool>>? sendsToLogin = null)
     {
-        MapFile(routes, "/", "index.html", "text/html; charset=utf-8");
-        MapFile(routes, "/dashboard.css", "dashboard.css", "text/css; charset=utf-8");
-        MapFile(routes, "/dashboard.js", "dashboard.js", "text/javascript; charset=utf-8");
+        var page = FileOf("index.html", "text/html; charset=utf-8");
+        routes.MapGet("/", async context =>
+        {
+            // The page's links are relative, so its address must end with a slash. A proxy may have put a prefix before it.
+            if ((context.Request.PathBase + context.Request.Path).ToUriComponent().Split('/')[^1] is { Length: > 0 } last)
+            {
+                context.Response.Redirect($"./{last}/{context.Request.QueryString}");
+            }
+            else if (sendsToLogin is null || !await sendsToLogin(context))
+            {
+                await page(context);
+            }
+        });
+        routes.MapGet("/dashboard.css", FileOf("dashboard.css", "text/css; charset=utf-8"));
+        routes.MapGet("/dashboard.js", FileOf("dashboard.js", "text/javascript; charset=utf-8"));
     }
 
-    private static void MapFile(IEndpointRouteBuilder routes, string path, string name, string type)
+    private static RequestDelegate FileOf(string name, string type)
     {
         using var resource = Assembly.GetExecutingAssembly().GetManifestResourceStream($"Raft.AspNetCore.Dashboard.{name}")
             ?? throw new InvalidOperationException($"{name} is not embedded");
         using var memory = new MemoryStream();
         resource.CopyTo(memory);
         var bytes = memory.ToArray();
-        routes.MapGet(path, (RequestDelegate)(async context =>
+        return async context =>
         {
             context.Response.ContentType = type;
             context.Response.ContentLength = bytes.Length;
@@ -33,6 +48,6 @@ internal static class DashboardPage
             context.Response.Headers.XContentTypeOptions = "nosniff";
             context.Response.Headers.CacheControl = "no-cache";
             await context.Response.Body.WriteAsync(bytes, context.RequestAborted);
-        }));
+        };
     }
 }

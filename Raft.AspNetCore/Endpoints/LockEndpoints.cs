@@ -14,6 +14,9 @@ namespace Raft.AspNetCore.Endpoints;
 /// </summary>
 internal sealed class LockEndpoints(RaftGateway gateway, EndpointSettings settings)
 {
+    /// <summary>The routes' parameter with the name.</summary>
+    public const string NameParameter = "resource";
+
     // In milliseconds, from the last request on. Longer than a request may wait.
     private const long PlaceIsKept = 10_000;
 
@@ -21,11 +24,11 @@ internal sealed class LockEndpoints(RaftGateway gateway, EndpointSettings settin
 
     public static void Map(IEndpointRouteBuilder routes, Func<HttpContext, LockEndpoints> of)
     {
-        routes.MapGet("/locks/{**name}", context => of(context).AnswerAsync(context, of(context).InspectAsync));
-        routes.MapPost("/locks/{**name}", context => of(context).AnswerAsync(context, of(context).AcquireAsync));
-        routes.MapPut("/locks/{**name}", context => of(context).AnswerAsync(context, of(context).RenewAsync));
-        routes.MapDelete("/locks/{**name}", context => of(context).AnswerAsync(context, of(context).ReleaseAsync));
-        routes.MapPost("/counters/{**name}", context => of(context).AnswerAsync(context, of(context).CountAsync));
+        routes.MapGet("/locks/{**resource}", context => of(context).AnswerAsync(context, of(context).InspectAsync));
+        routes.MapPost("/locks/{**resource}", context => of(context).AnswerAsync(context, of(context).AcquireAsync));
+        routes.MapPut("/locks/{**resource}", context => of(context).AnswerAsync(context, of(context).RenewAsync));
+        routes.MapDelete("/locks/{**resource}", context => of(context).AnswerAsync(context, of(context).ReleaseAsync));
+        routes.MapPost("/counters/{**resource}", context => of(context).AnswerAsync(context, of(context).CountAsync));
     }
 
     private static RequestTarget Target(HttpContext context) => context.Features.GetRequired<RequestTargetFeature>().Target;
@@ -231,7 +234,7 @@ internal sealed class LockEndpoints(RaftGateway gateway, EndpointSettings settin
                 StatusCodes.Status400BadRequest, $"add '{RequestTarget.Shortened(text)}' must be a whole number");
         }
 
-        var name = Uri.UnescapeDataString(target.Path["/counters/".Length..]);
+        var name = LockRequest.NameIn(target);
         var answer = await group.ApplyAsync(new Add(name, delta), settings.RequestTimeout, context.RequestAborted);
         await (answer is Counted counted ? DoneAsync(context, new { counted.Value }) : RefusedAsync(context, answer));
     }

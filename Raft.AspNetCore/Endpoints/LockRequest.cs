@@ -17,9 +17,6 @@ namespace Raft.AspNetCore.Endpoints;
 internal sealed record LockRequest(
     string Name, string Owner, long TimeToLive, TimeSpan Wait, int Permits, string? Value, long Token)
 {
-    /// <summary>The prefix of the paths of locks; the name follows.</summary>
-    public const string Prefix = "/locks/";
-
     private const int DefaultTimeToLive = 15_000;
 
     private static readonly int MaxValueLength = new CoordinationLimits().ValueLength;
@@ -42,7 +39,7 @@ internal sealed record LockRequest(
     {
         target.Allow(parameters);
         return new LockRequest(
-            Uri.UnescapeDataString(target.Path[Prefix.Length..]),
+            NameIn(target),
             Text(target, "owner") ?? newOwner(),
             Number(target, "ttl-ms", DefaultTimeToLive),
             TimeSpan.FromMilliseconds(Number(target, "wait-ms", 0)),
@@ -53,6 +50,10 @@ internal sealed record LockRequest(
             IsNamed = target.Parameter("owner") is not null,
         };
     }
+
+    /// <summary>The name after <c>/locks/</c> or <c>/counters/</c>; empty if there is none.</summary>
+    public static string NameIn(RequestTarget target) =>
+        target.Path.Split('/', 3) is [_, _, var name] ? Uri.UnescapeDataString(name) : string.Empty;
 
     /// <summary>An owner as HTTP shows it.</summary>
     public string NameOf(Claim claim) =>

@@ -20,6 +20,7 @@ internal static class SettingsEndpoint
     public static Task TextAsync(HttpContext context, IEnumerable<string> lines)
     {
         context.Response.ContentType = "text/plain; charset=utf-8";
+        context.Response.Headers.CacheControl = "no-store";
         return context.Response.WriteAsync(string.Concat(lines.Select(static line => line + "\n")), context.RequestAborted);
     }
 

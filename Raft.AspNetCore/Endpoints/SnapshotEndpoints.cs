@@ -55,9 +55,10 @@ internal sealed class SnapshotEndpoints(RaftGateway gateway, EndpointSettings se
         }
 
         // One piece is sent while the next is read.
-        context.Features.GetRequired<RequestMemory>().Hold(2L * piece.Bytes.Length);
+        context.Features.Get<RequestMemory>()?.Hold(2L * piece.Bytes.Length);
         var head = SnapshotFile.Head(new SnapshotFileHead(gateway.Group, piece.Content));
         context.Response.ContentType = "application/octet-stream";
+        context.Response.Headers.CacheControl = "no-store";
         context.Response.ContentLength = head.Length + piece.Content.Bytes;
         context.Response.Headers.ContentDisposition = string.Create(
             CultureInfo.InvariantCulture, $"attachment; filename=\"{gateway.Group}-{piece.Content.Index}.raftsnap\"");
@@ -96,8 +97,12 @@ internal sealed class SnapshotEndpoints(RaftGateway gateway, EndpointSettings se
         }
 
         // A file may be as large as a state, but is never held as a whole: Kestrel reads ahead only this much.
-        context.Features.GetRequired<RequestMemory>().Hold(settings.ReadAheadBytes);
-        context.Features.GetRequired<IHttpMaxRequestBodySizeFeature>().MaxRequestBodySize = null;
+        context.Features.Get<RequestMemory>()?.Hold(settings.ReadAheadBytes);
+        if (context.Features.Get<IHttpMaxRequestBodySizeFeature>() is { IsReadOnly: false } limit)
+        {
+            limit.MaxRequestBodySize = null;
+        }
+
         var (body, aborted) = (context.Request.Body, context.RequestAborted);
         var head = await HeadAsync(body, aborted);
         if (head.Group != expected)

@@ -29,6 +29,9 @@ internal sealed class RaftGateway(ActorSystem system, string group, IActorRef ra
     /// <summary>The group's name.</summary>
     public string Group => group;
 
+    /// <summary>Whether a request goes on from here to the leader that the node names, because the node passes none on.</summary>
+    public bool AsksLeader { get; init; }
+
     /// <summary>
     /// Has a command applied. It is sent only once, because sending it again could apply it twice. In a session the client may
     /// send it again.
@@ -119,6 +122,12 @@ internal sealed class RaftGateway(ActorSystem system, string group, IActorRef ra
         try
         {
             reply = await ClientAsk.AskAsync(system, raft, request, client, deadline.Remaining, aborted);
+            if (AsksLeader && reply is NotLeader { LeaderAddress: { } address })
+            {
+                // The node has certainly not done it, so this is no second copy.
+                var leader = system.ActorSelection(address + raft.Path.ToStringWithoutAddress());
+                reply = await ClientAsk.AskAsync(system, leader, request, client, deadline.Remaining, aborted);
+            }
         }
         catch (AskTimeoutException)
         {

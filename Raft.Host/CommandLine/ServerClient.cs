@@ -40,7 +40,7 @@ internal static class ServerClient
                 [X509CertificateLoader.LoadPkcs12FromFile(file, Variable(PasswordVariable))]);
         }
 
-        var client = new HttpClient(new SocketsHttpHandler { SslOptions = tls }) { Timeout = timeout };
+        var client = new HttpClient(new OwnAnswers(new SocketsHttpHandler { SslOptions = tls })) { Timeout = timeout };
         if (Variable(EnvironmentOverrides.TokenVariable) is { } token)
         {
             client.DefaultRequestHeaders.Authorization = new AuthenticationHeaderValue("Bearer", token);
@@ -60,6 +60,31 @@ internal static class ServerClient
         catch (Exception unusable) when (unusable is IOException or UnauthorizedAccessException or CryptographicException)
         {
             throw new HttpRequestException($"{variable} = '{file}': {unusable.Message}", unusable);
+        }
+    }
+
+    /// <summary>
+    /// Refuses answers of the application around the endpoints. Its login page, or its page for all unknown paths, comes with
+    /// 200, and a command would report as done what nobody did.
+    /// </summary>
+    private sealed class OwnAnswers(HttpMessageHandler inner) : DelegatingHandler(inner)
+    {
+        protected override async Task<HttpResponseMessage> SendAsync(
+            HttpRequestMessage request, CancellationToken cancellationToken)
+        {
+            var answer = await base.SendAsync(request, cancellationToken);
+            var type = answer.Content.Headers.ContentType?.MediaType;
+            if (type != "text/html" && (type is not null || answer.IsSuccessStatusCode))
+            {
+                return answer;
+            }
+
+            using (answer)
+            {
+                throw new HttpRequestException(
+                    $"{request.RequestUri} gives {(int)answer.StatusCode} with {(type is null ? "no text" : "a web page")}, "
+                    + "which is not Raft's answer; an application's URL includes the prefix of MapRaft, such as /raft");
+            }
         }
     }
 }

@@ -29,7 +29,7 @@ internal sealed class Servers(ImmutableArray<Uri> urls, TimeSpan? patience = nul
         {
             try
             {
-                using var request = new HttpRequestMessage(method, new Uri(url, path));
+                using var request = new HttpRequestMessage(method, Locate(url, path));
                 request.Content = body is null ? null : new ByteArrayContent(body);
                 return await _client.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancellation);
             }
@@ -86,4 +86,11 @@ internal sealed class Servers(ImmutableArray<Uri> urls, TimeSpan? patience = nul
     }
 
     public void Dispose() => _client.Dispose();
+
+    /// <summary>
+    /// A path with a leading slash is the process's and no group's. It stays below an application's prefix: the same path at the
+    /// root may be the application's own.
+    /// </summary>
+    private static Uri Locate(Uri url, string path) =>
+        new(url, !path.StartsWith('/') ? path : (url.Segments is [.., "groups/", _] ? "../.." : ".") + path);
 }

@@ -2,7 +2,8 @@
 
 // Shows what /dashboard answers, once a second. All texts come from the network: they are set as text, never as HTML.
 const wanted = new URLSearchParams(location.search).get('group');
-const base = wanted ? `/groups/${encodeURIComponent(wanted)}` : '';
+// Relative to the page, which an application may serve below any path.
+const base = wanted ? `groups/${encodeURIComponent(wanted)}` : '.';
 const colors = ['#4c8dff', '#f0a04b', '#3fb37f', '#c678dd', '#e06c75', '#56b6c2', '#b8a13a'];
 const find = id => document.getElementById(id);
 const svg = 'http://www.w3.org/2000/svg';
@@ -174,7 +175,7 @@ function show(data) {
   document.title = `${data.group ?? 'Raft'}: ${state}`;
   find('group').textContent = data.group ?? 'Raft';
   find('groups').replaceChildren(...(data.groups ?? []).filter(name => name !== data.group)
-    .map(name => element('a', name, { href: `/?group=${encodeURIComponent(name)}` })));
+    .map(name => element('a', name, { href: `?group=${encodeURIComponent(name)}` })));
   const source = `This page is from ${data.server ?? 'a server'}.`;
   find('summary').textContent = data.wasRemoved
     ? `${data.server} was removed from the group, and hears no more of it. Open the page of a member: `

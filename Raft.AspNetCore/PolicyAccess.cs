@@ -1,0 +1,113 @@
+using System.Collections.Immutable;
+using Microsoft.AspNetCore.Authentication;
+using Microsoft.AspNetCore.Authorization;
+using Microsoft.AspNetCore.Authorization.Policy;
+using Raft.AspNetCore.Requests;
+
+namespace Raft.AspNetCore;
+
+/// <summary>
+/// Gives roles by the application's authorization policies. ASP.NET Core's middleware does not do here: it knows no "one of
+/// these policies", an AllowAnonymous around the routes would turn it off, and it sends programs to a login page.
+/// </summary>
+internal sealed class PolicyAccess
+{
+    private readonly ImmutableArray<(Role Role, string Name, AuthorizationPolicy Policy)> _grants;
+
+    /// <exception cref="InvalidOperationException">The application has no policy of such a name.</exception>
+    public PolicyAccess(IServiceProvider services, params (Role Role, string? Policy)[] grants)
+    {
+        using var scope = services.CreateScope();
+        var policies = scope.ServiceProvider.GetService<IAuthorizationPolicyProvider>();
+        _grants =
+        [
+            .. grants.Where(static grant => grant.Policy is not null).Select(grant => (
+                grant.Role,
+                grant.Policy!,
+                policies?.GetPolicyAsync(grant.Policy!).GetAwaiter().GetResult() ?? throw new InvalidOperationException(
+                    $"MapRaft({Word(grant.Role)}: \"{grant.Policy}\"): the application has no such policy; "
+                    + "add it by services.AddAuthorizationBuilder().AddPolicy(…), or correct the name."))),
+        ];
+    }
+
+    private enum Verdict
+    {
+        Stranger,
+        Forbidden,
+        Allowed,
+    }
+
+    public async Task<bool> MayAsync(HttpContext context, Role role) => await JudgeAsync(context, role) == Verdict.Allowed;
+
+    /// <exception cref="RequestRefusedException">The sender does not have the role.</exception>
+    public async Task RequireAsync(HttpContext context, Role role)
+    {
+        var verdict = role == Role.None ? Verdict.Allowed : await JudgeAsync(context, role);
+        if (verdict == Verdict.Allowed)
+        {
+            return;
+        }
+
+        var names = string.Join(" or ", _grants.Where(grant => grant.Role >= role).Select(static grant => $"'{grant.Name}'"));
+        if (verdict == Verdict.Stranger && names.Length > 0)
+        {
+            context.Response.Headers.WWWAuthenticate = "Bearer";
+            throw new RequestRefusedException(
+                StatusCodes.Status401Unauthorized,
+                "say who you are: log in to the application, or send a token that it knows (raftctl: RAFT_HTTP_TOKEN)");
+        }
+
+        throw new RequestRefusedException(
+            StatusCodes.Status403Forbidden,
+            names.Length > 0
+                ? $"this takes the application's policy {names}, which you do not meet"
+                : $"nobody may do this: the application names no policy for it, as in MapRaft({Word(role)}: \"…\")");
+    }
+
+    /// <summary>Challenges a stranger who opens the dashboard; true if that has answered, as by a login page.</summary>
+    public async Task<bool> SendsToLoginAsync(HttpContext context)
+    {
+        if (_grants.IsEmpty || context.RequestServices.GetService<IAuthenticationSchemeProvider>() is not { } known
+            || await JudgeAsync(context, Role.Read) != Verdict.Stranger)
+        {
+            return false;
+        }
+
+        var schemes = _grants[0].Policy.AuthenticationSchemes;
+        var usual = await known.GetDefaultChallengeSchemeAsync();
+        foreach (var scheme in schemes.Count == 0 && usual is not null ? [usual.Name] : schemes)
+        {
+            await context.ChallengeAsync(scheme);
+            if (context.Response.HasStarted || context.Response.Headers.Location.Count > 0)
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
+    private static string Word(Role role) => role.ToString().ToLowerInvariant();
+
+    private async Task<Verdict> JudgeAsync(HttpContext context, Role role)
+    {
+        var (user, verdict) = (context.User, Verdict.Stranger);
+        foreach (var (_, _, policy) in _grants.Where(grant => grant.Role >= role))
+        {
+            var evaluator = context.RequestServices.GetRequiredService<IPolicyEvaluator>();
+            var login = await evaluator.AuthenticateAsync(policy, context);
+            var result = await evaluator.AuthorizeAsync(policy, login, context, resource: context);
+
+            // A policy with schemes of its own has replaced the user. The next policy must not judge that one.
+            context.User = user;
+            if (result.Succeeded)
+            {
+                return Verdict.Allowed;
+            }
+
+            verdict = result.Forbidden ? Verdict.Forbidden : verdict;
+        }
+
+        return verdict;
+    }
+}
