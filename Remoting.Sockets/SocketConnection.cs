@@ -14,7 +14,7 @@ namespace Remoting.Sockets;
 /// </summary>
 public sealed partial class SocketConnection : AssociationHandle, IThreadPoolWorkItem
 {
-    // A message that follows the last one so closely is seldom the last: it waits for a thread of the pool, and those after it
+    // A message that follows the last one so closely is seldom the last: it waits for another thread, and those after it
     // go along. One system call for each would take longer.
     private static readonly long Burst = Stopwatch.Frequency / 50_000;
 
@@ -97,7 +97,7 @@ public sealed partial class SocketConnection : AssociationHandle, IThreadPoolWor
         {
             if (Stopwatch.GetTimestamp() - Volatile.Read(ref _lastSent) < Burst)
             {
-                ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: false);
+                _transport.Bursts.Add(this);
             }
             else
             {
@@ -160,7 +160,8 @@ public sealed partial class SocketConnection : AssociationHandle, IThreadPoolWor
                 await _stream.WriteAsync(bytes).ConfigureAwait(false);
                 if (batches == MaxBatchesOfWriter)
                 {
-                    await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+                    _transport.Bursts.Add(this);
+                    return;
                 }
             }
 

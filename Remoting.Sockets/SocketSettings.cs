@@ -48,6 +48,9 @@ internal sealed record SocketSettings
     /// <summary>How many connections may have a thread that reads them; see <see cref="Sockets.ReaderThreads"/>.</summary>
     public required int ReaderThreads { get; init; }
 
+    /// <summary>Whether the <see cref="BurstSender"/> has a thread of its own.</summary>
+    public bool HasSenderThread { get; init; }
+
     /// <summary>Reads the settings.</summary>
     /// <exception cref="ConfigurationException">One does not make sense; the message names it.</exception>
     public static SocketSettings Create(ActorSystem system, Config config)
@@ -76,6 +79,7 @@ internal sealed record SocketSettings
             KeepAlive = config.GetBoolean("tcp-keepalive", true),
             PreferIPv6 = config.GetBoolean("dns-use-ipv6", false),
             ReaderThreads = config.GetInt("reader-threads", 16),
+            HasSenderThread = config.GetBoolean("sender-thread", false),
         };
     }
 

@@ -62,6 +62,7 @@ public sealed class SocketTransport : Transport
         Readers = new ReaderThreads(Settings.ReaderThreads);
         _sockets = new SocketFactory(Settings);
         _tls = isSecure ? new TlsLayer(system, config, policy, _log) : null;
+        Bursts = new BurstSender(Settings.HasSenderThread);
         SchemeIdentifier = isSecure ? "ssl.tcp" : "tcp";
         MaximumPayloadBytes = Settings.MaxFrame;
     }
@@ -72,6 +73,8 @@ public sealed class SocketTransport : Transport
     internal SocketSettings Settings { get; }
 
     internal ReaderThreads Readers { get; }
+
+    internal BurstSender Bursts { get; }
 
     /// <summary>
     /// Reads the certificate file that <c>akka.remote.dot-netty.tcp.ssl.certificate</c> names, so that a mistake is found before
@@ -180,6 +183,7 @@ public sealed class SocketTransport : Transport
         _isShutDown = true;
         _server?.Dispose();
         _tls?.Dispose();
+        Bursts.End();
         var connections = _connections.Keys.ToArray();
         foreach (var connection in connections)
         {

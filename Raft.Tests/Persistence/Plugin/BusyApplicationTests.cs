@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Raft.Persistence.Messages;
 using Raft.Tests.Groups;
 using Raft.Tests.Infrastructure;
@@ -13,36 +14,36 @@ public sealed class BusyApplicationTests(EntityGroup group) : IClassFixture<Enti
     [Fact]
     public async Task The_leader_goes_on_committing_while_the_pool_is_blocked()
     {
-        using var answered = new ManualResetEventSlim();
+        using var answered = new BlockingCollection<object>();
         var systems = Enumerable.Range(0, 3).Select(server => group[server].ActorSystem).ToArray();
         var servers = await Task.WhenAll(
             systems.Select(static one => one.ActorSelection(Server).ResolveOne(EntityGroup.Patience)));
 
         // Connections are made on the pool, so all must stand.
+        await Task.WhenAll(
+            from system in systems
+            from address in @group.Addresses
+            select system.ActorSelection(address + Server).Ask<RaftStatus>(new GetStatus(), EntityGroup.Patience));
         await Task.WhenAll(Enumerable.Range(0, 3).Select(
             server => group[server].Entities.ReadAsync<EntityStatistics>(new ReadStatistics())));
 
         // Longer than any election timeout, so the heartbeats' timers must have fired too.
         using var blocked = new BlockedPool();
-        foreach (var (system, server) in systems.Zip(servers))
+        blocked.KeepFor(TimeSpan.FromSeconds(3));
+        for (var round = 0; round < 50; round++)
         {
-            system.Scheduler.ScheduleTellOnce(TimeSpan.FromSeconds(3), server, new ApplyBarrier(), new Listener(answered));
+            // From a thread that is in no chain, so that the server needs one of its own.
+            Array.ForEach(servers, server => server.Tell(new ApplyBarrier(), new Listener(answered)));
+            var answers = servers.Select(_ => answered.TryTake(out var answer, 10_000) ? answer : "no answer").ToList();
+            Assert.Contains(answers, static answer => answer is Applied);
         }
-
-        Assert.True(answered.Wait(TimeSpan.FromSeconds(30)));
     }
 
     /// <summary>An actor would need the pool.</summary>
-    private sealed class Listener(ManualResetEventSlim answered) : ActorRefBase
+    private sealed class Listener(BlockingCollection<object> answered) : ActorRefBase
     {
         public override ActorPath Path => ActorRefs.Nobody.Path;
 
-        protected override void TellInternal(object message, IActorRef sender)
-        {
-            if (message is Applied)
-            {
-                answered.Set();
-            }
-        }
+        protected override void TellInternal(object message, IActorRef sender) => answered.Add(message);
     }
 }

@@ -1,0 +1,28 @@
+using Raft.Tests.Groups;
+using Raft.Tests.Infrastructure;
+using Remoting.Sockets;
+
+namespace Raft.Tests.Remoting;
+
+[Collection(ProcessWideFault.Name)]
+public sealed class BurstTests : TransportTests
+{
+    [Fact]
+    public async Task With_a_sender_thread_a_burst_leaves_while_the_pool_is_blocked()
+    {
+        var (_, server, arrivals) = await ListenAsync();
+        var (client, _, _) = await ListenAsync("sender-thread = on");
+        var outgoing = await client.Associate(server);
+        var unread = ((SocketConnection)await Next(arrivals)).Socket;
+        var payload = Payload(1);
+
+        using var blocked = new BlockedPool();
+        for (var count = 0; count < 500; count++)
+        {
+            Assert.True(outgoing.Write(payload));
+        }
+
+        SpinWait.SpinUntil(() => unread.Available == 500 * 5, TimeSpan.FromSeconds(10));
+        Assert.Equal(500 * 5, unread.Available);
+    }
+}
