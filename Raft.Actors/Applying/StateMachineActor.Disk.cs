@@ -1,6 +1,5 @@
 using Raft.Actors.Durable;
 using Raft.Actors.Replication;
-using Raft.Actors.Serialization;
 using Raft.Actors.Sessions;
 using Raft.Actors.Snapshots;
 using Raft.Actors.StateMachine;
@@ -105,12 +104,7 @@ internal sealed partial class StateMachineActor
     private (Bookmark Bookmark, SessionTable Sessions) Read(ReadOnlyMemory<byte> bytes)
     {
         var bookmark = Bookmark.Read(bytes, out var sessions);
-
-        // A copy, because the table keeps slices of it.
-        var reader = new WireReader(sessions.ToArray());
-        var table = SessionTable.Read(ref reader, codec);
-        reader.End();
-        return (bookmark, table);
+        return (bookmark, SessionTable.Read(sessions.Span, codec));
     }
 
     /// <summary>

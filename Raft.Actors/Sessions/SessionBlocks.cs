@@ -39,14 +39,7 @@ internal static class SessionBlocks
 
         public void Add(ReadOnlyMemory<byte> block) => _gathered.Write(block.Span);
 
-        public void Complete()
-        {
-            // A copy, because the table keeps slices of it.
-            var reader = new WireReader(_gathered.WrittenSpan.ToArray());
-            var table = SessionTable.Read(ref reader, codec);
-            reader.End();
-            complete(table);
-        }
+        public void Complete() => complete(SessionTable.Read(_gathered.WrittenSpan, codec));
 
         public void Dispose()
         {

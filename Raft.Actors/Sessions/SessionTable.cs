@@ -128,6 +128,16 @@ internal sealed class SessionTable(PayloadCodec codec)
         }
     }
 
+    /// <summary>Reads bytes that hold a table and nothing else.</summary>
+    public static SessionTable Read(ReadOnlySpan<byte> bytes, PayloadCodec codec)
+    {
+        // A copy, because the table keeps slices of it.
+        var reader = new WireReader(bytes.ToArray());
+        var table = Read(ref reader, codec);
+        reader.End();
+        return table;
+    }
+
     /// <summary>Reads what <see cref="Write"/> wrote.</summary>
     /// <exception cref="MalformedMessageException">The bytes make no sense or are of a later version.</exception>
     public static SessionTable Read(ref WireReader reader, PayloadCodec codec)

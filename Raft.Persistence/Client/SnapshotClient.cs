@@ -6,17 +6,21 @@ namespace Raft.Persistence.Client;
 /// <summary>Saves, loads and deletes entities' snapshots as bytes, part by part. Have one change under way per entity.</summary>
 internal sealed class SnapshotClient(EntityClient client)
 {
-    /// <summary>Saves a snapshot. The header's count of parts is set here.</summary>
+    /// <summary>The parts of a snapshot, yet without their revisions. The header's count of parts is set here.</summary>
+    public static IEnumerable<SaveSnapshotPart> Cut(string entity, SnapshotHeader header, ReadOnlyMemory<byte> bytes, int size)
+    {
+        var change = Guid.NewGuid();
+        header = header with { Parts = Math.Max(1, (bytes.Length + size - 1) / size) };
+        return Enumerable.Range(0, header.Parts).Select(part => new SaveSnapshotPart(
+            entity, change, 0, header, part, bytes[(part * size)..Math.Min(bytes.Length, (part + 1) * size)]));
+    }
+
     public async Task SaveAsync(string entity, SnapshotHeader header, ReadOnlyMemory<byte> bytes, TimeSpan? deadline = null)
     {
-        var size = client.Settings.PageBytes;
-        header = header with { Parts = Math.Max(1, (bytes.Length + size - 1) / size) };
-        var (change, revision) = (Guid.NewGuid(), await RevisionAsync(entity, deadline).ConfigureAwait(false));
-        for (var part = 0; part < header.Parts; part++)
+        var revision = await RevisionAsync(entity, deadline).ConfigureAwait(false);
+        foreach (var part in Cut(entity, header, bytes, client.Settings.PageBytes))
         {
-            var slice = bytes[(part * size)..Math.Min(bytes.Length, (part + 1) * size)];
-            revision = await ChangeAsync(new SaveSnapshotPart(entity, change, revision, header, part, slice), deadline)
-                .ConfigureAwait(false);
+            revision = await ChangeAsync(part with { Revision = revision }, deadline).ConfigureAwait(false);
         }
     }
 

@@ -90,17 +90,18 @@ internal sealed class EntityImport(SourceJournal source, EntityClient group, str
 
     private async Task<EntityAnswer> SaveAsync(SnapshotHeader header, ReadOnlyMemory<byte> bytes, long revision)
     {
-        var (change, size) = (Guid.NewGuid(), group.Settings.PageBytes);
-        header = header with { Parts = Math.Max(1, (bytes.Length + size - 1) / size) };
-        EntityAnswer answer = new SnapshotsChanged(revision);
-        for (var part = 0; part < header.Parts && answer is SnapshotsChanged changed; part++)
+        foreach (var part in SnapshotClient.Cut(entity, header, bytes, group.Settings.PageBytes))
         {
-            var slice = bytes[(part * size)..Math.Min(bytes.Length, (part + 1) * size)];
-            answer = await ApplyAsync(new ImportSnapshotPart(new(entity, change, changed.Revision, header, part, slice)))
-                .ConfigureAwait(false);
+            var answer = await ApplyAsync(new ImportSnapshotPart(part with { Revision = revision })).ConfigureAwait(false);
+            if (answer is not SnapshotsChanged changed)
+            {
+                return answer;
+            }
+
+            revision = changed.Revision;
         }
 
-        return answer;
+        return new SnapshotsChanged(revision);
     }
 
     private Task<EntityAnswer> ApplyAsync(EntityCommand command) => group.ApplyAsync<EntityAnswer>(command, null, cancellation);
