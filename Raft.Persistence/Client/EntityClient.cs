@@ -48,6 +48,8 @@ internal sealed class EntityClient
 
     public LoadedSnapshots Loaded { get; } = new();
 
+    public UnstoredNumbers Unstored { get; } = new();
+
     /// <summary>The time by which deadlines are given.</summary>
     public TimeSpan Now => _clock.HighResMonotonicClock;
 

@@ -74,6 +74,7 @@ internal sealed class RaftJournal : WriteJournalBase
             await AwaitWritesAsync(replay.PersistenceId).ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
             var highest = await ReplayAsync(replay).ConfigureAwait(false);
             _writes.Tell(new Recovered(actor, replay.PersistenceId, replay.FromSequenceNr - 1, highest), _self);
+            _client.Unstored.Forget(actor);
             _client.Metrics.Recovered(_client.Now - began);
             actor.Tell(new RecoverySuccess(highest), _self);
             _published?.Publish(replay);

@@ -228,6 +228,7 @@ internal sealed class WriteActor(EntityClient client) : UntypedActor
             _latest.Remove(write.Actor);
         }
 
+        NoteUnstored(write);
         if (failure is not null)
         {
             _incarnations.NoteFailure(write, failure);
@@ -239,6 +240,24 @@ internal sealed class WriteActor(EntityClient client) : UntypedActor
 
         client.Metrics.Wrote(client.Now - write.Arrival);
         write.Answer(failure, Context.Parent, client.Metrics);
+    }
+
+    private void NoteUnstored(OpenWrite write)
+    {
+        // A write behind a failed one does not know what is stored.
+        if (write.FirstNumber == 0 || _incarnations.EarlierFailureOf(write) is not null)
+        {
+            return;
+        }
+
+        if (write.LastNumber > write.After)
+        {
+            client.Unstored.Note(write.Actor, write.Entity!, write.After);
+        }
+        else
+        {
+            client.Unstored.Forget(write.Actor);
+        }
     }
 
     private RaftPersistenceException FailureOf(OpenWrite write, string reason) => new(

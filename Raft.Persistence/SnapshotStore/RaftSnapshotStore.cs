@@ -80,6 +80,13 @@ internal sealed class RaftSnapshotStore : UntypedActor
         var time = save.Metadata.Timestamp == default ? Context.System.Scheduler.Now.UtcDateTime : save.Metadata.Timestamp;
         try
         {
+            if (_client.Unstored.Has(Sender, entity, number))
+            {
+                throw new RaftPersistenceException(
+                    $"The snapshot of '{entity}' has the number {number} of an event that was not stored, so it could hide "
+                    + "another incarnation's event. Save it after the next stored event.");
+            }
+
             // At once, and not in its turn: many actors hand over a state that they go on changing.
             var (serializer, manifest, bytes) = _payloads.Write(save.Snapshot);
             if (_bytes + bytes.Length > _client.Settings.MaxWaitingBytes)

@@ -17,10 +17,11 @@ public sealed class FailoverTests(EntityGroup group) : IClassFixture<EntityGroup
         await WriteAsync();
 
         var client = RaftPersistence.Get(application.System).Client;
+        using var patience = new CancellationTokenSource(EntityGroup.Patience);
         LeaderInfo known;
         while ((known = await client.RequestAsync<LeaderInfo>(new GetLeader(), EntityGroup.Patience)).LeaderId.IsNone)
         {
-            await Task.Delay(50);
+            await Task.Delay(50, patience.Token);
         }
 
         var leader = known.LeaderId.Value[0] - '0';

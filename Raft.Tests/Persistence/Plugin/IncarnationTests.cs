@@ -35,6 +35,22 @@ public sealed class IncarnationTests(EntityGroup group)
         Assert.True((await old.FailedAsync("number 2")).IsConflict);
     }
 
+    [Fact]
+    public async Task A_snapshot_after_a_rejected_event_does_not_hide_another_incarnation()
+    {
+        var old = await _application.StartAsync(_id);
+        await old.RejectedAsync(Named.Unwritable);
+        await old.WriteAsync("a");
+        await old.SaveAsync("up to a");
+        await old.RejectedAsync(Named.Unwritable);
+        await (await _application.StartAsync(_id)).WriteAsync("in the hole");
+
+        var answer = await old.DoAsync<object>(static actor => actor.SaveSnapshot("up to a"));
+
+        Assert.Equal(["up to a", "in the hole"], await _application.RecoverAsync(_id));
+        Assert.Contains("number 3", Assert.IsType<SaveSnapshotFailure>(answer).Cause.Message);
+    }
+
     [Theory]
     [InlineData("none", 0, 4)]
     [InlineData("up to 2", 2, 4)]
@@ -48,8 +64,9 @@ public sealed class IncarnationTests(EntityGroup group)
         await first.DeleteAsync(kind == "all deleted" ? long.MaxValue : 0);
         if (kind == "snapshot ahead")
         {
-            await first.RejectedAsync(Named.Unwritable);
-            await first.SaveAsync("abc");
+            // As after an import from another journal.
+            var save = new SaveSnapshot(new SnapshotMetadata(_id, 4, DateTime.UnixEpoch), "abc");
+            await _application.Plugins.SnapshotStoreFor(null).Ask<SaveSnapshotSuccess>(save, EntityGroup.Patience);
         }
 
         var second = await _application.StartAsync(_id, kind switch
