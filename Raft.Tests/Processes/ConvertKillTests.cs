@@ -3,7 +3,7 @@ using System.Diagnostics;
 namespace Raft.Tests.Processes;
 
 /// <summary>kill -9 at any moment of <c>convert</c>: the server starts from the old journal or from the new one.</summary>
-[Collection(ProcessGroup.Name)]
+[Collection(ProcessGroup.WaitingLane)]
 [Trait("Category", ProcessGroup.Category)]
 public sealed class ConvertKillTests(ITestOutputHelper output)
 {

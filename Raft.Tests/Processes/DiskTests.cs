@@ -1,7 +1,7 @@
 namespace Raft.Tests.Processes;
 
 /// <summary>Disks that are full, and disks that do not hold what was written.</summary>
-[Collection(ProcessGroup.Name)]
+[Collection(ProcessGroup.OperatingLane)]
 [Trait("Category", ProcessGroup.Category)]
 public sealed class DiskTests(ITestOutputHelper output)
 {

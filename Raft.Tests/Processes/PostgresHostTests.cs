@@ -8,7 +8,7 @@ namespace Raft.Tests.Processes;
 /// <summary>
 /// Three hosts on one PostgreSQL server, which is not how to run them: they share its fate, and come back with it.
 /// </summary>
-[Collection(ProcessGroup.Name)]
+[Collection(ProcessGroup.OperatingLane)]
 [Trait("Category", ProcessGroup.Category)]
 public sealed class PostgresHostTests(ITestOutputHelper output)
 {

@@ -2,7 +2,7 @@ namespace Raft.Tests.Processes;
 
 /// <summary>
 /// The tests that run the real host in processes of its own. Those of this collection run one after the other and beside no
-/// other test: they hold real partitions against real timeouts, which a busy machine would blur. Two lanes run side by side
+/// other test: they hold real partitions against real timeouts, which a busy machine would blur. Three lanes run side by side
 /// before them. A test may join a lane if it measures no short time and shares no port or file.
 /// </summary>
 [CollectionDefinition(Name, DisableParallelization = true)]
@@ -15,6 +15,9 @@ public sealed class ProcessGroup
 
     /// <summary>The lane of tests that mostly start and kill hosts.</summary>
     public const string StartingLane = "processes that start";
+
+    /// <summary>The lane of tests that mostly do an operator's work.</summary>
+    public const string OperatingLane = "processes that are operated";
 
     /// <summary>The trait <c>Category</c> of these tests. <c>dotnet test</c> leaves them out; <c>.ci/run</c> runs them.</summary>
     public const string Category = "Process";

@@ -7,7 +7,7 @@ using Raft.Tests.Infrastructure;
 namespace Raft.Tests.Processes;
 
 /// <summary><c>raftctl</c> as users have it: packed, installed as a tool, and run against three hosts.</summary>
-[Collection(ProcessGroup.Name)]
+[Collection(ProcessGroup.OperatingLane)]
 [Trait("Category", ProcessGroup.Category)]
 public sealed class RaftControlTests(ITestOutputHelper output) : IDisposable
 {

@@ -3,7 +3,7 @@ using Raft.Tests.Infrastructure;
 namespace Raft.Tests.Processes;
 
 /// <summary>Every build reads what every release wrote (docs/testing.md, Data of releases).</summary>
-[Collection(ProcessGroup.Name)]
+[Collection(ProcessGroup.OperatingLane)]
 [Trait("Category", ProcessGroup.Category)]
 public sealed class RecordedReleaseTests(ITestOutputHelper output)
 {

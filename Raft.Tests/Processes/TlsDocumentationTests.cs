@@ -5,7 +5,7 @@ using Raft.Tests.Infrastructure;
 namespace Raft.Tests.Processes;
 
 /// <summary>Certificates that are made as docs/protect.md says do their work.</summary>
-[Collection(ProcessGroup.Name)]
+[Collection(ProcessGroup.OperatingLane)]
 [Trait("Category", ProcessGroup.Category)]
 public sealed class TlsDocumentationTests(ITestOutputHelper output)
 {

@@ -10,7 +10,7 @@ namespace Raft.Tests.Processes;
 /// What is wrong with one server's certificate, or stands at its port in its place, is that server's affair: the others go on,
 /// say why they do not talk to it, and take it back when it is mended.
 /// </summary>
-[Collection(ProcessGroup.Name)]
+[Collection(ProcessGroup.OperatingLane)]
 [Trait("Category", ProcessGroup.Category)]
 public sealed class TlsFaultTests(ITestOutputHelper output)
 {
