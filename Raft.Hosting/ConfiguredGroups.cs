@@ -1,3 +1,5 @@
+using System.Collections.Immutable;
+using Akka.Actor;
 using Akka.Configuration;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
@@ -99,19 +101,32 @@ internal sealed class ConfiguredGroups
         {
             var config = Complete(reader.Read());
             Check(config);
-            return OwnSystemServer.Start(
-                config,
-                [.. _groups.Select(group => group.Value(RaftSettings.Create(config, group.Key)))],
-                provider.GetRequiredService<ILoggerFactory>());
-        }
-        catch (ConfigurationException wrong)
-        {
-            throw new RaftConfigurationException(reader.InOwnWords(wrong.Message), wrong);
+            var loggers = provider.GetRequiredService<ILoggerFactory>();
+            return reader.IsClientOnly
+                ? StartClients(config, loggers)
+                : OwnSystemServer.Start(
+                    config, [.. _groups.Select(group => group.Value(RaftSettings.Create(config, group.Key)))], loggers);
         }
         catch (RaftConfigurationException wrong)
         {
             throw new RaftConfigurationException(reader.InOwnWords(wrong.Message), wrong);
         }
+    }
+
+    private RunningServers StartClients(Config config, ILoggerFactory loggers)
+    {
+        RaftSettings.Check(
+            ListeningAddress.IsIn(config), "raft.address", string.Empty,
+            "say where the servers reach this client with their answers, such as 10.0.0.9:0 for any free port");
+        var clients = _groups.Keys.Select(group =>
+        {
+            var servers = GroupSections.Read(config, group, RaftSettingsReader.ServersOf).Servers;
+            RaftSettings.Check(!servers.IsEmpty, "raft.servers", string.Empty, $"list the servers of group '{group}'");
+            return new RaftClientSettings { Group = group, Contacts = [.. servers.Select(static server => server.Address)] };
+        }).ToArray();
+        var system = ActorSystem.Create(
+            "raft-client", OwnSystemServer.SetupOf(config.WithFallback(RaftRemoting.Defaults), loggers));
+        return new(system, clients.ToImmutableDictionary(static one => one.Group, one => RaftClient.Start(system, one)));
     }
 
     /// <summary>Finds what the actor system would only warn of, or report deep within exceptions of its own.</summary>

@@ -23,6 +23,9 @@ public static class RaftConfiguration
     {
         ArgumentNullException.ThrowIfNull(section);
         ArgumentException.ThrowIfNullOrEmpty(systemName);
-        return new SectionReader(section, systemName, groups: null).Read();
+        var reader = new SectionReader(section, systemName, groups: null);
+        RaftSettings.Check(
+            !reader.IsClientOnly, $"{section.Path}:ClientOnly", true, "only AddRaftGroup takes it; use WithRaftClient here");
+        return reader.Read();
     }
 }

@@ -21,12 +21,14 @@ internal sealed partial class SectionReader(IConfigurationSection root, string s
 {
     private const string Tcp = ListeningAddress.Tcp;
 
-    /// <summary>The settings of HOCON, and those that stand for settings of Akka.Remote.</summary>
+    /// <summary>The settings of HOCON, and those of the process, which reference.conf does not have.</summary>
     private static readonly HoconObject Reference = ConfigurationFactory
-        .ParseString("""raft { address = "", listen = "", hocon = "", tls { certificate = "", password = "" } }""")
+        .ParseString("""raft { address = "", listen = "", hocon = "", client-only = off }""")
+        .WithFallback("""raft.tls { certificate = "", password = "" }""")
         .WithFallback(RaftSettings.DefaultConfig()).GetValue("raft").GetObject();
 
-    private static readonly string[] OfAkka = ["address", "listen", "hocon", "tls.certificate", "tls.password"];
+    private static readonly string[] OfProcess =
+        ["address", "listen", "hocon", "client-only", "tls.certificate", "tls.password"];
 
     /// <summary>The settings whose values are words, which .NET writes with a capital.</summary>
     private static readonly string[] Words =
@@ -35,14 +37,18 @@ internal sealed partial class SectionReader(IConfigurationSection root, string s
         "storage.provider", "storage.journal",
     ];
 
-    private readonly Config _beside = TlsOf(root.GetSection("Tls")).WithFallback(HoconOf(root.GetSection("Hocon")));
+    private readonly Config _beside = TlsOf(root.GetSection("Tls"))
+        .WithFallback(HoconOf(root.GetSection("Hocon")).WithFallback("akka.actor.provider = remote"));
+
+    /// <summary>Whether the process runs no server, and only sends to those of others.</summary>
+    public bool IsClientOnly => root.GetSection("ClientOnly") is { Value: not null } given && Flag(given) == "on";
 
     /// <exception cref="RaftConfigurationException">A key or the form of a value is wrong.</exception>
     public Config Read()
     {
         var config = ConfigurationFactory.ParseString($"raft {Section(root, Reference, string.Empty, isOfGroup: false)}")
             .WithFallback(_beside);
-        return Listening(config).WithFallback(config).WithFallback("akka.actor.provider = remote");
+        return Listening(config).WithFallback(config);
     }
 
     /// <summary>A message of the library, with the paths of HOCON as those of the section.</summary>
@@ -141,12 +147,12 @@ internal sealed partial class SectionReader(IConfigurationSection root, string s
             var key = known.Items.Keys.FirstOrDefault(one => Is(child, Pascal(one)))
                 ?? throw Unknown(child, known.Items.Keys.Select(Pascal));
             var path = prefix + key;
-            if (isOfGroup && (ConfigurationKeys.IsShared(path) || OfAkka.Contains(path)))
+            if (isOfGroup && (ConfigurationKeys.IsShared(path) || OfProcess.Contains(path)))
             {
                 throw new RaftConfigurationException($"{child.Path}: all groups share it; move it to {root.Path}:{Pascal(key)}");
             }
 
-            if (child.Exists() && !OfAkka.Contains(path))
+            if (child.Exists() && !OfProcess.Contains(path))
             {
                 lines.Add($"{key} = {Value(child, known.Items[key], path, isOfGroup)}");
             }

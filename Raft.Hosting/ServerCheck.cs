@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Raft.Actors;
 using Raft.Actors.Health;
 using Raft.Actors.Settings;
 
@@ -33,6 +34,8 @@ internal sealed class ServerCheck(string? group, HealthQuestion question, RaftHe
     private sealed class InSystem(ServerCheck check, ActorSystem system) : IHealthCheck
     {
         public Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken) =>
-            check.RunAsync(system, cancellationToken);
+            RaftExtension.Get(system).Servers.IsEmpty
+                ? Task.FromResult(HealthCheckResult.Healthy("This process is only a client"))
+                : check.RunAsync(system, cancellationToken);
     }
 }
