@@ -1,0 +1,79 @@
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Microsoft.Extensions.Hosting;
+using Raft.Actors.Client;
+using Raft.Actors.StateMachine;
+using Raft.Hosting;
+using Raft.Tests.Infrastructure;
+using Raft.Tests.Processes;
+
+namespace Raft.Tests.Hosting;
+
+/// <summary>Groups of a host that has no actor system of its own.</summary>
+public sealed class AddRaftGroupTests
+{
+    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
+
+    [Fact]
+    public async Task A_client_reaches_each_group_over_TLS_with_the_types_that_derive_from_the_listed_one()
+    {
+        using var directory = new TemporaryDirectory();
+        using var authority = new Certificates("authority");
+        var port = HostGroup.FreePorts(1)[0];
+        string[] both =
+        [
+            $"Servers:n1=127.0.0.1:{port}", $"Tls:Password={Certificates.Password}",
+            $"Tls:Authority={authority.WriteAuthority(directory["authority.pem"])}",
+        ];
+        using var server = Build([.. both, Certificate("server"), "ServerId=n1", $"Storage:Directory={directory.Path}"]);
+        using var client = Build([.. both, Certificate("client"), "ClientOnly=true", "Address=127.0.0.1:0", "Group=south"]);
+        await server.StartAsync();
+        await client.StartAsync();
+
+        var north = client.Services.GetRequiredKeyedService<IRaftGroup<object, string>>("north");
+        var unnamed = client.Services.GetRequiredService<IRaftGroup<Greeting, string>>();
+        Assert.Equal("north: Hello { To = you }", await north.ApplyAsync(new Hello("you"), Patience));
+        Assert.Equal("south: Hello { To = me }", await unnamed.ApplyAsync(new Hello("me"), Patience));
+        Assert.True((await Assert.ThrowsAsync<RaftRequestException>(() => north.ApplyAsync(new Unlisted(1)))).IsPermanent);
+        Assert.Throws<InvalidOperationException>(server.Services.GetRequiredService<RaftClient>);
+        foreach (var host in new[] { client, server })
+        {
+            var health = await host.Services.GetRequiredService<HealthCheckService>()
+                .CheckHealthAsync(static check => check.Tags.Contains("live"));
+            Assert.Equal(["raft-north-live", "raft-south-live"], health.Entries.Keys);
+            Assert.Equal(HealthStatus.Healthy, health.Status);
+            await host.StopAsync();
+        }
+
+        string Certificate(string kind) => "Tls:Certificate=" + authority.WriteServer(
+            directory[$"{kind}.pfx"], CertificateFault.None, $"raft://north/{kind}/n1", $"raft://south/{kind}/n1");
+    }
+
+    private static IHost Build(string[] settings)
+    {
+        var builder = Microsoft.Extensions.Hosting.Host.CreateEmptyApplicationBuilder(null);
+        builder.Configuration.AddConfiguration(RaftConfigurationTests.Of(settings));
+        builder.Services
+            .AddRaftGroup("north", static () => new Echo("north"), typeof(Greeting))
+            .AddRaftGroup("south", static _ => new Echo("south"));
+        return builder.Build();
+    }
+
+    public abstract record Greeting;
+
+    public sealed record Hello(string To) : Greeting;
+
+    public sealed record Unlisted(int Number);
+
+    private sealed class Echo(string name) : IStateMachine
+    {
+        public object? Apply(in Command command) => $"{name}: {command.Value}";
+
+        public object? Query(object query) => name;
+
+        public IStateMachineSnapshot TakeSnapshot() => JsonSnapshot.Of(name);
+
+        public IStateMachineRestore BeginRestore() => JsonSnapshot.Restore<string>(read => name = read);
+    }
+}

@@ -1,0 +1,226 @@
+using System.Net;
+using System.Security.Claims;
+using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
+using Akka.Hosting;
+using Microsoft.AspNetCore.Authorization;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.DataProtection;
+using Microsoft.AspNetCore.Hosting;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection;
+using Raft.AspNetCore;
+using Raft.Coordination;
+using Raft.Coordination.Client;
+using Raft.Coordination.Hosting;
+using Raft.Hosting;
+using Raft.Persistence.Hosting;
+using Raft.Tests.Documentation;
+using Raft.Tests.Infrastructure;
+using Raft.Tests.Processes;
+
+namespace Raft.Tests.Hosting;
+
+/// <summary><c>MapRaft</c> in an application whose users log in by cookies.</summary>
+public sealed class MapRaftTests(MapRaftTests.Shop shop) : IClassFixture<MapRaftTests.Shop>
+{
+    [Fact]
+    public async Task Without_policies_every_route_is_closed_but_the_probes_and_the_empty_page()
+    {
+        var routes = shop.App.Services.GetRequiredService<EndpointDataSource>().Endpoints.OfType<RouteEndpoint>()
+            .Where(static route => route.RoutePattern.RawText!.StartsWith("/closed", StringComparison.Ordinal));
+        var open = new List<string>();
+        foreach (var route in routes)
+        {
+            var path = Regex.Replace(route.RoutePattern.RawText!, "{.*?}", "locks");
+            var method = route.Metadata.GetRequiredMetadata<IHttpMethodMetadata>().HttpMethods[0];
+            if ((await shop.SendAsync("operator", method, path)).Status != 403)
+            {
+                open.Add(path["/closed/".Length..]);
+            }
+        }
+
+        Assert.Equal(
+            [
+                "", "dashboard.css", "dashboard.js", "groups/locks/health/live", "groups/locks/health/ready", "health/live",
+                "health/ready",
+            ],
+            open.Order());
+    }
+
+    // 400 says that the request was let in: these make no sense, so that they change nothing.
+    [Theory]
+    [InlineData("GET", "health/live", 200, 200, 200, 200, 200)]
+    [InlineData("GET", "members?x", 401, 403, 400, 400, 400)]
+    [InlineData("GET", "groups/none/status", 401, 403, 404, 404, 404)]
+    [InlineData("POST", "locks/a?x", 401, 403, 403, 400, 400)]
+    [InlineData("POST", "leader?x", 401, 403, 403, 403, 400)]
+    [InlineData("GET", "snapshots/latest?x", 401, 403, 403, 403, 400)]
+    [InlineData("GET", "settings", 401, 403, 403, 403, 200)]
+    public async Task Each_policy_grants_its_rights_and_those_below(string method, string path, params int[] expected)
+    {
+        string?[] users = [null, "customer", "reader", "writer", "operator"];
+        var answers = await Task.WhenAll(users.Select(user => shop.SendAsync(user, method, $"/raft/{path}")));
+
+        Assert.Equal(expected, answers.Select(static answer => answer.Status));
+    }
+
+    [Theory]
+    [InlineData("Origin", "https://evil.example", 403)]
+    [InlineData("Origin", "null", 403)]
+    [InlineData("Sec-Fetch-Site", "same-site", 403)]
+    [InlineData("Sec-Fetch-Site", "same-origin", 400)]
+    public async Task A_foreign_page_cannot_use_an_operators_cookie(string header, string value, int expected) =>
+        Assert.Equal(expected, (await shop.SendAsync("operator", "POST", "/raft/leader?x", (header, value))).Status);
+
+    [Fact]
+    public async Task The_page_gets_its_slash_and_sends_strangers_to_the_login()
+    {
+        Assert.Equal((302, "./raft/?group=a"), await shop.SendAsync(null, "GET", "/base/raft?group=a"));
+        Assert.Equal(
+            (302, $"{shop.Url}/base/Account/Login?ReturnUrl=%2Fbase%2Fraft%2F"),
+            await shop.SendAsync(null, "GET", "/base/raft/"));
+        Assert.Equal(200, (await shop.SendAsync("reader", "GET", "/base/raft/")).Status);
+    }
+
+    [Fact]
+    public async Task It_serves_each_group_in_whichever_way_it_was_added()
+    {
+        string[] groups = ["counter", "entities", "in-akka", "locks", "own"];
+        var main = await shop.ReadAsync("/raft/status");
+
+        Assert.Equal("counter", (string?)main["group"]);
+        Assert.Equal(groups, main["groups"]!.AsArray().GetValues<string>().Order());
+        foreach (var group in groups)
+        {
+            Assert.Equal(group, (string?)(await shop.ReadAsync($"/raft/groups/{group}/status"))["group"]);
+            Assert.NotNull((await shop.ReadAsync($"/raft/groups/{group}/dashboard"))["disk"]);
+        }
+    }
+
+    [Theory]
+    [InlineData("a/b", "/base/raft/locks/a/b")]
+    [InlineData("c/d", "/raft/groups/locks/locks/c%2Fd")]
+    [InlineData("e%2Ff", "/RAFT/locks/e%252Ff")]
+    [InlineData("locks//g/", "/raft/locks/locks//g/")]
+    public async Task A_lock_over_HTTP_is_the_applications_lock_of_that_name(string name, string path)
+    {
+        var locks = shop.App.Services.GetRequiredService<CoordinationClient>();
+        await using var held = await locks.AcquireAsync(name, TimeSpan.FromMinutes(1));
+
+        Assert.Equal(held!.Token, (long)Assert.Single((await shop.ReadAsync(path))["holders"]!.AsArray())!["token"]!);
+    }
+
+    [Fact]
+    public async Task Another_state_machine_gets_no_command_of_a_lock() =>
+        Assert.Equal(404, (await shop.SendAsync("operator", "POST", "/raft/groups/counter/locks/a")).Status);
+
+    [Fact]
+    public async Task The_tool_does_not_take_a_login_page_for_a_success()
+    {
+        var (code, output, error) = await HostCommands.RunAsync("member", "demote", "n1", "--url", $"{shop.Url}/elsewhere");
+
+        Assert.Equal((1, string.Empty), (code, output));
+        Assert.Contains("gives 200 with a web page", error, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_misspelt_policy_stops_the_start() => Assert.StartsWith(
+        "MapRaft(operate: \"oprator\")",
+        Assert.Throws<InvalidOperationException>(() => shop.App.MapRaft(operate: "oprator")).Message,
+        StringComparison.Ordinal);
+
+    /// <summary>The application. A user's name is the role.</summary>
+    public sealed class Shop : IAsyncLifetime, IDisposable
+    {
+        private readonly TemporaryDirectory _directory = new();
+
+        public Shop()
+        {
+            var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
+            builder.WebHost.UseKestrelCore().ConfigureKestrel(static kestrel => kestrel.Listen(IPAddress.Loopback, 0));
+            builder.Configuration.AddConfiguration(Settings("counter"));
+            builder.Services.AddRouting()
+                .AddRaftGroup("locks", static () => new Coordinator()).AddRaftCoordination("locks")
+                .AddRaftGroup("counter", static () => new CounterExample.Counter())
+                .AddRaftServer(RaftConfiguration.Read(Section("own")), static () => new CounterExample.Counter())
+                .AddAkka("shop", akka => akka
+                    .WithRaft(RaftConfiguration.Read(Section("in-akka"), "shop"), static () => new CounterExample.Counter())
+                    .WithRaftPersistence(Section("entities")));
+            builder.Services.AddDataProtection().PersistKeysToFileSystem(new DirectoryInfo(_directory["keys"]));
+            builder.Services.AddAuthentication().AddCookie();
+            builder.Services.AddAuthorizationBuilder()
+                .SetFallbackPolicy(new AuthorizationPolicyBuilder().RequireRole("customer").Build())
+                .AddPolicy("reader", static policy => policy.RequireRole("reader"))
+                .AddPolicy("writer", static policy => policy.RequireRole("writer").AddAuthenticationSchemes("Cookies"))
+                .AddPolicy("operator", static policy => policy.RequireRole("operator"));
+
+            App = builder.Build();
+            App.UsePathBase("/base").UseRouting().UseAuthentication().UseAuthorization();
+            App.MapRaft(read: "reader", write: "writer", operate: "operator");
+            App.MapRaft("/closed").AllowAnonymous();
+            App.MapGet("/Account/Login", static () => Results.Text("<form></form>", "text/html")).AllowAnonymous();
+            App.MapGet("/login/{role}", static (string role) =>
+                Results.SignIn(new(new ClaimsIdentity([new Claim(ClaimTypes.Role, role)], "test")))).AllowAnonymous();
+
+            IConfigurationSection Section(string group) => Settings(group).GetSection("Raft");
+
+            IConfigurationRoot Settings(string group) => RaftConfigurationTests.Of(
+                $"Group={group}", "ServerId=n1", $"Servers:n1=127.0.0.1:{HostGroup.FreePorts(1)[0]}",
+                $"Storage:Directory={_directory.Path}", "Hocon=akka.loglevel = OFF");
+        }
+
+        public WebApplication App { get; }
+
+        public string Url => App.Urls.Single();
+
+        public async Task InitializeAsync()
+        {
+            await App.StartAsync();
+            await ReadAsync("/raft/locks/any");
+        }
+
+        /// <summary>The status of the answer, and its location or else its text.</summary>
+        public async Task<(int Status, string Text)> SendAsync(
+            string? user, string method, string path, params (string Name, string Value)[] headers)
+        {
+            using var browser = new HttpClient(new SocketsHttpHandler { AllowAutoRedirect = false });
+            if (user is not null)
+            {
+                await browser.GetStringAsync($"{Url}/login/{user}");
+            }
+
+            using var request = new HttpRequestMessage(new HttpMethod(method), Url + path);
+            Array.ForEach(headers, header => request.Headers.Add(header.Name, header.Value));
+            using var answer = await browser.SendAsync(request);
+            return ((int)answer.StatusCode, answer.Headers.Location?.OriginalString ?? await answer.Content.ReadAsStringAsync());
+        }
+
+        /// <summary>Reads, as often as the server says to try again.</summary>
+        public async Task<JsonNode> ReadAsync(string path)
+        {
+            using var patience = new CancellationTokenSource(TimeSpan.FromMinutes(1));
+            while (true)
+            {
+                var (status, text) = await SendAsync("reader", "GET", path);
+                if (status is not (503 or 504) || patience.IsCancellationRequested)
+                {
+                    Assert.True(status == 200, $"{path}: {status} {text}");
+                    return JsonNode.Parse(text)!;
+                }
+
+                await Task.Delay(100);
+            }
+        }
+
+        public async Task DisposeAsync()
+        {
+            await App.StopAsync();
+            await App.DisposeAsync();
+        }
+
+        public void Dispose() => _directory.Dispose();
+    }
+}

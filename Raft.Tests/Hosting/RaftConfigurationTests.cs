@@ -1,0 +1,113 @@
+using Akka.Configuration;
+using Akka.Configuration.Hocon;
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection;
+using Raft.Actors.Client;
+using Raft.Actors.Settings;
+using Raft.Actors.Storage;
+using Raft.Coordination;
+using Raft.Hosting;
+using Raft.Tests.Documentation;
+
+namespace Raft.Tests.Hosting;
+
+/// <summary>Settings from appsettings.json and the environment.</summary>
+public sealed class RaftConfigurationTests
+{
+    [Fact]
+    public void Each_setting_of_reference_conf_has_a_key()
+    {
+        var all = Leaves("raft", RaftSettings.DefaultConfig().GetValue("raft")).ToArray();
+        var config = Read([.. all.Select(static one => $"{one.Path[5..].Replace("-", "").Replace('.', ':')}={one.Text}")]);
+
+        Assert.InRange(all.Length, 100, 1000);
+        Assert.Equal(all.Order(), Leaves("raft", config.GetValue("raft")).Order());
+
+        static IEnumerable<(string Path, string Text)> Leaves(string path, HoconValue value) =>
+            value.IsObject() ? value.GetObject().Items.SelectMany(item => Leaves($"{path}.{item.Key}", item.Value))
+            : value.IsString() ? [(path, value.GetString())]
+            : [];
+    }
+
+    [Fact]
+    public void The_JSON_and_the_HOCON_of_the_page_say_the_same()
+    {
+        using var json = new MemoryStream(System.Text.Encoding.UTF8.GetBytes(Block("json")));
+        var config = RaftConfiguration.Read(new ConfigurationBuilder().AddJsonStream(json).Build().GetSection("Raft"));
+
+        Assert.Equal(RaftSettings.Create(Block("hocon"), "locks"), RaftSettings.Create(config, "locks"));
+
+        static string Block(string language) => string.Join('\n', RepositoryFiles.Lines("docs/settings.md")
+            .SkipWhile(line => line != "```" + language).Skip(1).TakeWhile(static line => line != "```"));
+    }
+
+    [Fact]
+    public void Values_are_written_as_elsewhere_in_dotnet()
+    {
+        var config = Read(
+            "SERVERID=n1", "ElectionTimeout=00:00:01.5", "PreVote=False", "Storage:Journal=Segments",
+            @"Storage:Directory=C:\a ""b"" ${c}", "Servers:n1=[::1]:1", "Servers:n2:Address=b:2", "Servers:n2:Suffrage=Nonvoter",
+            "ObjectFormats:0=Json", "Hocon=raft { pre-vote = on, max-observers = 7 }");
+
+        var (server, storage) = (RaftSettings.Create(config), RaftStorageSettings.Create(config));
+        Assert.Equal((1.5, false, 7), (server.ElectionTimeout.TotalSeconds, server.PreVote, server.MaxObservers));
+        Assert.Equal((@"C:\a ""b"" ${c}", JournalKind.Segments), (storage.Directory, storage.Journal));
+        Assert.Equal(["json"], config.GetStringList("raft.object-formats"));
+        Assert.Equal(
+            [("akka.tcp://raft@[::1]:1", Suffrage.Voter), ("akka.tcp://raft@b:2", Suffrage.Nonvoter)],
+            server.InitialConfiguration.Servers.Select(static one => (one.Address, one.Suffrage)));
+    }
+
+    [Fact]
+    public void Servers_in_one_value_replace_those_of_an_earlier_source() => Assert.Equal(
+        ["x", "y"],
+        RaftSettingsReader.ServersOf(Read("Servers:n1=a:1", "Servers=x@b:1, y@c:1")).Servers.Select(static one => one.Id.Value));
+
+    [Fact]
+    public void A_server_that_listens_elsewhere_is_known_by_its_listed_address()
+    {
+        var tcp = Read("ServerId=n2", "Servers=n1@a:1,n2@b:2", "Listen=0.0.0.0:3").GetConfig("akka.remote.dot-netty.tcp");
+
+        Assert.Equal(
+            ("0.0.0.0", 3, "b", 2),
+            (tcp.GetString("hostname"), tcp.GetInt("port"), tcp.GetString("public-hostname"), tcp.GetInt("public-port")));
+    }
+
+    [Theory]
+    [InlineData("HartbeatTimeout=1s", "Raft:HartbeatTimeout is no setting; the nearest is Raft:HeartbeatTimeout")]
+    [InlineData("HeartbeatTimeout=5", "Raft:HeartbeatTimeout = '5': use a duration")]
+    [InlineData("PreVote=maybe", "Raft:PreVote = 'maybe': use true or false")]
+    [InlineData("MaxObservers=many", "Raft:MaxObservers = 'many': use a whole number")]
+    [InlineData("Watch:MaxBytes=much", "Raft:Watch:MaxBytes = 'much'")]
+    [InlineData("Storage=data", "Raft:Storage is a section")]
+    [InlineData("Storage:Provider=Tape", "Raft:Storage:Provider = 'tape'")]
+    [InlineData("ServerId=", "Raft:ServerId = ''")]
+    [InlineData("ServerId=n9", "Raft:Servers has no address of server 'n9' to listen at; add it, or set Raft:Address")]
+    [InlineData("Servers:n2=host", "Raft:Servers:n2 = 'host': use host and port")]
+    [InlineData("Servers:n2=http://host:80", "Raft:Servers:n2 = 'http://host:80': use host and port")]
+    [InlineData("Servers:n2:Adress=a:1", "Raft:Servers:n2:Adress is no setting; the nearest is Raft:Servers:n2:Address")]
+    [InlineData("Groups:EU.LOCKS:Snapshots:Retain=0", "Raft:Groups:eu.locks:Snapshots:Retain = '0'")]
+    [InlineData("Groups:eu.locks:Tls:Insecure=true", "Raft:Groups:eu.locks:Tls: all groups share it; move it to Raft:Tls")]
+    [InlineData("Groups:lock:PreVote=true", "Raft:Groups:lock: the process has no such group, only eu.locks")]
+    [InlineData("Group=lock", "Raft:Group = 'lock': is none of Raft:Groups (eu.locks)")]
+    [InlineData("Types:0=No.Such, Thing", "Raft:Types: there is no type")]
+    [InlineData("Tls:Certificate=/no/such.pfx", "Raft:Tls:Certificate = '/no/such.pfx'")]
+    [InlineData("Hocon=raft.prevote = on", "Raft:Hocon: ")]
+    [InlineData("ClientOnly=true", "Raft:Address = '': say where")]
+    public void A_wrong_setting_stops_the_start_and_names_its_path(string setting, string expected)
+    {
+        using var services = new ServiceCollection().AddLogging()
+            .AddSingleton<IConfiguration>(Of("ServerId=n1", "Servers:n1=127.0.0.1:0", setting))
+            .AddRaftGroup("eu.locks", static () => new Coordinator())
+            .BuildServiceProvider();
+
+        var wrong = Assert.Throws<RaftConfigurationException>(services.GetRequiredService<RaftClient>);
+
+        Assert.StartsWith(expected, wrong.Message, StringComparison.Ordinal);
+    }
+
+    internal static IConfigurationRoot Of(params string[] settings) =>
+        new ConfigurationBuilder().AddCommandLine([.. settings.Select(static setting => $"Raft:{setting}")]).Build();
+
+    private static Config Read(params string[] settings) => RaftConfiguration.Read(Of(settings).GetSection("Raft"));
+}
