@@ -2,6 +2,14 @@
   href: concepts.md
 - name: Tutorial
   href: tutorial.md
+- name: In your application
+  items:
+  - name: Settings
+    href: settings.md
+  - name: Dashboard and raftctl
+    href: aspnetcore.md
+  - name: Aspire
+    href: aspire.md
 - name: State machines
   href: state-machines.md
 - name: A state on disk

@@ -45,6 +45,18 @@ public sealed class ReadmeTests
         Assert.Contains(code, string.Join('\n', RepositoryFiles.Lines(document)), StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("docs/settings.md", "service/Program.cs")]
+    [InlineData("docs/aspnetcore.md", "service/Program.cs")]
+    [InlineData("docs/aspire.md", "apphost/AppHost.cs")]
+    public void A_document_begins_with_code_of_the_stock_sample(string document, string file)
+    {
+        var code = string.Join('\n', RepositoryFiles.Lines(document)
+            .SkipWhile(static line => line != "```csharp").Skip(1).TakeWhile(static line => line != "```"));
+        Assert.NotEmpty(code);
+        Assert.Contains(code, string.Join('\n', RepositoryFiles.Lines($"samples/stock/{file}")), StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task The_example_runs()
     {

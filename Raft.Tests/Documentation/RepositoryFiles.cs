@@ -30,6 +30,10 @@ public static class RepositoryFiles
     /// <returns>Its lines.</returns>
     public static string[] Lines(string file) => File.ReadAllLines(Path.Combine(Root, file));
 
+    /// <summary>The folder into which another project was built together with the tests.</summary>
+    public static string OutputOf(string project) =>
+        Path.Combine(Root, project, Path.GetRelativePath(Path.Combine(Root, "Raft.Tests"), AppContext.BaseDirectory));
+
     private static IEnumerable<string> Under(string folder) =>
         Directory.EnumerateFiles(folder).Concat(Directory.EnumerateDirectories(folder)
             .Where(static inner => !Left.Contains(Path.GetFileName(inner)))

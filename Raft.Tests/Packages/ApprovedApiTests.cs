@@ -30,7 +30,7 @@ public sealed class ApprovedApiTests
     public void The_public_API_is_the_approved_one(string package)
     {
         var file = Path.Combine(RepositoryFiles.Root, "Raft.Tests", "Packages", "Approved", package + ".txt");
-        var found = Assembly.Load(package).GeneratePublicApi(Options).ReplaceLineEndings("\n") + "\n";
+        var found = Load(package).GeneratePublicApi(Options).ReplaceLineEndings("\n") + "\n";
         if (Environment.GetEnvironmentVariable(Approval) == "1")
         {
             File.WriteAllText(file, found);
@@ -55,7 +55,7 @@ public sealed class ApprovedApiTests
     [MemberData(nameof(Packages))]
     public void Every_dependency_is_used(string package)
     {
-        var used = Assembly.Load(package).GetReferencedAssemblies().Select(static assembly => assembly.Name);
+        var used = Load(package).GetReferencedAssemblies().Select(static assembly => assembly.Name);
         var named = XDocument.Load(Path.Combine(RepositoryFiles.Root, package, package + ".csproj"))
             .Descendants()
             .Where(static element => element.Name.LocalName is "PackageReference" or "ProjectReference")
@@ -67,6 +67,10 @@ public sealed class ApprovedApiTests
         // Groups in users' tests carry the users' types, which is done by a package that is found by its name.
         Assert.Equal(package == "Raft.TestKit" ? ["Raft.Hyperion"] : [], named.Except(used));
     }
+
+    private static Assembly Load(string package) => package == "Raft.Aspire"
+        ? Assembly.LoadFrom(Path.Combine(RepositoryFiles.OutputOf(package), package + ".dll"))
+        : Assembly.Load(package);
 
     private static bool Has(string file, string property, string value) =>
         XDocument.Load(Path.Combine(RepositoryFiles.Root, file)).Descendants(property).Any(element => element.Value == value);

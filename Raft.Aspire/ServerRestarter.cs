@@ -1,0 +1,50 @@
+using Aspire.Hosting.ApplicationModel;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+
+namespace Raft.Aspire;
+
+/// <summary>Marks a resource as a server of a group.</summary>
+internal sealed class RaftServerAnnotation : IResourceAnnotation;
+
+/// <summary>
+/// Starts a server again that has died, as a supervisor in production does and Aspire does not. A server stays down if somebody
+/// stopped it, or if it never was healthy: a wrong setting would fail for ever.
+/// </summary>
+internal sealed partial class ServerRestarter(
+    ResourceNotificationService notifications,
+    ResourceCommandService commands,
+    ResourceLoggerService logs,
+    IHostApplicationLifetime lifetime) : BackgroundService
+{
+    protected override async Task ExecuteAsync(CancellationToken stoppingToken)
+    {
+        var proven = new HashSet<IResource>();
+        await foreach (var change in notifications.WatchAsync(stoppingToken))
+        {
+            var (server, now) = (change.Resource, change.Snapshot);
+            var state = now.State?.Text;
+            if (!server.HasAnnotationOfType<RaftServerAnnotation>() || lifetime.ApplicationStopping.IsCancellationRequested)
+            {
+                continue;
+            }
+
+            if (state == KnownResourceStates.Running)
+            {
+                if (now is { HealthStatus: HealthStatus.Healthy, HealthReports.IsEmpty: false })
+                {
+                    proven.Add(server);
+                }
+            }
+            else if (proven.Remove(server) && KnownResourceStates.TerminalStates.Contains(state) && now.ExitCode != 0)
+            {
+                var result = await commands.ExecuteCommandAsync(server, KnownResourceCommands.StartCommand, stoppingToken);
+                LogDeath(logs.GetLogger(server), now.ExitCode, result.Success ? "it starts again" : result.Message);
+            }
+        }
+    }
+
+    [LoggerMessage(Level = LogLevel.Warning, Message = "The server died with exit code {ExitCode}: {Result}")]
+    private static partial void LogDeath(ILogger logger, int? exitCode, string? result);
+}

@@ -1,0 +1,183 @@
+using System.Buffers.Text;
+using System.Collections.Concurrent;
+using System.Diagnostics;
+using System.Security.Cryptography;
+using System.Text;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using PuppeteerSharp;
+using Raft.Tests.Documentation;
+
+namespace Raft.Tests.Processes;
+
+/// <summary><c>raftctl</c> and a browser against three processes of samples/stock: a clerk reads, an operator operates.</summary>
+[Collection(ProcessGroup.StartingLane)]
+[Trait("Category", ProcessGroup.Category)]
+public sealed class StockTests(ITestOutputHelper output) : IDisposable
+{
+    private const string Clerk = "clerk";
+    private const string Operator = "operator";
+
+    private static readonly WaitForFunctionOptions Patience = new() { Timeout = 120_000, PollingInterval = 100 };
+
+    private readonly byte[] _key = RandomNumberGenerator.GetBytes(32);
+    private readonly HttpClient _http = new();
+    private readonly HostGroup _group = new(output, static options =>
+        options with { Program = RepositoryFiles.OutputOf("Raft.Tests.Stock"), Assembly = "Raft.Tests.Stock.dll" });
+
+    [BrowserFact]
+    public async Task One_user_reads_and_another_operates()
+    {
+        await using var collector = await Collector.StartAsync();
+        await StartAsync(collector);
+        await _group.EventuallyAsync(() =>
+        {
+            // Each process comes to the nightly job, and only one finds it undone.
+            Assert.All(_group.Hosts, static host => Assert.Contains("Inventory of", host.Output, StringComparison.Ordinal));
+            Assert.Distinct(_group.Hosts.SelectMany(static host => host.Output.Split('\n'))
+                .Where(static line => line.EndsWith(" pieces", StringComparison.Ordinal)));
+            Assert.True(collector.HasMetric("raft.has_leader"));
+            return Task.CompletedTask;
+        });
+
+        await UseTheToolAsync();
+        await UseTheDashboardAsync();
+        Assert.Contains(collector.Spans, static span => span.Name == "raft.apply");
+    }
+
+    public void Dispose()
+    {
+        _http.Dispose();
+        _group.Dispose();
+    }
+
+    private async Task StartAsync(Collector collector)
+    {
+        const string Bearer = "Authentication__Schemes__Bearer__";
+        foreach (var host in _group.Hosts)
+        {
+            host.Configure(collector.Watch(host.Options).Environment.SetItems(new Dictionary<string, string>
+            {
+                ["ASPNETCORE_CONTENTROOT"] = Path.Combine(RepositoryFiles.Root, "samples", "stock", "service"),
+                ["ASPNETCORE_URLS"] = host.Options.Http.ToString(),
+                ["OTEL_METRIC_EXPORT_INTERVAL"] = "2000",
+                ["OTEL_RESOURCE_ATTRIBUTES"] = $"service.instance.id={host.Id}",
+                ["Raft__ServerId"] = host.Id,
+                ["Raft__Servers"] = string.Join(',', _group.Hosts.Select(one => $"{one.Id}@{_group.AddressOf(one)}")),
+                [Bearer + "ValidIssuer"] = "test",
+                [Bearer + "ValidAudiences__0"] = "stock",
+                [Bearer + "SigningKeys__0__Issuer"] = "test",
+                [Bearer + "SigningKeys__0__Value"] = Convert.ToBase64String(_key),
+            }));
+            host.Start();
+        }
+
+        await _group.EventuallyAsync(
+            () => Task.WhenAll(_group.Hosts.Select(host => _http.GetStringAsync($"{host.Options.Http}health"))),
+            TimeSpan.FromMinutes(2));
+    }
+
+    private async Task UseTheToolAsync()
+    {
+        await RunAsync(null, "raft", 1, "say who you are", "status");
+        await RunAsync(Clerk, "raft/groups/locks", 0, "locks: n", "status");
+        await RunAsync(Clerk, "raft", 1, "policy 'operators'", "transfer");
+        await RunAsync(Operator, "raft", 0, "\"leader\"", "transfer");
+        await RunAsync(Operator, "raft/groups/locks", 0, "raft.server-id", "settings");
+        await RunAsync(Operator, "raft", 0, "inside", "lock", "stocktaking", "--", "echo", "inside");
+
+        var (file, bolts) = (_group.Path("stock.raftsnap"), $"{_group["n1"].Options.Http}items/bolt");
+        await RunAsync(Operator, "raft", 0, "the state of group stock", "snapshot", "export", file);
+        await _group.EventuallyAsync(async () =>
+            (await _http.PostAsync($"{bolts}/deliveries?count=7", null)).EnsureSuccessStatusCode().Dispose());
+        await RunAsync(Operator, "raft", 0, "\"index\"", "snapshot", "import", file, "--yes");
+        await _group.EventuallyAsync(async () => Assert.Equal("0", await _http.GetStringAsync(bolts)));
+    }
+
+    private async Task UseTheDashboardAsync()
+    {
+        await using var browser = await Puppeteer.LaunchAsync(new LaunchOptions
+        {
+            ExecutablePath = BrowserFactAttribute.Browser,
+            Args = ["--no-sandbox", "--disable-gpu"],
+            Timeout = Patience.Timeout!.Value,
+        });
+        await using var page = await browser.NewPageAsync();
+        page.DefaultTimeout = Patience.Timeout.Value;
+        var (root, asked) = ($"{_group["n1"].Options.Http}raft", new ConcurrentQueue<string>());
+        page.Request += (_, sent) => asked.Enqueue(sent.Request.Url);
+
+        await LogInAsync(root, Clerk, "stock");
+        Assert.False(await ShowsButtonsAsync());
+
+        var locks = await page.EvaluateExpressionAsync<string>("sessionStorage.clear(), document.querySelector('nav a').href");
+        await LogInAsync(locks, Operator, "locks");
+        Assert.True(await ShowsButtonsAsync());
+
+        // An election may get in the way, and then an operator presses the button again.
+        await page.WaitForFunctionAsync(
+            """
+            () => {
+              const row = document.querySelector('#members tr:last-child');
+              [...row.querySelectorAll('button')].find(button => button.textContent == 'Take its vote')?.click();
+              document.querySelector('dialog[open] #yes')?.click();
+              return row.textContent.includes('has no vote');
+            }
+            """,
+            new WaitForFunctionOptions { Timeout = Patience.Timeout, PollingInterval = 1000 });
+        await RunAsync(Clerk, "raft/groups/locks", 0, "nonvoter", "member", "list");
+        Assert.All(asked.Except(["data:,"]), url => Assert.StartsWith(root, url, StringComparison.Ordinal));
+
+        Task<bool> ShowsButtonsAsync() =>
+            page.EvaluateExpressionAsync<bool>("document.querySelector('#members button').checkVisibility()");
+
+        async Task LogInAsync(string url, string role, string group)
+        {
+            await page.GoToAsync(url);
+            await page.WaitForFunctionAsync("() => document.querySelector('#login').checkVisibility()", Patience);
+            await page.EvaluateFunctionAsync(
+                "token => { document.querySelector('#token').value = token; document.querySelector('#login button').click(); }",
+                TokenOf(role));
+            await page.WaitForFunctionAsync(
+                "group => document.title.startsWith(group) && document.querySelectorAll('#members tr').length == 3",
+                Patience, group);
+        }
+    }
+
+    /// <summary>Runs raftctl against a follower, which must pass changes on; again if an election gets in the way.</summary>
+    private async Task RunAsync(string? role, string path, int exitCode, string text, params string[] arguments) =>
+        await _group.EventuallyAsync(
+            async () =>
+            {
+                var ready = JsonNode.Parse(await _http.GetStringAsync($"{_group["n1"].Options.Http}{path}/health/ready"))!;
+                var follower = _group.Hosts.First(host => host.Id != (string?)ready["leader"]);
+                var tool = Path.Combine(RepositoryFiles.OutputOf("Raft.Tool"), "raftctl.dll");
+                using var process = Spawner.Start(new ProcessStartInfo("dotnet", [tool, .. arguments])
+                {
+                    RedirectStandardOutput = true,
+                    RedirectStandardError = true,
+                    Environment =
+                    {
+                        ["RAFT_URL"] = follower.Options.Http + path,
+                        ["RAFT_HTTP_TOKEN"] = role is null ? string.Empty : TokenOf(role),
+                    },
+                });
+                var said = string.Concat(
+                    await Task.WhenAll(process.StandardOutput.ReadToEndAsync(), process.StandardError.ReadToEndAsync()));
+                await process.WaitForExitAsync();
+                Assert.True(
+                    process.ExitCode == exitCode && said.Contains(text, StringComparison.Ordinal),
+                    $"raftctl {string.Join(' ', arguments)}: {process.ExitCode}\n{said}");
+            },
+            TimeSpan.FromMinutes(2));
+
+    /// <summary>A JSON web token, as <c>dotnet user-jwts</c> makes it.</summary>
+    private string TokenOf(string role)
+    {
+        var expiry = DateTimeOffset.UtcNow.AddHours(1).ToUnixTimeSeconds();
+        var text = $"{Part(new { alg = "HS256" })}.{Part(new { iss = "test", aud = "stock", exp = expiry, role })}";
+        return $"{text}.{Base64Url.EncodeToString(HMACSHA256.HashData(_key, Encoding.ASCII.GetBytes(text)))}";
+
+        static string Part(object part) => Base64Url.EncodeToString(JsonSerializer.SerializeToUtf8Bytes(part));
+    }
+}

@@ -1,0 +1,5 @@
+using Raft.Aspire;
+
+var builder = DistributedApplication.CreateBuilder(args);
+builder.AddRaftGroup<Projects.Stock>("stock", servers: 3, firstPort: 4151);
+builder.Build().Run();

@@ -1,0 +1,43 @@
+using Raft.Actors.Client;
+using Raft.Coordination.Client;
+
+namespace Samples.Stock;
+
+/// <summary>
+/// Closes each day soon after midnight (UTC). The lock lets one process work at a time. The warehouse remembers the last day, so
+/// none is closed twice, and a night in which all were down is made up for.
+/// </summary>
+public sealed class NightlyJob(CoordinationClient locks, IRaftGroup<StockCommand, Receipt> stock, ILogger<NightlyJob> log)
+    : BackgroundService
+{
+    protected override async Task ExecuteAsync(CancellationToken stoppingToken)
+    {
+        var closed = DateOnly.MinValue;
+        using var timer = new PeriodicTimer(TimeSpan.FromSeconds(5));
+        do
+        {
+            var yesterday = DateOnly.FromDateTime(DateTime.UtcNow).AddDays(-1);
+            if (closed < yesterday && await TryCloseAsync(yesterday, stoppingToken))
+            {
+                closed = yesterday;
+            }
+        }
+        while (await timer.WaitForNextTickAsync(stoppingToken));
+    }
+
+    private async Task<bool> TryCloseAsync(DateOnly day, CancellationToken stopping)
+    {
+        try
+        {
+            await using var held = await locks.AcquireAsync("nightly", Timeout.InfiniteTimeSpan, cancellation: stopping);
+            var receipt = await stock.ApplyAsync(new CloseDay(day), cancellation: stopping);
+            log.LogInformation("Inventory of {Day:O}: {Result}", day, receipt.Refusal ?? $"{receipt.Count} pieces");
+            return true;
+        }
+        catch (RaftRequestException failure)
+        {
+            log.LogWarning("The inventory is tried again: {Reason}", failure.Message);
+            return false;
+        }
+    }
+}

@@ -1,0 +1,43 @@
+using OpenTelemetry;
+using Raft.Actors.Client;
+using Raft.Actors.Protocol;
+using Raft.AspNetCore;
+using Raft.Coordination;
+using Raft.Coordination.Hosting;
+using Raft.Hosting;
+using Samples.Stock;
+
+var builder = WebApplication.CreateBuilder(args);
+builder.Services.AddRaftGroup("stock", () => new Warehouse(), typeof(StockCommand), typeof(Receipt));
+builder.Services.AddRaftGroup("locks", () => new Coordinator()).AddRaftCoordination("locks");
+builder.Services.AddOpenTelemetry().UseOtlpExporter();
+builder.Services.AddHostedService<NightlyJob>();
+builder.Services.AddAuthentication().AddJwtBearer();
+builder.Services.AddAuthorizationBuilder()
+    .AddPolicy("staff", policy => policy.RequireAuthenticatedUser())
+    .AddPolicy("operators", policy => policy.RequireRole("operator"));
+
+var app = builder.Build();
+app.MapRaft(read: "staff", operate: "operators");
+app.MapHealthChecks("/health");
+
+app.MapGet("/items/{item}", (string item, IRaftGroup<StockCommand, Receipt> stock) => stock.ReadAsync<long>(item));
+app.MapPost("/items/{item}/deliveries", (string item, int count, IRaftGroup<StockCommand, Receipt> stock) =>
+    AnswerAsync(stock.ApplyAsync(new Deliver(item, count))));
+app.MapPost("/items/{item}/sales", (string item, int count, IRaftGroup<StockCommand, Receipt> stock) =>
+    AnswerAsync(stock.ApplyAsync(new Sell(item, count))));
+app.Run();
+
+static async Task<IResult> AnswerAsync(Task<Receipt> booking)
+{
+    try
+    {
+        var receipt = await booking;
+        return receipt.Refusal is null ? Results.Ok(receipt.Count) : Results.Conflict(receipt.Refusal);
+    }
+    catch (RaftRequestException failure)
+    {
+        // After 503 the caller may send it again. After 504 it may have been booked.
+        return Results.Problem(failure.Message, statusCode: failure.Outcome == Outcome.NotDone ? 503 : 504);
+    }
+}

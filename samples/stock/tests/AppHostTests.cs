@@ -1,0 +1,87 @@
+using System.Diagnostics;
+using System.Net;
+using Aspire.Hosting;
+using Aspire.Hosting.ApplicationModel;
+using Aspire.Hosting.Testing;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Raft.Aspire;
+using Xunit;
+
+namespace Samples.Stock.Tests;
+
+/// <summary>Three real processes, started by Aspire.</summary>
+public sealed class AppHostTests : IDisposable
+{
+    private readonly DirectoryInfo _data = Directory.CreateTempSubdirectory("stock-");
+    private readonly CancellationTokenSource _patience = new(TimeSpan.FromMinutes(4));
+
+    [Fact]
+    public async Task A_killed_server_comes_back_with_the_stock_and_a_stopped_one_stays_down()
+    {
+        var builder = await DistributedApplicationTestingBuilder.CreateAsync<Projects.AppHost>();
+        foreach (var server in builder.Resources.OfType<ProjectResource>())
+        {
+            builder.CreateResourceBuilder(server).WithEnvironment("Raft__Storage__Directory", _data.FullName);
+        }
+
+        await using var app = await builder.BuildAsync();
+        await app.StartAsync(_patience.Token);
+        var healthy = await Task.WhenAll(Enumerable.Range(1, 3).Select(number => UntilAsync(app, $"stock-{number}", IsHealthy)));
+        using var first = app.CreateHttpClient("stock-1", "http");
+        using var delivered = await first.PostAsync("/items/bolt/deliveries?count=7", null);
+        Assert.Equal("7", await delivered.Content.ReadAsStringAsync());
+
+        await app.ResourceCommands.ExecuteCommandAsync("stock-3", KnownResourceCommands.StopCommand, _patience.Token);
+        await UntilAsync(app, "stock-3", HasEnded);
+        using var killed = Process.GetProcessById(ProcessOf(healthy[1].Snapshot));
+        killed.Kill(entireProcessTree: true);
+        await UntilAsync(app, "stock-2", now => IsHealthy(now) && ProcessOf(now) != killed.Id);
+
+        using var second = app.CreateHttpClient("stock-2", "http");
+        Assert.Equal("7", await ReadAsync(second, "/items/bolt"));
+        Assert.True(app.ResourceNotifications.TryGetCurrentState("stock-3", out var stopped) && HasEnded(stopped.Snapshot));
+    }
+
+    [Fact]
+    public void Two_groups_cannot_share_a_port()
+    {
+        using var builder = DistributedApplicationTestingBuilder.Create();
+        builder.AddRaftGroup<Projects.Stock>("north");
+        var refusal = Assert.Throws<ArgumentException>(() => builder.AddRaftGroup<Projects.Stock>("south", firstPort: 4053));
+        Assert.Contains("'north-3'", refusal.Message);
+    }
+
+    public void Dispose()
+    {
+        _patience.Dispose();
+        _data.Delete(recursive: true);
+    }
+
+    private static bool IsHealthy(CustomResourceSnapshot server) =>
+        server is { HealthStatus: HealthStatus.Healthy, HealthReports.IsEmpty: false };
+
+    private static bool HasEnded(CustomResourceSnapshot server) =>
+        KnownResourceStates.TerminalStates.Contains(server.State?.Text);
+
+    private static int ProcessOf(CustomResourceSnapshot server) =>
+        Convert.ToInt32(server.Properties.Single(property => property.Name == "executable.pid").Value);
+
+    private Task<ResourceEvent> UntilAsync(DistributedApplication app, string name, Func<CustomResourceSnapshot, bool> holds) =>
+        app.ResourceNotifications.WaitForResourceAsync(name, change => holds(change.Snapshot), _patience.Token);
+
+    /// <summary>A read may meet an election, and can always be sent again.</summary>
+    private async Task<string> ReadAsync(HttpClient server, string path)
+    {
+        while (true)
+        {
+            try
+            {
+                return await server.GetStringAsync(path, _patience.Token);
+            }
+            catch (HttpRequestException failure) when (failure.StatusCode is null or HttpStatusCode.InternalServerError)
+            {
+                await Task.Delay(100, _patience.Token);
+            }
+        }
+    }
+}
