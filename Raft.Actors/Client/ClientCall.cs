@@ -34,6 +34,12 @@ internal sealed class ClientCall(long number, IRaftRequest request, CallWay way,
     /// <summary>Whether the leader is asked first.</summary>
     public bool IsForLeader => _rules.Answerer != Answerer.AnyServer;
 
+    /// <summary>Whether it is a read that a server of the client's own process can answer, whichever server leads.</summary>
+    public bool IsLocalRead => _request is Read && !IsForLeader;
+
+    /// <summary>The size of its command, if that is bytes; otherwise 0.</summary>
+    public long CommandBytes => _request is Apply { Command: byte[] or ReadOnlyMemory<byte> } ? _rules.Bytes : 0;
+
     /// <summary>Whether nobody but a leader does what it asks for.</summary>
     public bool ProvesLeader => _rules.Answerer == Answerer.Log;
 

@@ -1,5 +1,6 @@
 using Akka.Event;
 using Raft.Actors.Dispatch;
+using Raft.Actors.Remoting;
 using Raft.Actors.Serialization;
 
 namespace Raft.Actors.Client;
@@ -27,6 +28,7 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
     private readonly KnownServers _servers;
     private readonly CallTimes _calls = new();
     private readonly SortedSet<ClientCall> _waiting = new(InOrder);
+    private readonly long _frameBytes = FrameSizeCheck.LargestOf(Context.System);
     private long _lastNumber;
     private int _underWay;
     private TimeSpan _alarm = TimeSpan.MaxValue;
@@ -125,6 +127,13 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
     private void Start(IRaftRequest request, CallWay way, TimeSpan timeout, IActorRef? user)
     {
         var call = new ClientCall(++_lastNumber, request, way, user, Now + timeout);
+        if (call.CommandBytes > _frameBytes)
+        {
+            // Akka.Remote would drop each copy without a word, and the outcome would be unknown.
+            user?.Tell(new TooLarge(call.CommandBytes, _frameBytes), Self);
+            return;
+        }
+
         call.Answers = new AnswerRef(Self, call, _name, user as AnswerTask);
         Send(call);
     }
@@ -155,7 +164,8 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
                 break;
         }
 
-        var address = _servers.For(call);
+        var now = Now;
+        var address = _servers.For(call, now);
         call.OnSent(address ?? string.Empty);
         if (address is null)
         {
@@ -163,7 +173,7 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
             return;
         }
 
-        Schedule(call, Now + _settings.AttemptTimeout);
+        Schedule(call, now + _settings.AttemptTimeout);
         _resolve(address).Tell(call.Request, call.Answers);
     }
 
@@ -237,7 +247,7 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
     /// <summary>No answer: the server may be cut off. A request that may not be sent twice goes on waiting.</summary>
     private void OnSilence(ClientCall call)
     {
-        _servers.LearnFromFailure(call.Address, null);
+        _servers.LearnFromSilence(call.Address, Now);
         if (call.IsRepeatable)
         {
             Send(call);

@@ -63,7 +63,7 @@ public sealed record Overloaded(int InFlight, TimeSpan RetryAfter) : RaftFailure
 
 /// <summary>The command is larger than can ever be sent to a follower.</summary>
 /// <param name="Size">Its encoded size with its extensions, in bytes.</param>
-/// <param name="Limit">The limit, <c>raft.intake.max-command-bytes</c>.</param>
+/// <param name="Limit"><c>raft.intake.max-command-bytes</c>; the size of a frame if the client could not send it.</param>
 public sealed record TooLarge(long Size, long Limit) : RaftFailure(Outcome.NotDone)
 {
     /// <inheritdoc />
@@ -71,7 +71,7 @@ public sealed record TooLarge(long Size, long Limit) : RaftFailure(Outcome.NotDo
 
     /// <inheritdoc />
     public override string Message =>
-        $"the command has {Size} bytes and the limit is {Limit} (raft.intake.max-command-bytes); "
+        $"the command has {Size} bytes and the limit is {Limit} (raft.intake.max-command-bytes, or a whole frame); "
         + "split it or raise the limit and Akka.Remote's maximum-frame-size on every node";
 }
 

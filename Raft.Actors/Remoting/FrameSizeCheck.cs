@@ -14,6 +14,12 @@ internal static class FrameSizeCheck
     /// </summary>
     public const int Overhead = 4 * 1024;
 
+    /// <summary>The bytes of the largest frame that a system sends; no limit if it has no remoting.</summary>
+    public static long LargestOf(ActorSystem system) => ((ExtendedActorSystem)system).Provider.DefaultAddress.HasLocalScope
+        ? long.MaxValue
+        : system.Settings.Config.GetStringList("akka.remote.enabled-transports", [])
+            .Max(transport => system.Settings.Config.GetByteSize($"{transport}.maximum-frame-size", null)) ?? long.MaxValue;
+
     /// <summary>Compares a node's limits with the frame size of each transport of its actor system.</summary>
     /// <param name="systemConfig">The actor system's configuration, with the section <c>akka</c> in it.</param>
     /// <param name="settings">The node's settings.</param>
