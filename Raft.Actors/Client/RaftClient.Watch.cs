@@ -30,12 +30,25 @@ public sealed partial class RaftClient
     public async IAsyncEnumerable<KeyChange> WatchAsync(
         long from, ReadOnlyMemory<byte> prefix = default, [EnumeratorCancellation] CancellationToken cancellation = default)
     {
-        for (var forgotten = 0; ;)
+        await foreach (var read in ReadChangesAsync(from, prefix, cancellation).ConfigureAwait(false))
+        {
+            foreach (var change in read.Changes)
+            {
+                yield return change;
+            }
+        }
+    }
+
+    /// <summary>The same as the servers' answers, the empty ones too. The first does not wait for a change.</summary>
+    internal async IAsyncEnumerable<ChangesRead> ReadChangesAsync(
+        long from, ReadOnlyMemory<byte> prefix, [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        for (var (forgotten, wait) = (0, TimeSpan.Zero); ;)
         {
             ChangesRead read;
             try
             {
-                var next = new ReadChanges(from, prefix) { Wait = ChangesWait };
+                var next = new ReadChanges(from, prefix) { Wait = wait };
                 read = await RequestAsync<ChangesRead>(next, null, cancellation).ConfigureAwait(false);
             }
             catch (RaftRequestException failed) when (failed.Failure is DeadlinePassed or Overloaded
@@ -45,11 +58,8 @@ public sealed partial class RaftClient
                 continue;
             }
 
-            (from, forgotten) = (read.Next, 0);
-            foreach (var change in read.Changes)
-            {
-                yield return change;
-            }
+            (from, forgotten, wait) = (read.Next, 0, ChangesWait);
+            yield return read;
         }
     }
 }

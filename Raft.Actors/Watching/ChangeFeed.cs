@@ -61,7 +61,13 @@ public sealed class ChangeFeed(long maxBytes)
     }
 
     /// <summary>The state machine has applied a command; with a change, or without one.</summary>
-    public void Applied(long index, KeyChange? change)
+    public void Applied(long index, KeyChange? change) => AppliedTogether(index, change is null ? [] : [change]);
+
+    /// <summary>
+    /// The state machine has applied a command that changed any number of keys. A watcher gets them in one answer, so together
+    /// they must fit into a frame of Akka.Remote.
+    /// </summary>
+    public void AppliedTogether(long index, ReadOnlySpan<KeyChange> changes)
     {
         lock (_lock)
         {
@@ -72,13 +78,17 @@ public sealed class ChangeFeed(long maxBytes)
             }
 
             _last = index;
-            if (change is null)
+            if (changes.IsEmpty)
             {
                 return;
             }
 
-            _changes.Add(change);
-            _bytes += change.Size;
+            foreach (var change in changes)
+            {
+                _changes.Add(change);
+                _bytes += change.Size;
+            }
+
             while (_bytes > maxBytes && _first < _changes.Count)
             {
                 Forget();
@@ -106,10 +116,10 @@ public sealed class ChangeFeed(long maxBytes)
         }
     }
 
-    /// <summary>Takes changes from an index on, some at a time.</summary>
+    /// <summary>Takes changes from an index on, some at a time. It never parts those of one command.</summary>
     /// <param name="from">The lowest index that is wanted.</param>
     /// <param name="prefix">The prefix of the wanted keys.</param>
-    /// <param name="maxBytes">How many bytes of changes are enough; one that is larger is taken alone.</param>
+    /// <param name="maxBytes">How many bytes of changes are enough; a command that has more is taken alone.</param>
     /// <param name="taken">Where they are put.</param>
     /// <param name="more">Completes when there may be something after <paramref name="next"/>, or something was
     /// forgotten.</param>
@@ -127,25 +137,26 @@ public sealed class ChangeFeed(long maxBytes)
 
             var first = Find(from);
             var bytes = 0;
-            for (var place = first; place < _changes.Count; place++)
+            for (var place = first; place < _changes.Count;)
             {
-                var change = _changes[place];
-                var isWanted = change.Key.Span.StartsWith(prefix);
-                if (place - first == MaxLookedAt
-                    || taken.Count == MaxTaken
-                    || (isWanted && taken.Count > 0 && bytes + change.Size > maxBytes))
+                var (index, before, lookedAt) = (_changes[place].Index, taken.Count, place - first);
+                for (; place < _changes.Count && _changes[place].Index == index; place++)
                 {
+                    if (_changes[place].Key.Span.StartsWith(prefix))
+                    {
+                        taken.Add(_changes[place]);
+                        bytes += _changes[place].Size;
+                    }
+                }
+
+                if (lookedAt >= MaxLookedAt || before >= MaxTaken || (before > 0 && taken.Count > before && bytes > maxBytes))
+                {
+                    taken.RemoveRange(before, taken.Count - before);
                     more = Task.CompletedTask;
                     return FeedState.Current;
                 }
 
-                if (isWanted)
-                {
-                    taken.Add(change);
-                    bytes += change.Size;
-                }
-
-                next = change.Index + 1;
+                next = index + 1;
             }
 
             next = Math.Max(next, _last + 1);

@@ -29,14 +29,19 @@ internal sealed class ChangeEvent
     public bool IsInside => _part != Part.Head;
 
     /// <summary>Writes the next piece of a change; true if it was the last.</summary>
-    public bool Write(IBufferWriter<byte> output, KeyChange change)
+    /// <param name="output">Takes the piece.</param>
+    /// <param name="change">The change.</param>
+    /// <param name="endsCommand">False if the command has more changes. The event's id is one lower then, so that a client
+    /// that is cut off goes on with this command, and not behind it.</param>
+    public bool Write(IBufferWriter<byte> output, KeyChange change, bool endsCommand = true)
     {
         if (_part == Part.Head)
         {
             var kind = change.Value is null ? "delete" : "put";
+            var id = endsCommand ? change.Index : change.Index - 1;
             Text(output, string.Create(
                 CultureInfo.InvariantCulture,
-                $"id: {change.Index}\nevent: {kind}\ndata: {{\"index\":{change.Index},\"key\":\""));
+                $"id: {id}\nevent: {kind}\ndata: {{\"index\":{change.Index},\"key\":\""));
             _part = Part.Key;
         }
 

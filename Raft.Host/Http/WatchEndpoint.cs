@@ -182,13 +182,18 @@ internal sealed class WatchEndpoint(
             return Told.Forgotten;
         }
 
-        foreach (var change in changes)
+        for (var (place, bytes) = (watcher.Written, 0); place < changes.Count; place++)
         {
+            var change = changes[place];
+            var endsCommand = place == changes.Count - 1 || changes[place + 1].Index != change.Index;
             watcher.From = change.Index;
-            if (!watcher.Event.Write(output, change))
+            if (bytes > ChangeEvent.PieceBytes || !watcher.Event.Write(output, change, endsCommand))
             {
                 return Told.Something;
             }
+
+            watcher.Written = endsCommand ? 0 : watcher.Written + 1;
+            bytes += change.Size;
         }
 
         watcher.From = next;
@@ -231,7 +236,10 @@ internal sealed class WatchEndpoint(
 
         public byte[] Prefix { get; } = prefix;
 
-        /// <summary>How much of the change at <see cref="From"/> is written.</summary>
+        /// <summary>How many changes of the command at <see cref="From"/> are written.</summary>
+        public int Written { get; set; }
+
+        /// <summary>How much of the next change is written.</summary>
         public ChangeEvent Event { get; } = new();
     }
 }

@@ -33,6 +33,27 @@ public sealed class HttpWatchTests
     }
 
     [Fact]
+    public async Task Only_the_last_change_of_a_command_has_its_id_and_none_comes_twice()
+    {
+        var feed = new ChangeFeed(1 << 20);
+        await using var fixture = await HttpFrontFixture.StartAsync(static _ => null, static settings => settings, feed: feed);
+        int[] sizes = [1, 30_000, 9_000, 9_000, 1];
+        feed.AppliedTogether(
+            7, [.. sizes.Select(static (size, key) => new KeyChange(7, Encoding.UTF8.GetBytes($"{key}"), new byte[size]))]);
+        feed.Applied(8, new KeyChange(8, new byte[1], null));
+
+        using var events = await WatchAsync(fixture, "/watch", lastEventId: "6");
+
+        foreach (var (key, size) in sizes.Index())
+        {
+            var data = $$"""data: {"index":7,"key":"{{key}}","value":"{{Convert.ToBase64String(new byte[size])}}"}""";
+            Assert.Equal([key < 4 ? "id: 6" : "id: 7", "event: put", data], await NextAsync(events));
+        }
+
+        Assert.Equal("id: 8", (await NextAsync(events))[0]);
+    }
+
+    [Fact]
     public async Task Only_keys_with_the_prefix_are_told_of()
     {
         await using var fixture = await StartAsync();
