@@ -20,6 +20,9 @@ namespace Raft.Hosting;
 /// <summary>A host's groups of <c>AddRaftGroup</c>.</summary>
 internal sealed class ConfiguredGroups
 {
+    /// <summary>The group that dictionaries bring along. An application's only group still needs no key beside it.</summary>
+    public const string Collections = "collections";
+
     // Otherwise each server tells twice a second that another one is away.
     private const string Quiet = "akka { log-dead-letters = off, remote.log-remote-lifecycle-events = off }";
 
@@ -87,7 +90,7 @@ internal sealed class ConfiguredGroups
     private RaftClient Unnamed(IServiceProvider provider)
     {
         var (system, clients) = _running(provider);
-        return clients.Count == 1 ? clients.Values.Single()
+        return clients.Keys.Where(group => clients.Count == 1 || group != Collections).ToArray() is [var only] ? clients[only]
             : clients.GetValueOrDefault(system.Settings.Config.GetString("raft.group")) ?? throw new InvalidOperationException(
                 $"The host has several groups ({string.Join(", ", _groups.Keys)}); name one by [FromKeyedServices(…)], "
                 + $"or set {RaftConfiguration.SectionName}:Group to the one that is meant without a key.");

@@ -9,6 +9,7 @@ internal abstract record KeyValueAnswer
     private const byte ValueKind = 1;
     private const byte CountKind = 2;
     private const byte KeysKind = 3;
+    private const byte PageKind = 4;
 
     private KeyValueAnswer()
     {
@@ -32,6 +33,13 @@ internal abstract record KeyValueAnswer
     /// <param name="Truncated">Whether more follow.</param>
     public sealed record KeyList(ImmutableArray<ListedKey> Entries, bool Truncated) : KeyValueAnswer;
 
+    /// <summary>The answer to page.</summary>
+    /// <param name="Entries">The entries, in the order of their keys' bytes.</param>
+    /// <param name="Truncated">Whether more follow.</param>
+    /// <param name="LastCommand">The index up to which this server has told its changes. A read's own index may be that of an
+    /// entry without a command, which a watcher would wait for in vain.</param>
+    public sealed record Page(ImmutableArray<KeyValueEntry> Entries, bool Truncated, long LastCommand) : KeyValueAnswer;
+
     public byte[] Encode()
     {
         var size = 2 + this switch
@@ -39,6 +47,8 @@ internal abstract record KeyValueAnswer
             Value value => sizeof(long) + ByteWriter.SizeOf(value.Bytes.Span),
             Count => sizeof(long) + sizeof(long),
             KeyList keys => 1 + sizeof(int) + keys.Entries.Sum(static entry => sizeof(long) + ByteWriter.SizeOf(entry.Key.Span)),
+            Page page => 1 + sizeof(long) + page.Entries.Sum(static entry =>
+                sizeof(long) + ByteWriter.SizeOf(entry.Key.Span) + ByteWriter.SizeOf(entry.Value.Span)),
             _ => throw new NotSupportedException(GetType().Name),
         };
         var bytes = new byte[size];
@@ -64,6 +74,18 @@ internal abstract record KeyValueAnswer
                 {
                     writer.WriteInt64(entry.Version);
                     writer.WriteBytes(entry.Key.Span);
+                }
+
+                break;
+            case Page page:
+                writer.WriteByte(PageKind);
+                writer.WriteByte(page.Truncated ? (byte)1 : (byte)0);
+                writer.WriteInt64(page.LastCommand);
+                foreach (var entry in page.Entries)
+                {
+                    writer.WriteInt64(entry.Version);
+                    writer.WriteBytes(entry.Key.Span);
+                    writer.WriteBytes(entry.Value.Span);
                 }
 
                 break;
@@ -95,9 +117,30 @@ internal abstract record KeyValueAnswer
                 && reader.TryReadInt32(out var length) && length is >= 0 and <= KeyValueLimits.MaxListedKeys:
                 answer = ReadKeys(ref reader, length, truncated == 1);
                 break;
+            case PageKind when reader.TryReadByte(out var truncated) && truncated <= 1 && reader.TryReadInt64(out var last):
+                answer = ReadPage(ref reader, truncated == 1, last);
+                break;
         }
 
         return reader.AtEnd ? answer : null;
+    }
+
+    private static Page? ReadPage(ref ByteReader reader, bool truncated, long lastCommand)
+    {
+        var entries = ImmutableArray.CreateBuilder<KeyValueEntry>();
+        while (!reader.AtEnd)
+        {
+            if (!reader.TryReadInt64(out var version)
+                || !reader.TryReadBytes(1, KeyValueLimits.MaxKeyBytes, out var key)
+                || !reader.TryReadBytes(0, KeyValueLimits.MaxValueBytes, out var value))
+            {
+                return null;
+            }
+
+            entries.Add(new KeyValueEntry(key, value, version));
+        }
+
+        return new Page(entries.ToImmutable(), truncated, lastCommand);
     }
 
     private static KeyList? ReadKeys(ref ByteReader reader, int length, bool truncated)

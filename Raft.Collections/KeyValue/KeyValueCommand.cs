@@ -8,6 +8,9 @@ internal enum KeyValueCommandKind : byte
 
     /// <summary>Removes a key.</summary>
     Delete = 2,
+
+    /// <summary>Changes nothing: it is there for its condition, in a transaction.</summary>
+    Check = 3,
 }
 
 /// <summary>A change of one key, with or without a condition.</summary>
@@ -27,6 +30,9 @@ internal readonly record struct KeyValueCommand(
 
     public static KeyValueCommand Delete(ReadOnlyMemory<byte> key, KeyValueCondition condition = default) =>
         new(KeyValueCommandKind.Delete, key, default, condition);
+
+    public static KeyValueCommand Check(ReadOnlyMemory<byte> key, KeyValueCondition condition) =>
+        new(KeyValueCommandKind.Check, key, default, condition);
 
     public bool Equals(KeyValueCommand other) =>
         Kind == other.Kind

@@ -59,7 +59,7 @@ internal static class KeyValueCommandCodec
             return false;
         }
 
-        if (!reader.TryReadByte(out var kind) || kind is not ((byte)KeyValueCommandKind.Put or (byte)KeyValueCommandKind.Delete))
+        if (!reader.TryReadByte(out var kind) || kind is < (byte)KeyValueCommandKind.Put or > (byte)KeyValueCommandKind.Check)
         {
             error = $"the command's kind is {kind}, which is unknown";
             return false;

@@ -33,6 +33,14 @@ internal readonly record struct KeyValueCondition(ConditionKind Kind, long Versi
 
     public static KeyValueCondition VersionIs(long version) => new(ConditionKind.Version, Version: version);
 
+    /// <summary>The condition that a dictionary's user means by a version.</summary>
+    public static KeyValueCondition Of(long? version) => version switch
+    {
+        null => None,
+        0 => Absent,
+        _ => VersionIs(version.Value),
+    };
+
     public static KeyValueCondition ValueIs(ReadOnlyMemory<byte> value) => new(ConditionKind.Value, Value: value);
 
     /// <summary>Whether the condition holds for a key's present entry; null if the key does not exist.</summary>

@@ -21,6 +21,14 @@ internal static class KeyValueLimits
     /// <summary>The largest command: key, value, expected value, and the fields around them.</summary>
     public const int MaxCommandBytes = MaxKeyBytes + MaxValueBytes + MaxExpectedValueBytes + 64;
 
+    /// <summary>A transaction names at most this many keys.</summary>
+    public const int MaxTransactionKeys = 1000;
+
+    /// <summary>
+    /// One page holds at most this many bytes of keys and values, but always one key. It fits into Akka.Remote's default frame.
+    /// </summary>
+    public const int MaxPageBytes = 64 * 1024;
+
     /// <summary>One list answer names at most this many keys.</summary>
     public const int MaxListedKeys = 1000;
 

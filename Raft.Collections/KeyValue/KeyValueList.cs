@@ -6,30 +6,44 @@ namespace Raft.Collections.KeyValue;
 internal static class KeyValueList
 {
     /// <summary>Lists the keys that begin with a prefix and come after a key, as many as the limits allow.</summary>
-    public static KeyValueAnswer.KeyList Take(
-        ImmutableSortedSet<KeyValueEntry> entries, ReadOnlyMemory<byte> prefix, ReadOnlyMemory<byte> after, int limit)
+    public static KeyValueAnswer.KeyList Keys(ImmutableSortedSet<KeyValueEntry> entries, KeyValueQuery query)
     {
-        limit = Math.Min(limit, KeyValueLimits.MaxListedKeys);
-        var listed = ImmutableArray.CreateBuilder<ListedKey>();
+        var (listed, truncated) = Take(entries, query, KeyValueLimits.MaxListedBytes, static entry => entry.Key.Length);
+        return new([.. listed.Select(static entry => new ListedKey(entry.Key, entry.Version))], truncated);
+    }
+
+    /// <summary>Does the same with their values.</summary>
+    public static KeyValueAnswer.Page Page(ImmutableSortedSet<KeyValueEntry> entries, KeyValueQuery query, long lastCommand)
+    {
+        var (listed, truncated) =
+            Take(entries, query, KeyValueLimits.MaxPageBytes, static entry => entry.Key.Length + entry.Value.Length);
+        return new([.. listed], truncated, lastCommand);
+    }
+
+    private static (List<KeyValueEntry> Listed, bool Truncated) Take(
+        ImmutableSortedSet<KeyValueEntry> entries, KeyValueQuery query, int maxBytes, Func<KeyValueEntry, int> size)
+    {
+        var limit = Math.Min(query.Limit, KeyValueLimits.MaxListedKeys);
+        var listed = new List<KeyValueEntry>();
         var bytes = 0;
-        for (var position = First(entries, prefix, after); position < entries.Count; position++)
+        for (var position = First(entries, query.Key, query.After); position < entries.Count; position++)
         {
             var entry = entries[position];
-            if (!entry.Key.Span.StartsWith(prefix.Span))
+            if (!entry.Key.Span.StartsWith(query.Key.Span))
             {
                 break;
             }
 
-            if (listed.Count >= limit || (listed.Count > 0 && bytes + entry.Key.Length > KeyValueLimits.MaxListedBytes))
+            bytes += size(entry);
+            if (listed.Count >= limit || (listed.Count > 0 && bytes > maxBytes))
             {
-                return new KeyValueAnswer.KeyList(listed.ToImmutable(), Truncated: true);
+                return (listed, true);
             }
 
-            listed.Add(new ListedKey(entry.Key, entry.Version));
-            bytes += entry.Key.Length;
+            listed.Add(entry);
         }
 
-        return new KeyValueAnswer.KeyList(listed.ToImmutable(), Truncated: false);
+        return (listed, false);
     }
 
     private static int First(ImmutableSortedSet<KeyValueEntry> entries, ReadOnlyMemory<byte> prefix, ReadOnlyMemory<byte> after)

@@ -11,6 +11,9 @@ internal enum KeyValueQueryKind : byte
 
     /// <summary>The keys that begin with some bytes.</summary>
     List = 3,
+
+    /// <summary>The same with their values.</summary>
+    Page = 4,
 }
 
 /// <summary>A question to the state machine.</summary>
@@ -33,6 +36,9 @@ internal readonly record struct KeyValueQuery(
     public static KeyValueQuery List(ReadOnlyMemory<byte> prefix, ReadOnlyMemory<byte> after, int limit) =>
         new(KeyValueQueryKind.List, prefix, after, limit);
 
+    public static KeyValueQuery Page(ReadOnlyMemory<byte> prefix, ReadOnlyMemory<byte> after) =>
+        new(KeyValueQueryKind.Page, prefix, after, KeyValueLimits.MaxListedKeys);
+
     public byte[] Encode()
     {
         var bytes = new byte[2 + ByteWriter.SizeOf(Key.Span) + ByteWriter.SizeOf(After.Span) + sizeof(int)];
@@ -52,7 +58,7 @@ internal readonly record struct KeyValueQuery(
         var reader = new ByteReader(bytes);
         return reader.TryReadByte(out var format) && format == FormatVersion
             && reader.TryReadByte(out var kind)
-            && kind is >= (byte)KeyValueQueryKind.Get and <= (byte)KeyValueQueryKind.List
+            && kind is >= (byte)KeyValueQueryKind.Get and <= (byte)KeyValueQueryKind.Page
             && reader.TryReadBytes(0, KeyValueLimits.MaxKeyBytes, out var key)
             && reader.TryReadBytes(0, KeyValueLimits.MaxKeyBytes, out var after)
             && reader.TryReadInt32(out var limit) && limit >= 0

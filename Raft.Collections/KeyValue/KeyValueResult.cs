@@ -16,6 +16,9 @@ internal enum KeyValueResultKind : byte
 
     /// <summary>The command's bytes cannot be read; nothing has changed.</summary>
     Malformed = 4,
+
+    /// <summary>All conditions of a transaction held, and its changes are made.</summary>
+    Committed = 5,
 }
 
 /// <summary>A command's result.</summary>
@@ -47,7 +50,7 @@ internal sealed record KeyValueResult(KeyValueResultKind Kind, bool Existed, lon
         var reader = new ByteReader(bytes);
         return reader.TryReadByte(out var format) && format == FormatVersion
             && reader.TryReadByte(out var kind)
-            && kind is >= (byte)KeyValueResultKind.Written and <= (byte)KeyValueResultKind.Malformed
+            && kind is >= (byte)KeyValueResultKind.Written and <= (byte)KeyValueResultKind.Committed
             && reader.TryReadByte(out var existed) && existed <= 1
             && reader.TryReadInt64(out var version) && version >= 0
             && reader.TryReadBytes(0, MaxReasonBytes, out var reason)

@@ -1,0 +1,93 @@
+using System.Globalization;
+using System.Text;
+using System.Text.Json;
+using System.Text.Json.Serialization.Metadata;
+using Raft.Actors.Json;
+
+namespace Raft.Collections.Client;
+
+/// <summary>
+/// A dictionary's keys and values as the store has them, for years. A key is <c>name/key</c> in UTF-8. Texts and bytes stay as
+/// they are, so that curl and raftctl read and write them; all other values are JSON.
+/// </summary>
+internal sealed class DictionaryFormat<TKey, TValue>
+    where TKey : notnull
+    where TValue : notnull
+{
+    // The usual encoding gives all halves of surrogate pairs the same bytes: two keys would become one.
+    private static readonly UTF8Encoding Utf8 = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
+
+    private readonly string _name;
+    private readonly Func<string, object> _parseKey;
+    private readonly JsonTypeInfo? _json;
+
+    public DictionaryFormat(string name)
+    {
+        if (string.IsNullOrEmpty(name) || name.Contains('/', StringComparison.Ordinal))
+        {
+            throw new ArgumentException($"'{name}' is no name of a dictionary; use some characters, and no '/'.", nameof(name));
+        }
+
+        _name = name;
+        Prefix = Utf8.GetBytes($"{name}/");
+
+        // Equal keys must have equal bytes, in every release. JSON does not promise that of records, decimals or times.
+        _parseKey = default(TKey) switch
+        {
+            null when typeof(TKey) == typeof(string) => static text => text,
+            int => static text => int.Parse(text, CultureInfo.InvariantCulture),
+            long => static text => long.Parse(text, CultureInfo.InvariantCulture),
+            Guid => static text => Guid.Parse(text),
+            _ => throw new NotSupportedException(
+                $"Dictionary '{name}' cannot have keys of type '{typeof(TKey)}'; use string, int, long or Guid."),
+        };
+        _json = typeof(TValue) == typeof(string) || typeof(TValue) == typeof(byte[]) ? null : JsonContract.InfoOf<TValue>();
+    }
+
+    public ReadOnlyMemory<byte> Prefix { get; }
+
+    public byte[] WriteKey(TKey key)
+    {
+        ArgumentNullException.ThrowIfNull(key);
+        return Utf8.GetBytes(string.Create(CultureInfo.InvariantCulture, $"{_name}/{key}"));
+    }
+
+    public byte[] WriteValue(TValue value)
+    {
+        ArgumentNullException.ThrowIfNull(value);
+        return _json is not null ? JsonSerializer.SerializeToUtf8Bytes(value, _json)
+            : value as byte[] ?? Utf8.GetBytes((string)(object)value);
+    }
+
+    /// <exception cref="InvalidDataException">Somebody has written it with another type.</exception>
+    public TKey ReadKey(ReadOnlyMemory<byte> key)
+    {
+        try
+        {
+            return (TKey)_parseKey(Utf8.GetString(key.Span[Prefix.Length..]));
+        }
+        catch (Exception cause) when (cause is FormatException or OverflowException or DecoderFallbackException)
+        {
+            throw Unreadable("key", key, typeof(TKey), cause);
+        }
+    }
+
+    /// <exception cref="InvalidDataException">Somebody has written it with another type.</exception>
+    public TValue ReadValue(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value)
+    {
+        try
+        {
+            return _json is not null
+                ? (TValue)(JsonSerializer.Deserialize(value.Span, _json) ?? throw new JsonException("It is null."))
+                : (TValue)(typeof(TValue) == typeof(string) ? Utf8.GetString(value.Span) : (object)value.ToArray());
+        }
+        catch (Exception cause) when (cause is JsonException or NotSupportedException or DecoderFallbackException)
+        {
+            throw Unreadable("value of", key, typeof(TValue), cause);
+        }
+    }
+
+    private InvalidDataException Unreadable(string what, ReadOnlyMemory<byte> key, Type type, Exception cause) => new(
+        $"The {what} '{Encoding.UTF8.GetString(key.Span)}' is no '{type}'; open '{_name}' with the same types everywhere.",
+        cause);
+}

@@ -1,0 +1,174 @@
+using System.Collections.Immutable;
+using System.Runtime.CompilerServices;
+using Raft.Actors.Client;
+using Raft.Actors.Model;
+using Raft.Actors.Protocol;
+using Raft.Collections.KeyValue;
+
+namespace Raft.Collections.Client;
+
+/// <summary>The store's client, in bytes. A step is a list of changes that leads from one whole state to another.</summary>
+internal sealed class KeyValueClient(RaftClient client)
+{
+    private const int CopyAttempts = 3;
+
+    private static readonly TimeSpan CatchUpTimeout = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(200);
+
+    public async Task<KeyValueResult> ApplyAsync(byte[] command, CancellationToken cancellation)
+    {
+        cancellation.ThrowIfCancellationRequested();
+        var applied = await client.ApplyAsync(command, null, cancellation).ConfigureAwait(false);
+        return KeyValueResult.Decode(BytesOf(applied.Result)) switch
+        {
+            null => throw Foreign(applied.Result, Outcome.Unknown),
+            { Kind: KeyValueResultKind.Malformed } refusal => throw new RaftRequestException(new InvalidRequest(refusal.Reason)),
+            var result => result,
+        };
+    }
+
+    public async Task<(T Answer, long Index)> ReadAsync<T>(Read read, CancellationToken cancellation)
+        where T : KeyValueAnswer
+    {
+        var (index, result) = await client.RequestAsync<ReadResult>(read, null, cancellation).ConfigureAwait(false);
+        return (KeyValueAnswer.Decode(BytesOf(result)) as T ?? throw Foreign(result, Outcome.NotDone), index);
+    }
+
+    /// <summary>
+    /// The keys with a prefix at one moment. Each page is of a later moment than the one before, so it plays the changes between
+    /// the first and the last over them. That way servers hold nothing for a reader.
+    /// </summary>
+    public async Task<KeyValueCopy> CopyAsync(ReadOnlyMemory<byte> prefix, CancellationToken cancellation)
+    {
+        for (var attempt = 0; attempt < CopyAttempts; attempt++)
+        {
+            var copy = new KeyValueCopy();
+            var (page, first) = await AddPageAsync(copy, prefix, default, cancellation).ConfigureAwait(false);
+            while (page.Truncated)
+            {
+                (page, _) = await AddPageAsync(copy, prefix, page.Entries[^1].Key, cancellation).ConfigureAwait(false);
+            }
+
+            var last = Math.Min(page.LastCommand, copy.Index);
+            if (last <= first || await TryCatchUpAsync(copy, prefix, first, last, cancellation).ConfigureAwait(false))
+            {
+                return copy;
+            }
+        }
+
+        throw new RaftRequestException(new DeadlinePassed(
+            Outcome.NotDone, CopyAttempts, "no server told what changed while the keys were read; raise raft.watch.max-bytes"));
+    }
+
+    /// <summary>A step for each command after an index that changed keys with a prefix.</summary>
+    public async IAsyncEnumerable<ImmutableArray<KeyChange>> WatchAsync(
+        ReadOnlyMemory<byte> prefix, long after, [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        await foreach (var read in client.ReadChangesAsync(after + 1, prefix, cancellation).ConfigureAwait(false))
+        {
+            foreach (var step in read.Changes.GroupBy(static change => change.Index))
+            {
+                yield return [.. step];
+            }
+        }
+    }
+
+    /// <summary>Keeps a copy up to date, and tells each step after it is made. The first one comes even if it is empty.</summary>
+    public async IAsyncEnumerable<ImmutableArray<KeyChange>> FollowAsync(
+        ReadOnlyMemory<byte> prefix, KeyValueCopy copy, [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        while (true)
+        {
+            yield return copy.Become(await CopyPatientlyAsync(prefix, cancellation).ConfigureAwait(false));
+            var steps = WatchAsync(prefix, copy.Index, cancellation).GetAsyncEnumerator(cancellation);
+            await using (steps.ConfigureAwait(false))
+            {
+                while (await MoveUnlessForgottenAsync(steps).ConfigureAwait(false))
+                {
+                    foreach (var change in steps.Current)
+                    {
+                        copy.Apply(change);
+                    }
+
+                    yield return steps.Current;
+                }
+            }
+        }
+    }
+
+    private static async Task<bool> MoveUnlessForgottenAsync(IAsyncEnumerator<ImmutableArray<KeyChange>> steps)
+    {
+        try
+        {
+            return await steps.MoveNextAsync().ConfigureAwait(false);
+        }
+        catch (RaftRequestException failed) when (failed.Failure is ChangesForgotten)
+        {
+            return false;
+        }
+    }
+
+    private static ReadOnlyMemory<byte> BytesOf(object? result) =>
+        result is ReadOnlyMemory<byte> bytes ? bytes : result as byte[];
+
+    private static RaftRequestException Foreign(object? result, Outcome outcome) =>
+        new(new WrongResultType($"answer of a {nameof(KeyValueStateMachine)}", result?.GetType().ToString(), outcome));
+
+    private async Task<KeyValueCopy> CopyPatientlyAsync(ReadOnlyMemory<byte> prefix, CancellationToken cancellation)
+    {
+        while (true)
+        {
+            try
+            {
+                return await CopyAsync(prefix, cancellation).ConfigureAwait(false);
+            }
+            catch (RaftRequestException failed) when (failed.Failure is DeadlinePassed or Overloaded)
+            {
+                await Task.Delay(Pause, cancellation).ConfigureAwait(false);
+            }
+        }
+    }
+
+    private async Task<(KeyValueAnswer.Page Page, long Index)> AddPageAsync(
+        KeyValueCopy copy, ReadOnlyMemory<byte> prefix, ReadOnlyMemory<byte> after, CancellationToken cancellation)
+    {
+        var read = new Read(KeyValueQuery.Page(prefix, after).Encode());
+        (var page, copy.Index) = await ReadAsync<KeyValueAnswer.Page>(read, cancellation).ConfigureAwait(false);
+        foreach (var entry in page.Entries)
+        {
+            copy.Apply(new KeyChange(entry.Version, entry.Key, entry.Value));
+        }
+
+        return (page, copy.Index);
+    }
+
+    /// <summary>Plays the changes between two indexes over a copy; false if no server tells them in time.</summary>
+    private async Task<bool> TryCatchUpAsync(
+        KeyValueCopy copy, ReadOnlyMemory<byte> prefix, long after, long last, CancellationToken cancellation)
+    {
+        using var patience = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        patience.CancelAfter(CatchUpTimeout);
+        try
+        {
+            await foreach (var read in client.ReadChangesAsync(after + 1, prefix, patience.Token).ConfigureAwait(false))
+            {
+                foreach (var change in read.Changes.TakeWhile(change => change.Index <= last))
+                {
+                    copy.Apply(change);
+                }
+
+                if (read.Next > last)
+                {
+                    break;
+                }
+            }
+
+            return true;
+        }
+        catch (Exception failed) when (failed is RaftRequestException { Failure: ChangesForgotten }
+            || (failed is OperationCanceledException && !cancellation.IsCancellationRequested))
+        {
+            return false;
+        }
+    }
+}

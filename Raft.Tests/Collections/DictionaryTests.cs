@@ -1,0 +1,234 @@
+using System.Text;
+using Akka.Actor.Dsl;
+using Microsoft.Extensions.DependencyInjection;
+using Raft.Actors.Client;
+using Raft.Actors.StateMachine;
+using Raft.Actors.Watching;
+using Raft.Collections;
+using Raft.Collections.KeyValue;
+
+namespace Raft.Tests.Collections;
+
+/// <summary>The dictionary on the real state machine and feed alone: a test says what happens between requests.</summary>
+public sealed class DictionaryTests : IDisposable
+{
+    private readonly ActorSystem _system = ActorSystem.Create("dictionary", "akka { loglevel = OFF, stdout-loglevel = OFF }");
+    private readonly CancellationTokenSource _patience = new(CollectionsGroup.Patience);
+    private readonly ChangeFeed _feed = new(1 << 20);
+    private readonly KeyValueStateMachine _machine;
+    private readonly RaftClient _client;
+    private Func<IRaftRequest, RaftFailure?> _before = static _ => null;
+    private long _index = 1;
+
+    public DictionaryTests()
+    {
+        _machine = new KeyValueStateMachine(_feed);
+        var actor = _system.ActorOf(actor => actor.Receive<ClientRequest>((asked, context) =>
+            context.Sender.Tell(_before(asked.Request) ?? Answer(asked.Request))));
+        _client = new RaftClient(actor, CollectionsGroup.Patience);
+    }
+
+    public void Dispose()
+    {
+        _patience.Dispose();
+        _system.Dispose();
+    }
+
+    [Fact]
+    public async Task A_write_with_a_condition_is_made_only_if_it_holds()
+    {
+        var texts = Open<string, string>();
+        Assert.True(await texts.TryAddAsync("a", "1"));
+        Assert.False(await texts.TryAddAsync("a", "2"));
+        var first = (await texts.GetAsync("a"))!;
+        Assert.Equal("1", first.Value);
+        Assert.True(await texts.RemoveAsync("a"));
+        Assert.False(await texts.RemoveAsync("a"));
+        Assert.Null(await texts.GetAsync("a"));
+
+        var again = await texts.SetAsync("a", "1");
+
+        Assert.False(await texts.TryUpdateAsync("a", "3", first.Version));
+        Assert.False(await texts.TryCommitAsync(change => change.Set("b", "x").Require("a", first.Version)));
+        Assert.False(await texts.TryCommitAsync(change => change.Set("b", "x").Remove("a", ifVersion: 0)));
+        Assert.True(await texts.TryCommitAsync(change => change.Set("b", "", ifVersion: 0).Require("a", again)));
+        Assert.True(await texts.TryUpdateAsync("a", "4", again));
+        Assert.Equal(["[a, 4]", "[b, ]"], (await texts.GetAllAsync()).Value.Select(static entry => entry.ToString()));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task All_keys_are_of_one_moment_although_they_change_between_pages(bool isForgotten)
+    {
+        var (large, reads) = (new string('x', 40_000), 0);
+        Commit(("a", large), ("b", "old"), ("y", large), ("z", "old"));
+        _before = request =>
+        {
+            if (request is Read && ++reads == 2)
+            {
+                Commit(("a", null), ("aa", "new"), ("b", "new"), ("z", "new"));
+                _feed.Restored(isForgotten ? ++_index : 0);
+            }
+            else if (request is ReadChanges && !isForgotten)
+            {
+                Commit(("b", "too late"));
+            }
+
+            return null;
+        };
+
+        var (all, version) = await Open<string, string>().GetAllAsync();
+
+        Assert.Equal(["aa", "b", "y", "z"], all.Keys);
+        Assert.Equal(["new", "new", large, "new"], all.Values);
+        Assert.Equal(isForgotten ? (3, 6) : (2, 5), (reads, version));
+    }
+
+    [Fact]
+    public async Task A_watch_outlasts_a_silent_group_and_tells_the_difference_when_changes_are_forgotten()
+    {
+        var (texts, requests) = (Open<string, string>(), 0);
+        _before = _ => ++requests is 1 or 3 ? new DeadlinePassed(Outcome.NotDone, 1, "silence") : null;
+        Commit(("kept", "1"), ("gone", "1"));
+        await using var watch = texts.WatchAsync().GetAsyncEnumerator(_patience.Token);
+        Assert.Equal("gone=1 kept=1", await StepAsync());
+        Commit(("changed", "1"), ("empty", ""), ("never", null));
+        Assert.Equal("changed=1 empty=", await StepAsync());
+
+        Commit(("changed", "2"), ("gone", null));
+        Commit(("changed", "3"));
+        _feed.Restored(++_index);
+
+        Assert.Equal("changed=3 -gone", await StepAsync());
+        Commit(("kept", null));
+        Assert.Equal("-kept", await StepAsync());
+        var strict = CollectionsGroup.TakeAsync(texts.WatchAfterAsync(2), 1);
+        Assert.IsType<ChangesForgotten>((await Assert.ThrowsAsync<RaftRequestException>(() => strict)).Failure);
+        await _patience.CancelAsync();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(StepAsync);
+
+        async Task<string> StepAsync()
+        {
+            Assert.True(await watch.MoveNextAsync());
+            var change = watch.Current;
+            var text = change.IsRemoved ? $"-{change.Key}" : $"{change.Key}={change.Value}";
+            return change.IsLast ? text : $"{text} {await StepAsync()}";
+        }
+    }
+
+    [Fact]
+    public async Task A_read_says_how_fresh_it_must_be()
+    {
+        var reads = new List<(ReadConsistency, double?)>();
+        _before = request =>
+        {
+            reads.Add((((Read)request).Consistency, ((Read)request).MaxStaleness?.TotalSeconds));
+            return null;
+        };
+
+        await Open<int, int>().GetAsync(1);
+        await Open<int, int>().GetAsync(1, ReadConsistency.Stale);
+        await Open<int, int>().GetAsync(1, TimeSpan.FromSeconds(2));
+
+        Assert.Equal([(ReadConsistency.Linearizable, null), (ReadConsistency.Stale, null), (ReadConsistency.Bounded, 2)], reads);
+    }
+
+    [Fact]
+    public async Task Keys_and_values_are_stored_as_the_docs_say()
+    {
+        await Open<long, Price>().SetAsync(-7, new Price(1.50m));
+        await Open<Guid, byte[]>().SetAsync(Guid.AllBitsSet, [65]);
+        await new ReplicatedDictionary<string, string>(_client, "dd").SetAsync("of another", "dictionary");
+
+        Assert.Equal(
+            ["""[-7, {"Amount":1.50}]""", "[ffffffff-ffff-ffff-ffff-ffffffffffff, A]"],
+            (await Open<string, string>().GetAllAsync()).Value.Select(static entry => entry.ToString()));
+        Assert.Equal(new NextPrice(1.5m), (await Open<int, NextPrice>().GetAsync(-7))!.Value);
+        Assert.Contains("'d/-7'", (await Assert.ThrowsAsync<InvalidDataException>(() => Open<int, int>().GetAsync(-7))).Message);
+        await Assert.ThrowsAsync<InvalidDataException>(() => Open<int, string>().GetAllAsync());
+    }
+
+    [Fact]
+    public async Task What_would_not_come_back_as_it_was_is_refused()
+    {
+        var texts = Open<string, string>();
+        Assert.Throws<NotSupportedException>(Open<decimal, int>);
+        Assert.Throws<NotSupportedException>(Open<int, object>);
+        Assert.Throws<ArgumentException>(() => new ReplicatedDictionary<int, int>(_client, "a/b"));
+        await Assert.ThrowsAnyAsync<ArgumentException>(() => texts.SetAsync("\ud800", ""));
+        await Assert.ThrowsAsync<ArgumentNullException>(() => texts.SetAsync("a", null!));
+        await Assert.ThrowsAsync<ArgumentException>(() => texts.TryCommitAsync(static all => all.Set("a", "").Remove("a")));
+        var large = await Assert.ThrowsAsync<RaftRequestException>(() => texts.SetAsync("a", new string('x', 2 << 20)));
+        Assert.Equal(Outcome.NotDone, large.Outcome);
+        Assert.Empty((await texts.GetAllAsync()).Value);
+    }
+
+    [Fact]
+    public async Task A_transaction_has_its_bytes_for_ever_and_a_damaged_one_changes_nothing()
+    {
+        var (put, delete) = (KeyValueCommand.Put("d/a"u8.ToArray(), new byte[] { 65 }), KeyValueCommand.Delete(new byte[] { 9 }));
+        var whole = KeyValueTransaction.Encode([put, delete]);
+        byte[][] damaged =
+        [
+            .. Enumerable.Range(0, whole.Length).Select(length => whole[..length]),
+            [.. whole, 0],
+            [1, 128, 255, 255, 255, 127],
+            KeyValueTransaction.Encode([put, put]),
+        ];
+
+        Assert.Equal("0180020000000F00000001010003000000642F610100000041080000000102000100000009", Convert.ToHexString(whole));
+        Assert.All(damaged, bytes => Assert.Equal(KeyValueResultKind.Malformed, KeyValueResult.Decode(Apply(bytes))!.Kind));
+        Assert.Empty((await Open<string, string>().GetAllAsync()).Value);
+    }
+
+    [Fact]
+    public async Task A_dictionary_is_injected_by_its_types_only_where_they_leave_no_doubt()
+    {
+        var services = new ServiceCollection().AddKeyedSingleton("collections", _client)
+            .AddReplicatedDictionary<int, string>("d")
+            .AddReplicatedDictionary<int, int>("a")
+            .AddReplicatedDictionary<int, int>("b");
+        await using var provider = services.BuildServiceProvider();
+        Commit(("1", "one"));
+
+        Assert.Equal("one", (await provider.GetRequiredService<IReplicatedDictionary<int, string>>().GetAsync(1))!.Value);
+        Assert.NotNull(provider.GetKeyedService<IReplicatedDictionary<int, int>>("b"));
+        Assert.Contains(
+            "a, b", Assert.Throws<InvalidOperationException>(provider.GetService<IReplicatedDictionary<int, int>>).Message);
+        Assert.Throws<ArgumentException>(() => services.AddReplicatedDictionary<int, int>("a", "another"));
+    }
+
+    private ReplicatedDictionary<TKey, TValue> Open<TKey, TValue>()
+        where TKey : notnull
+        where TValue : notnull => new(_client, "d");
+
+    private void Commit(params (string Key, string? Value)[] changes) =>
+        Apply(KeyValueTransaction.Encode(changes.Select(static change => change.Value is null
+            ? KeyValueCommand.Delete(Encoding.UTF8.GetBytes($"d/{change.Key}"))
+            : KeyValueCommand.Put(Encoding.UTF8.GetBytes($"d/{change.Key}"), Encoding.UTF8.GetBytes(change.Value)))));
+
+    /// <summary>An entry without a command follows each command, as those of sessions and new leaders do.</summary>
+    private byte[] Apply(byte[] command)
+    {
+        _index += 2;
+        return (byte[])_machine.Apply(new Command(_index - 1, 1, command, null, default, 0))!;
+    }
+
+    private object Answer(IRaftRequest request)
+    {
+        var taken = new List<KeyChange>();
+        return request switch
+        {
+            Apply apply => new Applied(_index + 1, 1, Apply((byte[])apply.Command)),
+            Read read => new ReadResult(_index, _machine.Query(read.Query)),
+            ReadChanges read when _feed.Take(read.From, read.Prefix.Span, 1000, taken, out _, out var next) == FeedState.Current
+                => new ChangesRead(next, [.. taken]),
+            _ => new ChangesForgotten(_feed.Forgotten),
+        };
+    }
+
+    private sealed record Price(decimal Amount);
+
+    private sealed record NextPrice(decimal Amount, string Currency = "EUR");
+}

@@ -1,0 +1,107 @@
+using System.Collections.Concurrent;
+using System.Security.Cryptography;
+using Microsoft.AspNetCore.DataProtection;
+using Microsoft.AspNetCore.DataProtection.KeyManagement;
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Options;
+using Raft.Actors.Client;
+using static Raft.Tests.Collections.CollectionsGroup;
+using static Raft.Tests.Documentation.CollectionsExample;
+
+namespace Raft.Tests.Collections;
+
+/// <summary>Dictionaries, settings and data protection keys in a real group.</summary>
+public sealed class SharedStateTests(CollectionsGroup group) : IClassFixture<CollectionsGroup>
+{
+    [Fact]
+    public void The_applications_only_group_needs_no_key_beside_that_of_the_dictionaries() =>
+        Assert.Same(group[0].GetRequiredKeyedService<RaftClient>("own"), group[0].GetRequiredService<RaftClient>());
+
+    [Fact]
+    public async Task Servers_that_compete_lose_no_update_and_a_watcher_sees_only_whole_transactions()
+    {
+        var filled = await group.Open<int>("stock").SetAsync("here", 20);
+
+        await Task.WhenAll(Enumerable.Range(0, 3).Select(async server =>
+        {
+            while (await MoveAsync(group.Open<int>("stock", server), "here", "there"))
+            {
+                await group.Open<int>("moves", server).AddOrUpdateAsync("all", 1, static count => count + 1);
+            }
+        }));
+
+        Assert.Equal(20, (await group.Open<int>("moves", 1).GetAsync("all", ReadConsistency.Follower))!.Value);
+        Assert.Equal(
+            Enumerable.Range(1, 20).SelectMany(static moved => new[] { ("here", 20 - moved, false), ("there", moved, true) }),
+            (await TakeAsync(group.Open<int>("stock", 2).WatchAfterAsync(filled), 40))
+                .Select(static change => (change.Key, change.Value, change.IsLast)));
+    }
+
+    /// <summary>Akka.Remote drops a message that is larger than its frame.</summary>
+    [Fact]
+    public async Task The_largest_values_pages_and_transactions_reach_every_server()
+    {
+        var large = group.Open<byte[]>("large");
+        var first = await large.SetAsync("one", new byte[98_000]);
+        Assert.True(await large.TryCommitAsync(static change =>
+            Enumerable.Range(0, 1000).ToList().ForEach(key => change.Set($"{key}", new byte[74]))));
+
+        for (var server = 0; server < 3; server++)
+        {
+            large = group.Open<byte[]>("large", server);
+            var refused = await Assert.ThrowsAsync<RaftRequestException>(() => large.SetAsync("more", new byte[200_000]));
+            Assert.IsType<TooLarge>(refused.Failure);
+            Assert.Equal(172_000, (await large.GetAllAsync()).Value.Sum(static entry => entry.Value.Length));
+            Assert.Equal("999", (await TakeAsync(large.WatchAfterAsync(first - 1), 1001))[^1].Key);
+        }
+    }
+
+    [Fact]
+    public async Task Every_process_sees_a_setting_change_outlives_a_wrong_one_and_starts_with_the_last()
+    {
+        var settings = group.Open<string>("settings");
+        ConcurrentQueue<string>[] seen = [new(), new(), new()];
+        foreach (var (server, own) in seen.Index())
+        {
+            Monitor(server).OnChange(shop => own.Enqueue($"{shop.Discount} {shop.Banner}"));
+        }
+
+        await BeginSaleAsync(settings);
+        await settings.SetAsync("Shop:Discount", "no number");
+        await settings.RemoveAsync("Shop:Discount");
+        await settings.SetAsync("SHOP:banner", "Closed");
+
+        await EventuallyAsync(() => seen.All(static own => own.Contains("1 Closed")));
+        Assert.All(seen, static own => Assert.Equal(["20 Sale", "1 Sale", "1 Closed"], own));
+        await group.StopAsync(2);
+        await group.StartAsync(2);
+        Assert.Equal("Closed", group[2].GetRequiredService<IConfiguration>()["Shop:Banner"]);
+
+        IOptionsMonitor<ShopOptions> Monitor(int server) => group[server].GetRequiredService<IOptionsMonitor<ShopOptions>>();
+    }
+
+    [Fact]
+    public async Task Every_process_reads_what_another_has_protected_until_one_revokes_the_keys()
+    {
+        var protectors = Enumerable.Range(0, 3).Select(server => group[server].GetDataProtector("cookies")).ToArray();
+        var cookies = protectors.Select(static protector => protector.Protect("ann")).ToArray();
+        await EventuallyAsync(() => Read().All(static text => text == "ann"));
+
+        group[0].GetRequiredService<IKeyManager>().RevokeAllKeys(DateTimeOffset.UtcNow);
+
+        await EventuallyAsync(() => Read().All(static text => text.Contains("revoked", StringComparison.Ordinal)));
+
+        IEnumerable<string> Read() => protectors.SelectMany(_ => cookies, static (protector, cookie) =>
+        {
+            try
+            {
+                return protector.Unprotect(cookie);
+            }
+            catch (CryptographicException refused)
+            {
+                return refused.Message;
+            }
+        });
+    }
+}

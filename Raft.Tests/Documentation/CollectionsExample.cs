@@ -1,0 +1,54 @@
+using Microsoft.AspNetCore.DataProtection;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Raft.AspNetCore;
+using Raft.Collections;
+
+namespace Raft.Tests.Documentation;
+
+/// <summary>The examples of three pages. ReadmeTests keeps them the same as the pages, and SharedStateTests runs them.</summary>
+public static class CollectionsExample
+{
+    public static void Add(IHostApplicationBuilder builder)
+    {
+        // docs/shared-settings.md: add
+        builder.AddReplicatedConfiguration();
+        builder.Services.Configure<ShopOptions>(builder.Configuration.GetSection("Shop"));
+
+        // docs/shared-settings.md: end
+        // docs/data-protection.md: add
+        builder.Services.AddDataProtection().SetApplicationName("shop").PersistKeysToRaft();
+
+        // docs/data-protection.md: end
+    }
+
+    // docs/shared-settings.md: change
+    public static Task BeginSaleAsync([FromKeyedServices("settings")] IReplicatedDictionary<string, string> settings) =>
+        settings.TryCommitAsync(change => change.Set("Shop:Discount", "20").Set("Shop:Banner", "Sale"));
+
+    // docs/shared-settings.md: end
+    // docs/collections.md: move
+    public static async Task<bool> MoveAsync(IReplicatedDictionary<string, int> stock, string from, string to)
+    {
+        while (await stock.GetAsync(from) is { Value: > 0 } source)
+        {
+            var target = await stock.GetAsync(to);
+            if (await stock.TryCommitAsync(change => change
+                .Set(from, source.Value - 1, ifVersion: source.Version)
+                .Set(to, (target?.Value ?? 0) + 1, ifVersion: target?.Version ?? 0)))
+            {
+                return true;
+            }
+        }
+
+        return false; // Nothing is left.
+    }
+
+    // docs/collections.md: end
+    public sealed class ShopOptions
+    {
+        public int Discount { get; set; }
+
+        public string? Banner { get; set; }
+    }
+}
