@@ -1,5 +1,3 @@
-using System.Formats.Tar;
-using System.IO.Compression;
 using System.Text.Json;
 using Raft.Actors.Serialization;
 using Raft.Tests.Documentation;
@@ -35,6 +33,7 @@ internal sealed class RecordedRelease(string folder, ITestOutputHelper output)
         await File.WriteAllLinesAsync(Messages, Samples.All.Select(static sample =>
             $"{sample.Name} {Serializer.Manifest(sample.Message)} {Convert.ToHexString(Serializer.ToBinary(sample.Message))}"));
 
+        await RecordedApplications.RecordAsync(folder);
         using var group = Group();
         await group.StartAsync();
         var first = group.Hosts[0];
@@ -51,13 +50,9 @@ internal sealed class RecordedRelease(string folder, ITestOutputHelper output)
         foreach (var host in group.Hosts)
         {
             Assert.Equal(0, await host.TerminateAsync());
-
-            // A server refuses a copy of its directory that still has this file.
-            Array.ForEach(Directory.GetFiles(host.Options.Directory, "origin", SearchOption.AllDirectories), File.Delete);
         }
 
-        await using var zipped = new GZipStream(File.Create(Servers), CompressionLevel.SmallestSize);
-        await TarFile.CreateFromDirectoryAsync(group.Path(string.Empty), zipped, includeBaseDirectory: false);
+        await DataArchive.PackAsync(group.Path(string.Empty), Servers);
     }
 
     /// <summary>Has today's build read all of it.</summary>
@@ -69,12 +64,10 @@ internal sealed class RecordedRelease(string folder, ITestOutputHelper output)
             Dump.Of(Samples.All.Single(sample => sample.Name == words[0]).Message),
             Dump.Of(Serializer.Read(Convert.FromHexString(words[2]), words[1]))));
 
+        await RecordedApplications.ReadAsync(folder);
         var (inSnapshot, inLog) = JsonSerializer.Deserialize<Written>(await File.ReadAllTextAsync(Facts))!;
         using var group = Group();
-        await using (var unzipped = new GZipStream(File.OpenRead(Servers), CompressionMode.Decompress))
-        {
-            await TarFile.ExtractToDirectoryAsync(unzipped, group.Path(string.Empty), overwriteFiles: false);
-        }
+        await DataArchive.UnpackAsync(Servers, group.Path(string.Empty));
 
         // Each kind of storage alone first: a leader would fill up a server that cannot read its snapshot.
         foreach (var host in group.Hosts.Take(2))

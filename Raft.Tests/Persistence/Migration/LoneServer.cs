@@ -8,21 +8,23 @@ namespace Raft.Tests.Persistence.Migration;
 /// <summary>A new group of one server. Its pages are small, so that all goes in several commands.</summary>
 internal sealed class LoneServer : IAsyncDisposable
 {
-    public LoneServer() => System = EntitySystem.Start($$"""
-        akka.loglevel = OFF
-        akka.persistence.raft { page-bytes = 4KiB, write-timeout = 80s, read-timeout = 80s, system.akka.stdout-loglevel = OFF }
-        akka.persistence.raft.system.raft {
-          server-id = one
-          servers = [{ id = one, address = "akka.tcp://raft@127.0.0.1:{{HostGroup.FreePorts(1)[0]}}" }]
-          storage.directory = "{{Directory.Path}}"
-        }
-        """);
+    public LoneServer() => System = Start(Directory.Path, $"127.0.0.1:{HostGroup.FreePorts(1)[0]}");
 
     public TemporaryDirectory Directory { get; } = new();
 
     public string StateDirectory => Directory["entities", "one", "state"];
 
     public EntitySystem System { get; }
+
+    public static EntitySystem Start(string directory, string address) => EntitySystem.Start($$"""
+        akka.loglevel = OFF
+        akka.persistence.raft { page-bytes = 4KiB, write-timeout = 80s, read-timeout = 80s, system.akka.stdout-loglevel = OFF }
+        akka.persistence.raft.system.raft {
+          server-id = one
+          servers = [{ id = one, address = "akka.tcp://raft@{{address}}" }]
+          storage.directory = "{{directory}}"
+        }
+        """);
 
     public Task<EntityAnswer> ApplyAsync(EntityCommand command) => System.Entities.ApplyAsync<EntityAnswer>(command);
 

@@ -1,0 +1,22 @@
+using System.Formats.Tar;
+using System.IO.Compression;
+
+namespace Raft.Tests.Processes;
+
+/// <summary>The directory of stopped servers as one file.</summary>
+internal static class DataArchive
+{
+    public static async Task PackAsync(string directory, string file)
+    {
+        // A server refuses a copy of its directory that still has this file.
+        Array.ForEach(Directory.GetFiles(directory, "origin", SearchOption.AllDirectories), File.Delete);
+        await using var zipped = new GZipStream(File.Create(file), CompressionLevel.SmallestSize);
+        await TarFile.CreateFromDirectoryAsync(directory, zipped, includeBaseDirectory: false);
+    }
+
+    public static async Task UnpackAsync(string file, string directory)
+    {
+        await using var unzipped = new GZipStream(File.OpenRead(file), CompressionMode.Decompress);
+        await TarFile.ExtractToDirectoryAsync(unzipped, directory, overwriteFiles: false);
+    }
+}

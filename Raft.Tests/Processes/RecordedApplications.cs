@@ -1,0 +1,131 @@
+using Akka.Persistence.Journal;
+using Akka.Persistence.Query;
+using Microsoft.AspNetCore.DataProtection;
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Raft.Actors.Client;
+using Raft.AspNetCore;
+using Raft.Collections;
+using Raft.Persistence;
+using Raft.Persistence.Migration;
+using Raft.Tests.Infrastructure;
+using Raft.Tests.Persistence.Migration;
+using Raft.Tests.Persistence.Plugin;
+
+namespace Raft.Tests.Processes;
+
+/// <summary>
+/// What Raft.Collections and Raft.Persistence write in a <see cref="RecordedRelease"/>. Old recordings hold these very values,
+/// so change none of them.
+/// </summary>
+internal static class RecordedApplications
+{
+    private const string Collections = "collections.tar.gz";
+    private const string Entities = "entities.tar.gz";
+
+    // The journals name it, so it stays.
+    private const string Address = "127.31.89.9:4053";
+
+    private static readonly string LargeSnapshot = new('s', 300_000);
+
+    public static async Task RecordAsync(string folder)
+    {
+        using TemporaryDirectory collections = new(), entities = new();
+        await WithCollectionsAsync(collections, async (services, client) =>
+        {
+            var prices = new ReplicatedDictionary<long, Price>(client, "prices");
+            await new ReplicatedDictionary<string, string>(client, "settings").SetAsync("Shop:Banner", "Grüße");
+            await File.WriteAllTextAsync(collections["cookie"], services.GetDataProtector("cookies").Protect("ann"));
+            var kept = await prices.SetAsync(1, new Price("tea", 1.5m));
+            var removed = await prices.SetAsync(2, new Price("milk", 2));
+            await client.RequestAsync<IRaftReply>(new TakeSnapshot());
+            Assert.True(await prices.TryCommitAsync(
+                change => change.Require(1, kept).Remove(2, removed).Set(-3, new Price("cake", 3), ifVersion: 0)));
+            Assert.False(await prices.TryCommitAsync(change => change.Remove(1).Require(2, removed)));
+        });
+        await DataArchive.PackAsync(collections.Path, Path.Combine(folder, Collections));
+
+        await using (var server = StartEntities(entities))
+        {
+            await using var application = new Application(server);
+            var ann = await application.StartAsync("ann");
+            await ann.WriteAsync("deleted", new Tagged("before the snapshot", ["red"]));
+            await ann.SaveAsync(LargeSnapshot);
+            await ann.DeleteAsync(1);
+            await ann.WriteAsync(new Named("named"), new Tagged("last", ["red"]));
+            await EntityBackup.WriteAsync(server, StateOf(entities), entities["backup.db"]);
+        }
+
+        await DataArchive.PackAsync(entities.Path, Path.Combine(folder, Entities));
+    }
+
+    public static async Task ReadAsync(string folder)
+    {
+        using TemporaryDirectory collections = new(), entities = new(), journal = new();
+        await DataArchive.UnpackAsync(Path.Combine(folder, Collections), collections.Path);
+        await WithCollectionsAsync(collections, async (services, client) =>
+        {
+            Assert.Equal(
+                new Dictionary<long, Price> { [1] = new("tea", 1.5m), [-3] = new("cake", 3) },
+                (await new ReplicatedDictionary<long, Price>(client, "prices").GetAllAsync()).Value);
+            Assert.Equal("Grüße", services.GetRequiredService<IConfiguration>()["Shop:Banner"]);
+            var cookie = await File.ReadAllTextAsync(collections["cookie"]);
+            Assert.Equal("ann", services.GetDataProtector("cookies").Unprotect(cookie));
+            Assert.NotEqual(0, (await client.RequestAsync<RaftStatus>(new GetStatus())).Snapshot.Index);
+        });
+
+        // A server with its state reads none of the old commands, so another one starts without it.
+        await DataArchive.UnpackAsync(Path.Combine(folder, Entities), entities.Path);
+        await DataArchive.UnpackAsync(Path.Combine(folder, Entities), journal.Path);
+        Directory.Delete(StateOf(journal), recursive: true);
+        foreach (var directory in new[] { entities, journal })
+        {
+            await using var server = StartEntities(directory);
+            await HoldsAsync(server);
+        }
+
+        await using var fresh = new LoneServer();
+        await EntityBackup.RestoreAsync(fresh.System, entities["backup.db"]);
+        await HoldsAsync(fresh.System);
+    }
+
+    private static async Task HoldsAsync(EntitySystem server)
+    {
+        await using var application = new Application(server);
+        var ann = await application.StartAsync("ann");
+        var red = await application.AllAsync(application.Queries.CurrentEventsByTag("red", Offset.NoOffset()));
+        var all = await application.AllAsync(application.Queries.CurrentEventsByPersistenceId("ann", 0, long.MaxValue));
+
+        Assert.Equal([LargeSnapshot, new Named("v1 named"), "last"], await ann.StateAsync());
+        Assert.Equal(["before the snapshot", "last"], red.Select(static stored => stored.Event));
+        Assert.Equal([2, 3, 4], all.Select(static stored => stored.SequenceNr));
+        Assert.Equal(5, await ann.WriteAsync("today"));
+    }
+
+    private static string StateOf(TemporaryDirectory directory) => directory["entities", "one", "state"];
+
+    private static EntitySystem StartEntities(TemporaryDirectory directory) => LoneServer.Start(directory.Path, Address);
+
+    private static async Task WithCollectionsAsync(TemporaryDirectory directory, Func<IServiceProvider, RaftClient, Task> work)
+    {
+        var builder = new HostApplicationBuilder(new HostApplicationBuilderSettings
+        {
+            DisableDefaults = true,
+            Args = ["Raft:ServerId=one", $"Raft:Servers:one={Address}", $"Raft:Storage:Directory={directory.Path}"],
+        });
+        builder.AddReplicatedConfiguration().Services.AddDataProtection().SetApplicationName("shop").PersistKeysToRaft();
+        using var host = builder.Build();
+        await host.StartAsync().WaitAsync(EntityGroup.Patience);
+        try
+        {
+            await work(host.Services, new RaftClient(host.Services.GetRequiredService<RaftClient>().Actor, EntityGroup.Patience));
+        }
+        finally
+        {
+            await host.StopAsync();
+        }
+    }
+
+    private sealed record Price(string Item, decimal Amount);
+}
