@@ -1,0 +1,126 @@
+# Three servers of Raft.Host. docs/kubernetes.md says why each line is there, and makes the namespace and the two secrets.
+apiVersion: v1
+kind: Service
+metadata: { name: kv-servers, namespace: raft }
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector: { app: kv }
+  ports:
+    - { name: raft, port: 4053 }
+---
+apiVersion: v1
+kind: Service
+metadata: { name: kv, namespace: raft }
+spec:
+  selector: { app: kv }
+  ports:
+    - { name: https, port: 8080 }
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata: { name: kv, namespace: raft }
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: { app: kv }
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata: { name: kv, namespace: raft }
+spec:
+  replicas: 3
+  serviceName: kv-servers
+  podManagementPolicy: Parallel
+  updateStrategy: { type: RollingUpdate }
+  minReadySeconds: 20
+  selector:
+    matchLabels: { app: kv }
+  template:
+    metadata:
+      labels: { app: kv }
+    spec:
+      enableServiceLinks: false
+      automountServiceAccountToken: false
+      terminationGracePeriodSeconds: 30
+      affinity:
+        podAntiAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: kubernetes.io/hostname
+              labelSelector:
+                matchLabels: { app: kv }
+      topologySpreadConstraints:
+        - topologyKey: topology.kubernetes.io/zone
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels: { app: kv }
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 1654
+        fsGroup: 1654
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: { type: RuntimeDefault }
+      containers:
+        - name: server
+          image: raftakka-host:0.1.0
+          ports:
+            - { name: raft, containerPort: 4053 }
+            - { name: https, containerPort: 8080 }
+          env:
+            - name: RAFT_SERVER_ID
+              valueFrom:
+                fieldRef: { fieldPath: metadata.name }
+            - { name: DOMAIN, value: kv-servers.raft.svc.cluster.local }
+            - { name: RAFT_GROUP, value: kv }
+            - { name: RAFT_HOST, value: "$(RAFT_SERVER_ID).$(DOMAIN)" }
+            - { name: RAFT_SERVERS, value: "kv-0@kv-0.$(DOMAIN):4053,kv-1@kv-1.$(DOMAIN):4053,kv-2@kv-2.$(DOMAIN):4053" }
+            - { name: RAFT_TLS_CERTIFICATE, value: "/certificates/$(RAFT_SERVER_ID).pfx" }
+            - { name: RAFT_TLS_AUTHORITY, value: /certificates/authority.pem }
+            - { name: RAFT_HTTP_URL, value: "https://*:8080" }
+            - { name: RAFT_HTTP_ALLOWED_HOSTS, value: kv.raft.svc.cluster.local }
+            - name: RAFT_HTTP_USERS
+              valueFrom:
+                secretKeyRef: { name: kv-users, key: users }
+            - { name: RAFT_LOG_FORMAT, value: json }
+          startupProbe:
+            httpGet: { scheme: HTTPS, port: https, path: /health/live }
+            periodSeconds: 2
+            timeoutSeconds: 5
+            failureThreshold: 300
+          livenessProbe:
+            httpGet: { scheme: HTTPS, port: https, path: /health/live }
+            periodSeconds: 10
+            timeoutSeconds: 5
+            failureThreshold: 6
+          readinessProbe:
+            httpGet: { scheme: HTTPS, port: https, path: /health/ready }
+            periodSeconds: 2
+            timeoutSeconds: 2
+            failureThreshold: 3
+            successThreshold: 3
+          lifecycle:
+            preStop:
+              sleep: { seconds: 5 }
+          resources:
+            requests: { cpu: 500m, memory: 2Gi }
+            limits: { memory: 2Gi }
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: { drop: [ALL] }
+          volumeMounts:
+            - { name: data, mountPath: /data }
+            - { name: certificates, mountPath: /certificates, readOnly: true }
+            - { name: tmp, mountPath: /tmp }
+      volumes:
+        - name: certificates
+          secret: { secretName: kv-certificates, defaultMode: 0440 }
+        - name: tmp
+          emptyDir: {}
+  volumeClaimTemplates:
+    - metadata: { name: data }
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources:
+          requests: { storage: 10Gi }
