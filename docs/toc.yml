@@ -14,6 +14,14 @@
   href: state-machines.md
 - name: A state on disk
   href: durable-state.md
+- name: Dictionaries
+  items:
+  - name: A dictionary that processes share
+    href: collections.md
+  - name: Settings that change at run time
+    href: shared-settings.md
+  - name: Data protection keys
+    href: data-protection.md
 - name: Locks and elections
   href: coordination.md
 - name: Entities
@@ -38,6 +46,8 @@
     href: run.md
   - name: Repair
     href: repair.md
+  - name: Kubernetes
+    href: kubernetes.md
 - name: Metrics and traces
   href: metrics.md
 - name: Protocol
