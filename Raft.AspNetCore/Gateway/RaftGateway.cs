@@ -16,12 +16,16 @@ internal sealed class RaftGateway(ActorSystem system, string group, IActorRef ra
 {
     private static readonly ShuttingDown Stopped = new(Outcome.NotDone);
 
-    private readonly Lazy<RaftClient> _client = new(() => RaftClient.Start(system, new RaftClientSettings
-    {
-        Group = group,
-        Contacts = [((ExtendedActorSystem)system).Provider.DefaultAddress.ToString()],
-        AttemptTimeout = settings.RequestTimeout,
-    }));
+    // The usual name may be taken: an application has a client of its own, and may map its groups at several paths.
+    private readonly Lazy<RaftClient> _client = new(() => RaftClient.Start(
+        system,
+        new RaftClientSettings
+        {
+            Group = group,
+            Contacts = [((ExtendedActorSystem)system).Provider.DefaultAddress.ToString()],
+            AttemptTimeout = settings.RequestTimeout,
+        },
+        $"raft-import-{group}-{Guid.NewGuid():N}"));
 
     // After the node's end, while HTTP still drains, a request would wait in vain until its time is over.
     private readonly Task _stopped = raft.WatchAsync();

@@ -11,7 +11,7 @@ using Raft.Tests.Documentation;
 namespace Raft.Tests.Processes;
 
 /// <summary><c>raftctl</c> and a browser against three processes of samples/stock: a clerk reads, an operator operates.</summary>
-[Collection(ProcessGroup.StartingLane)]
+[Collection(ProcessGroup.OperatingLane)]
 [Trait("Category", ProcessGroup.Category)]
 public sealed class StockTests(ITestOutputHelper output) : IDisposable
 {
