@@ -55,14 +55,19 @@ public static class InvoicesExample
     }
 
     // docs/coordination.md: end
-    public static void AddCluster(IServiceCollection services, string hocon, string[] servers)
+    public static void AddCluster(IServiceCollection services, string ownHost)
     {
         // docs/coordination.md: cluster
-        var lease = new RaftLeaseOption { Group = "locks", Contacts = servers };
-        services.AddRaftServer(ConfigurationFactory.ParseString(hocon), () => new Coordinator());
+        string[] hosts = ["10.0.0.1", "10.0.0.2", "10.0.0.3"];
+        var lease = new RaftLeaseOption
+        {
+            Group = "locks",
+            Contacts = [.. hosts.Select(host => $"akka.tcp://raft@{host}:4053")],
+        };
+        services.AddRaftGroup("locks", () => new Coordinator());
         services.AddAkka("app", akka => akka
-            .WithRemoting("127.0.0.1", 4054)
-            .WithClustering()
+            .WithRemoting(ownHost, 4054)
+            .WithClustering(new ClusterOptions { SeedNodes = [.. hosts.Select(host => $"akka.tcp://app@{host}:4054")] })
             .WithRaftLease(lease)
             .WithRaftSplitBrainResolver(lease)
             .WithSingleton<Scheduler>(
