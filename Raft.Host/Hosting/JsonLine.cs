@@ -1,6 +1,7 @@
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using Akka.Event;
+using Raft.Actors.LogLines;
 
 namespace Raft.Host.Hosting;
 
@@ -22,7 +23,7 @@ internal static class JsonLine
             ["level"] = log.LogLevel().ToString().Replace("Level", string.Empty, StringComparison.Ordinal).ToLowerInvariant(),
             ["server"] = server,
             ["source"] = LineLogger.Source(log),
-            ["message"] = Cut(LineLogger.Text(log)),
+            ["message"] = Cut(RemoteWarnings.Text(log)),
         };
         if (log.Message is LogMessage message)
         {

@@ -3,6 +3,7 @@ using System.Text;
 using Akka.Actor;
 using Akka.Dispatch;
 using Akka.Event;
+using Raft.Actors.LogLines;
 using LogLevel = Akka.Event.LogLevel;
 
 namespace Raft.Host.Hosting;
@@ -27,7 +28,7 @@ internal sealed class LineLogger : ReceiveActor, IRequiresMessageQueue<ILoggerMe
         Receive<InitializeLogger>(_ => Sender.Tell(new LoggerInitialized()));
         Receive<LogEvent>(log =>
         {
-            if (IsWorthALine(log, out var leftOut))
+            if (_remoteWarnings.IsWorthALine(log, out var leftOut))
             {
                 var others = leftOut == 0 ? string.Empty : $" ({leftOut} more of this kind were left out)";
                 var line = _isJson ? JsonLine.Of(log, _server) : Line(log, _server) + others;
@@ -45,8 +46,8 @@ internal sealed class LineLogger : ReceiveActor, IRequiresMessageQueue<ILoggerMe
             .Append(' ').Append(Level(log.LogLevel()))
             .Append(' ').Append(server)
             .Append(' ').Append(Source(log))
-            .Append(": ").Append(Text(log));
-        if (log.Cause is { } cause && !IsOfRemoting(log))
+            .Append(": ").Append(RemoteWarnings.Text(log));
+        if (log.Cause is { } cause && !RemoteWarnings.IsOfRemoting(log))
         {
             line.Append(" | ").Append(
                 log.LogLevel() == LogLevel.ErrorLevel ? cause.ToString() : $"{cause.GetType().Name}: {cause.Message}");
@@ -71,32 +72,6 @@ internal sealed class LineLogger : ReceiveActor, IRequiresMessageQueue<ILoggerMe
         return line.ToString();
     }
 
-    internal static string Text(LogEvent log)
-    {
-        // Akka.Remote puts the stack trace of a lost connection into its message. Only the first line is of use, unless it
-        // announces the next one, as it does when a certificate is refused.
-        var text = log.Message?.ToString() ?? string.Empty;
-        if (!IsOfRemoting(log))
-        {
-            return text;
-        }
-
-        var lines = text.Split('\n', 3, StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
-        return lines.Length > 1 && lines[0].EndsWith(':') ? $"{lines[0]} {lines[1]}" : lines.FirstOrDefault(string.Empty);
-    }
-
-    /// <summary>
-    /// The part of a warning that is the same each time. An incoming connection has another port and another channel each
-    /// time, and a program that connects again and again must not fill the log.
-    /// </summary>
-    internal static string Kind(string text)
-    {
-        var place = text.IndexOf(" channel [", StringComparison.Ordinal);
-        place = place >= 0 ? place : text.IndexOf(" connection from [", StringComparison.Ordinal);
-        place = place >= 0 ? place : text.IndexOf(" validation failed for [", StringComparison.Ordinal);
-        return place >= 0 ? text[..place] : text;
-    }
-
     private static string Level(LogLevel level) => level switch
     {
         LogLevel.DebugLevel => "DEBUG",
@@ -107,7 +82,7 @@ internal sealed class LineLogger : ReceiveActor, IRequiresMessageQueue<ILoggerMe
 
     internal static string Source(LogEvent log)
     {
-        if (IsOfRemoting(log))
+        if (RemoteWarnings.IsOfRemoting(log))
         {
             return "remoting";
         }
@@ -118,35 +93,6 @@ internal sealed class LineLogger : ReceiveActor, IRequiresMessageQueue<ILoggerMe
         var slash = scheme < 0 ? -1 : path.IndexOf('/', scheme + 3);
         var hash = path.LastIndexOf('#');
         return slash > 0 ? path[slash..(hash > slash ? hash : path.Length)] : path;
-    }
-
-    private static bool IsOfRemoting(LogEvent log) =>
-        log.LogClass?.Namespace?.StartsWith("Akka.Remote", StringComparison.Ordinal) == true
-        || log.LogSource.StartsWith("remoting", StringComparison.Ordinal)
-        || log.LogSource.Contains("/system/endpointManager", StringComparison.Ordinal);
-
-    private bool IsWorthALine(LogEvent log, out long leftOut)
-    {
-        leftOut = 0;
-        if (!IsOfRemoting(log) && !log.LogSource.StartsWith(nameof(CoordinatedShutdown), StringComparison.Ordinal))
-        {
-            return true;
-        }
-
-        if (log.LogLevel() < LogLevel.WarningLevel)
-        {
-            return log.LogLevel() == LogLevel.DebugLevel;
-        }
-
-        // This is ordinary, and the warning that comes with it names the peer.
-        if (log.Cause?.GetType().Name == "EndpointDisassociatedException")
-        {
-            return false;
-        }
-
-        var text = Kind(Text(log));
-        var template = (log.Message as LogMessage)?.Format ?? text;
-        return _remoteWarnings.IsWorthALine(template, text, log.Timestamp, out leftOut);
     }
 }
 

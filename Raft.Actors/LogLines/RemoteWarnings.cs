@@ -1,4 +1,6 @@
-namespace Raft.Host.Hosting;
+using Akka.Event;
+
+namespace Raft.Actors.LogLines;
 
 /// <summary>
 /// Decides which of Akka.Remote's warnings the log shows. Strangers can cause them at will, with their own text in them. So
@@ -15,6 +17,61 @@ internal sealed class RemoteWarnings
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(30);
 
     private readonly Dictionary<string, Kind> _kinds = new(StringComparer.Ordinal);
+
+    public static string Text(LogEvent log)
+    {
+        // Akka.Remote puts the stack trace of a lost connection into its message. Only the first line is of use, unless it
+        // announces the next one, as it does when a certificate is refused.
+        var text = log.Message?.ToString() ?? string.Empty;
+        if (!IsOfRemoting(log))
+        {
+            return text;
+        }
+
+        var lines = text.Split('\n', 3, StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
+        return lines.Length > 1 && lines[0].EndsWith(':') ? $"{lines[0]} {lines[1]}" : lines.FirstOrDefault(string.Empty);
+    }
+
+    /// <summary>
+    /// The part of a warning that is the same each time. An incoming connection has another port and another channel each
+    /// time, and a program that connects again and again must not fill the log.
+    /// </summary>
+    public static string Gist(string text)
+    {
+        var place = text.IndexOf(" channel [", StringComparison.Ordinal);
+        place = place >= 0 ? place : text.IndexOf(" connection from [", StringComparison.Ordinal);
+        place = place >= 0 ? place : text.IndexOf(" validation failed for [", StringComparison.Ordinal);
+        return place >= 0 ? text[..place] : text;
+    }
+
+    public static bool IsOfRemoting(LogEvent log) =>
+        log.LogClass?.Namespace?.StartsWith("Akka.Remote", StringComparison.Ordinal) == true
+        || log.LogSource.StartsWith("remoting", StringComparison.Ordinal)
+        || log.LogSource.Contains("/system/endpointManager", StringComparison.Ordinal);
+
+    public bool IsWorthALine(LogEvent log, out long leftOut)
+    {
+        leftOut = 0;
+        if (!IsOfRemoting(log) && !log.LogSource.StartsWith(nameof(CoordinatedShutdown), StringComparison.Ordinal))
+        {
+            return true;
+        }
+
+        if (log.LogLevel() < LogLevel.WarningLevel)
+        {
+            return log.LogLevel() == LogLevel.DebugLevel;
+        }
+
+        // This is ordinary, and the warning that comes with it names the peer.
+        if (log.Cause?.GetType().Name == "EndpointDisassociatedException")
+        {
+            return false;
+        }
+
+        var text = Gist(Text(log));
+        var template = (log.Message as LogMessage)?.Format ?? text;
+        return IsWorthALine(template, text, log.Timestamp, out leftOut);
+    }
 
     /// <summary>Whether the log shows a warning.</summary>
     /// <param name="template">The text that all warnings of its kind share.</param>
