@@ -23,7 +23,7 @@ internal sealed class ConfiguredGroups
     /// <summary>The group that dictionaries bring along. An application's only group still needs no key beside it.</summary>
     public const string Collections = "collections";
 
-    // Otherwise each server tells twice a second that another one is away.
+    // Lost messages and connections are ordinary in a group; its own lines say when they matter.
     private const string Quiet = "akka { log-dead-letters = off, remote.log-remote-lifecycle-events = off }";
 
     private readonly OrderedDictionary<string, Func<RaftSettings, PlannedServer>> _groups = new(StringComparer.OrdinalIgnoreCase);

@@ -83,7 +83,7 @@ internal sealed class OwnSystemServer(Func<RunningServers> start, LastingActorSy
     public static ActorSystemSetup SetupOf(Config config, ILoggerFactory? loggers) => loggers is null
         ? ActorSystemSetup.Create(BootstrapSetup.Create().WithConfig(config))
         : BootstrapSetup.Create()
-            .WithConfig(config.WithFallback($"akka.loggers = [\"{typeof(LoggerFactoryLogger).AssemblyQualifiedName}\"]"))
+            .WithConfig(config.WithFallback($"akka.loggers = [\"{typeof(SparingLogger).AssemblyQualifiedName}\"]"))
             .And(new LoggerFactorySetup(loggers));
 
     /// <summary>Starts an actor system with servers and clients. Without loggers it logs as its configuration says.</summary>

@@ -1,7 +1,9 @@
+using System.Threading.Channels;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
 using Raft.Actors.Client;
 using Raft.Actors.StateMachine;
 using Raft.Hosting;
@@ -50,6 +52,22 @@ public sealed class AddRaftGroupTests
             directory[$"{kind}.pfx"], CertificateFault.None, $"raft://north/{kind}/n1", $"raft://south/{kind}/n1");
     }
 
+    [Fact]
+    public async Task The_hosts_log_gets_a_repeated_warning_of_remoting_once()
+    {
+        using var log = new Lines();
+        using var loggers = new LoggerFactory([log]);
+        using var system = ActorSystem.Create("logging", OwnSystemServer.SetupOf("akka.loglevel = WARNING", loggers));
+
+        foreach (var peer in new[] { "n2", "n2", "n2", "n3" })
+        {
+            system.EventStream.Publish(new Akka.Event.Warning("remoting", GetType(), $"cannot reach {peer}"));
+        }
+
+        Assert.EndsWith("n2", await log.NextAsync(), StringComparison.Ordinal);
+        Assert.EndsWith("n3", await log.NextAsync(), StringComparison.Ordinal);
+    }
+
     private static IHost Build(string[] settings)
     {
         var builder = Microsoft.Extensions.Hosting.Host.CreateEmptyApplicationBuilder(null);
@@ -65,6 +83,27 @@ public sealed class AddRaftGroupTests
     public sealed record Hello(string To) : Greeting;
 
     public sealed record Unlisted(int Number);
+
+    private sealed class Lines : ILoggerProvider, ILogger
+    {
+        private readonly Channel<string> _lines = Channel.CreateUnbounded<string>();
+
+        public Task<string> NextAsync() =>
+            _lines.Reader.ReadAllAsync().FirstAsync(static line => line.Contains("cannot reach")).AsTask().WaitAsync(Patience);
+
+        public ILogger CreateLogger(string categoryName) => this;
+
+        public IDisposable? BeginScope<TState>(TState state)
+            where TState : notnull => null;
+
+        public bool IsEnabled(LogLevel logLevel) => true;
+
+        public void Log<TState>(
+            LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter) =>
+            _lines.Writer.TryWrite(formatter(state, exception));
+
+        public void Dispose() => _lines.Writer.TryComplete();
+    }
 
     private sealed class Echo(string name) : IStateMachine
     {
