@@ -10,8 +10,14 @@ using Samples.Stock;
 var builder = WebApplication.CreateBuilder(args);
 builder.Services.AddRaftGroup("stock", () => new Warehouse(), typeof(StockCommand), typeof(Receipt));
 builder.Services.AddRaftGroup("locks", () => new Coordinator()).AddRaftCoordination("locks");
-builder.Services.AddOpenTelemetry().UseOtlpExporter();
 builder.Services.AddHostedService<NightlyJob>();
+
+// Without a collector the exporter would hold up the end of the process.
+if (builder.Configuration["OTEL_EXPORTER_OTLP_ENDPOINT"] is not null)
+{
+    builder.Services.AddOpenTelemetry().UseOtlpExporter();
+}
+
 builder.Services.AddAuthentication().AddJwtBearer();
 builder.Services.AddAuthorizationBuilder()
     .AddPolicy("staff", policy => policy.RequireAuthenticatedUser())
