@@ -88,8 +88,7 @@ public sealed class AddRaftGroupTests
     {
         private readonly Channel<string> _lines = Channel.CreateUnbounded<string>();
 
-        public Task<string> NextAsync() =>
-            _lines.Reader.ReadAllAsync().FirstAsync(static line => line.Contains("cannot reach")).AsTask().WaitAsync(Patience);
+        public Task<string> NextAsync() => _lines.Reader.ReadAsync().AsTask().WaitAsync(Patience);
 
         public ILogger CreateLogger(string categoryName) => this;
 
@@ -99,8 +98,13 @@ public sealed class AddRaftGroupTests
         public bool IsEnabled(LogLevel logLevel) => true;
 
         public void Log<TState>(
-            LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter) =>
-            _lines.Writer.TryWrite(formatter(state, exception));
+            LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
+        {
+            if (formatter(state, exception) is var line && line.Contains("cannot reach", StringComparison.Ordinal))
+            {
+                _lines.Writer.TryWrite(line);
+            }
+        }
 
         public void Dispose() => _lines.Writer.TryComplete();
     }
