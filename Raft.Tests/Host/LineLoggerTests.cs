@@ -37,8 +37,10 @@ public sealed class LineLoggerTests
     public void Repeated_failures_of_one_peer_count_as_one_kind()
     {
         Assert.Equal(
-            RemoteWarnings.Gist("TLS handshake failed on channel [[::ffff:127.0.0.1]:29481->[::ffff:127.0.0.1]:56098](Id=449c6667)"),
-            RemoteWarnings.Gist("TLS handshake failed on channel [[::ffff:127.0.0.1]:29481->[::ffff:127.0.0.1]:56110](Id=10c41749)"));
+            RemoteWarnings.Gist(
+                "TLS handshake failed on channel [[::ffff:127.0.0.1]:29481->[::ffff:127.0.0.1]:56098](Id=449c6667)"),
+            RemoteWarnings.Gist(
+                "TLS handshake failed on channel [[::ffff:127.0.0.1]:29481->[::ffff:127.0.0.1]:56110](Id=10c41749)"));
         Assert.NotEqual(
             RemoteWarnings.Gist("Association with remote system akka.tcp://raft@127.0.0.1:4053 has failed"),
             RemoteWarnings.Gist("Association with remote system akka.tcp://raft@127.0.0.1:4054 has failed"));
