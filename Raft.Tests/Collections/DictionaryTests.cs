@@ -1,6 +1,7 @@
 using System.Text;
 using Akka.Actor.Dsl;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
 using Raft.Actors.Client;
 using Raft.Actors.StateMachine;
 using Raft.Actors.Watching;
@@ -197,6 +198,25 @@ public sealed class DictionaryTests : IDisposable
         Assert.Contains(
             "a, b", Assert.Throws<InvalidOperationException>(provider.GetService<IReplicatedDictionary<int, int>>).Message);
         Assert.Throws<ArgumentException>(() => services.AddReplicatedDictionary<int, int>("a", "another"));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_host_starts_without_its_settings_only_if_they_are_optional(bool optional)
+    {
+        var builder = new HostApplicationBuilder(new HostApplicationBuilderSettings { DisableDefaults = true });
+        builder.Services.AddKeyedSingleton("collections", _client);
+        builder.AddReplicatedConfiguration("d", optional);
+        using var host = builder.Build();
+        var requests = 0;
+        Commit(("Shop:Banner", "Sale"));
+        _before = request => request is Read && !optional && ++requests > 2 ? null : new DeadlinePassed(Outcome.NotDone, 1, "");
+
+        await host.StartAsync(_patience.Token);
+
+        Assert.Equal(optional ? null : "Sale", builder.Configuration["Shop:Banner"]);
+        await host.StopAsync();
     }
 
     private ReplicatedDictionary<TKey, TValue> Open<TKey, TValue>()
