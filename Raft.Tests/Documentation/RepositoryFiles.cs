@@ -5,7 +5,8 @@ namespace Raft.Tests.Documentation;
 /// <summary>The files of the repository that these tests read, without what a build or a run leaves there.</summary>
 public static class RepositoryFiles
 {
-    private static readonly string[] Left = ["bin", "obj", "artifacts", ".git", ".vs", "data", "TestResults", "BenchmarkDotNet.Artifacts"];
+    private static readonly string[] Left =
+        ["bin", "obj", "artifacts", ".git", ".vs", "data", "TestResults", "BenchmarkDotNet.Artifacts"];
 
     /// <summary>The repository's folder on this machine.</summary>
     public static string Root { get; } = Path.GetFullPath(Path.Combine(Path.GetDirectoryName(ThisFile())!, "..", ".."));
