@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Runtime.CompilerServices;
 using Raft.Actors.Dispatch;
 using Raft.Actors.Membership.Discovery;
 using Raft.Actors.Node;
@@ -20,7 +21,7 @@ public sealed partial class RaftClient
 
     private readonly TimeSpan _timeout;
     private readonly Lazy<CancellationToken> _stopped;
-    private int _awaited;
+    private readonly StrongBox<int> _awaited = new();
 
     /// <summary>Makes a front for a client's actor.</summary>
     /// <param name="actor">The actor.</param>
@@ -31,6 +32,10 @@ public sealed partial class RaftClient
         _timeout = timeout ?? TimeSpan.FromSeconds(10);
         _stopped = new(() => StoppedOf(actor));
     }
+
+    /// <summary>Makes a front whose requests reach the actor of another front by a detour.</summary>
+    internal RaftClient(RaftClient other, IActorRef detour) =>
+        (Actor, _timeout, _stopped, _awaited) = (detour, other._timeout, other._stopped, other._awaited);
 
     /// <summary>The client's actor.</summary>
     public IActorRef Actor { get; }
@@ -151,7 +156,7 @@ public sealed partial class RaftClient
         using var both = cancellation.CanBeCanceled
             ? CancellationTokenSource.CreateLinkedTokenSource(cancellation, stopped)
             : null;
-        var isAlone = Interlocked.Increment(ref _awaited) == 1;
+        var isAlone = Interlocked.Increment(ref _awaited.Value) == 1;
         try
         {
             var asked = new AnswerTask(Actor, static answer => answer is not (RaftFailure or MalformedMessage));
@@ -169,7 +174,7 @@ public sealed partial class RaftClient
         }
         finally
         {
-            Interlocked.Decrement(ref _awaited);
+            Interlocked.Decrement(ref _awaited.Value);
         }
 
         return answer switch

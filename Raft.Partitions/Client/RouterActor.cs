@@ -1,0 +1,151 @@
+using Raft.Actors.Client;
+using Raft.Actors.Serialization;
+using Raft.Partitions.Messages;
+using Raft.Partitions.Model;
+
+namespace Raft.Partitions.Client;
+
+/// <summary>A request for a slot. A <see cref="ClientRequest"/> without one goes to the map's group.</summary>
+internal sealed record SlotRequest(int Slot, ClientRequest Request) : INoSerializationVerificationNeeded;
+
+/// <summary>
+/// Sends each request to its slot's partition. A command stays with that partition, in a session of it, until it has an answer
+/// from the log. Only a refusal there lets it go to another one. So sessions need not move, and no command is applied twice.
+/// </summary>
+internal sealed class RouterActor(GroupAccess groups, PayloadCodec codec) : MapActor(groups)
+{
+    private static readonly TimeSpan RefreshInterval = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan LongestPause = TimeSpan.FromMilliseconds(250);
+
+    private List<Call> _waiting = [];
+    private int _open;
+    private bool _isRefreshing;
+    private string? _mapFailure;
+
+    protected override void PreStart() => Refresh();
+
+    protected override void OnReceive(object message)
+    {
+        switch (message)
+        {
+            case SlotRequest when _open >= Groups.Client.MaxRequests:
+                Sender.Tell(new Overloaded(_open, Groups.Client.MinBackoff));
+                break;
+            case SlotRequest request:
+                Begin(request.Slot, request.Request);
+                break;
+            case ClientRequest request:
+                var user = Sender;
+                Ask(Partition.OfMap, request, answer => user.Tell(answer, Self));
+                break;
+            default:
+                base.OnReceive(message);
+                break;
+        }
+    }
+
+    private void Begin(int slot, ClientRequest request)
+    {
+        try
+        {
+            IRaftRequest wrapped = request.Request switch
+            {
+                Apply { Session: null } apply => apply with { Extensions = SlotEnvelope.Wrap(slot, apply.Extensions.Span) },
+                Read read => read with { Query = SlotEnvelope.WrapQuery(slot, codec.Encode(read.Query)) },
+                var other => throw new PayloadException($"a key takes Read, and Apply without a session; this is {other}"),
+            };
+            _open++;
+            var deadline = Now + (request.Timeout ?? Groups.Client.Timeout);
+            Send(new Call(slot, request with { Request = wrapped }, Sender, Now, deadline));
+        }
+        catch (PayloadException invalid)
+        {
+            Sender.Tell(new InvalidRequest(invalid.Message));
+        }
+    }
+
+    private void Send(Call call)
+    {
+        var left = call.Deadline - Now;
+        if (left <= TimeSpan.Zero)
+        {
+            var reason = _mapFailure ?? (call.Refusals > 0 ? $"slot {call.Slot} is moving" : "its partition has not begun yet");
+            Finish(call, new DeadlinePassed(Outcome.NotDone, call.Refusals, reason));
+        }
+        else if (!Map.Owners.IsEmpty && Map.Find(Map.Owners[call.Slot]) is { IsFounded: true } partition)
+        {
+            Ask(partition.Id, call.Request with { Timeout = left }, answer => OnAnswer(call, answer));
+        }
+        else
+        {
+            Wait(call);
+        }
+    }
+
+    private void OnAnswer(Call call, object answer)
+    {
+        if (SlotEnvelope.IsRefusal((answer as Applied)?.Result ?? (answer as ReadResult)?.Result))
+        {
+            Wait(call with { Refusals = call.Refusals + 1 });
+            return;
+        }
+
+        Finish(call, answer switch
+        {
+            Applied applied => applied with { Result = SlotEnvelope.ResultOf(applied.Result) },
+            ReadResult read => read with { Result = SlotEnvelope.ResultOf(read.Result) },
+            _ => answer,
+        });
+    }
+
+    private void Finish(Call call, object answer)
+    {
+        _open--;
+
+        // Outside of a session, a refusal speaks only of its own copy.
+        var mayBeDone = call is { Refusals: > 0, Request.IsIdempotent: true };
+        call.User.Tell(
+            mayBeDone && answer is RaftFailure { Outcome: Outcome.NotDone } failure
+                ? failure with { Outcome = Outcome.Unknown }
+                : answer,
+            Self);
+    }
+
+    // Each refused command costs an entry, so the pause grows with the time that the slot has been away.
+    private void Wait(Call call)
+    {
+        _waiting.Add(call);
+        if (_waiting.Count == 1)
+        {
+            var waited = (Now - call.Began) / 2;
+            After(Groups.Client.MinBackoff + (waited < LongestPause ? waited : LongestPause), nameof(SendWaiting), SendWaiting);
+            Refresh();
+        }
+    }
+
+    private void SendWaiting()
+    {
+        (var calls, _waiting) = (_waiting, []);
+        calls.ForEach(Send);
+    }
+
+    private void Refresh()
+    {
+        if (!_isRefreshing)
+        {
+            _isRefreshing = true;
+            Refresh(() => OnRefreshed(null), OnRefreshed);
+        }
+    }
+
+    private void OnRefreshed(string? failure)
+    {
+        (_isRefreshing, _mapFailure) = (false, failure);
+        After(RefreshInterval, nameof(Refresh), Refresh);
+    }
+
+    private sealed record Call(int Slot, ClientRequest Request, IActorRef User, TimeSpan Began, TimeSpan Deadline)
+    {
+        public int Refusals { get; init; }
+    }
+}

@@ -1,0 +1,67 @@
+using System.Text.Json.Serialization;
+using Raft.Partitions.Model;
+
+namespace Raft.Partitions.Messages;
+
+/// <summary>
+/// A change of the map, answered by <see cref="MapAnswer"/>. The servers' own commands name what they rest on, so that a late
+/// copy, or one of a deposed planner, changes nothing.
+/// </summary>
+[JsonDerivedType(typeof(BeginState), "begin")]
+[JsonDerivedType(typeof(SplitPartition), "split")]
+[JsonDerivedType(typeof(MergePartitions), "merge")]
+[JsonDerivedType(typeof(CancelReshaping), "cancel")]
+[JsonDerivedType(typeof(SetUse), "use")]
+[JsonDerivedType(typeof(SetZone), "zone")]
+[JsonDerivedType(typeof(ConfirmDiscards), "discarded")]
+[JsonDerivedType(typeof(WantReplicas), "want")]
+[JsonDerivedType(typeof(ConfirmReplicas), "placed")]
+[JsonDerivedType(typeof(ConfirmFounding), "founded")]
+[JsonDerivedType(typeof(RestartFounding), "refound")]
+[JsonDerivedType(typeof(RetirePartition), "retire")]
+[JsonDerivedType(typeof(BeginMove), "move")]
+[JsonDerivedType(typeof(DecideMove), "decide")]
+[JsonDerivedType(typeof(EndMove), "moved")]
+internal abstract record MapCommand;
+
+internal sealed record BeginState(int Partitions) : MapCommand;
+
+internal sealed record SplitPartition(int Id) : MapCommand;
+
+internal sealed record MergePartitions(int From, int Into) : MapCommand;
+
+internal sealed record CancelReshaping : MapCommand;
+
+internal abstract record ServerChange(string Server) : MapCommand;
+
+internal sealed record SetUse(string Server, ServerUse Use) : ServerChange(Server);
+
+internal sealed record SetZone(string Server, string Zone) : ServerChange(Server);
+
+internal sealed record ConfirmDiscards(string Server, long Ordered) : ServerChange(Server);
+
+/// <summary>Counts only while the partition is as it was in generation <c>Changed</c>.</summary>
+internal abstract record PartitionChange(int Id, long Changed) : MapCommand;
+
+internal sealed record WantReplicas(int Id, long Changed, ImmutableArray<string> Servers) : PartitionChange(Id, Changed);
+
+/// <summary>The wanted servers are the group's committed configuration, so the others may delete their replicas.</summary>
+internal sealed record ConfirmReplicas(int Id, long Changed) : PartitionChange(Id, Changed);
+
+internal sealed record ConfirmFounding(int Id, long Changed) : PartitionChange(Id, Changed);
+
+/// <summary>The group does not begin. A partition with a new id takes its place.</summary>
+internal sealed record RestartFounding(int Id, long Changed) : PartitionChange(Id, Changed);
+
+internal sealed record RetirePartition(int Id, long Changed) : PartitionChange(Id, Changed);
+
+internal sealed record BeginMove(int Slots) : MapCommand;
+
+internal sealed record DecideMove(long Move, bool Commits) : MapCommand;
+
+internal sealed record EndMove(long Move) : MapCommand;
+
+/// <summary>The only query of the map's group. The answer has the map if it is newer than the known one.</summary>
+internal sealed record ReadMap(long Known);
+
+internal sealed record MapAnswer(PartitionMap? Map, string? Refusal = null);

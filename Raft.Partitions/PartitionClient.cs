@@ -1,0 +1,110 @@
+using Raft.Actors;
+using Raft.Actors.Client;
+using Raft.Actors.Dispatch;
+using Raft.Actors.Node;
+using Raft.Actors.Serialization;
+using Raft.Actors.Settings;
+using Raft.Partitions.Client;
+using Raft.Partitions.Messages;
+using Raft.Partitions.Model;
+
+namespace Raft.Partitions;
+
+/// <summary>The client of a partitioned state. It follows the map and each partition's leader by itself.</summary>
+/// <example><code>await stock.For("apples").ApplyAsync(new Reserve("apples", 3));</code></example>
+public sealed class PartitionClient
+{
+    private readonly RaftClient[] _slots;
+
+    private PartitionClient(RaftClient router)
+    {
+        MapGroup = router;
+        _slots = [.. Enumerable.Range(0, Slots.Count).Select(slot => new RaftClient(router, new SlotRef(router.Actor, slot)))];
+    }
+
+    /// <summary>A client of the map's group. Add or remove a member there, and all partitions follow.</summary>
+    public RaftClient MapGroup { get; }
+
+    /// <summary>Starts a client in an actor system, which need not have a server.</summary>
+    /// <param name="system">The actor system.</param>
+    /// <param name="settings">The state's name as the group, and some of its servers as contacts.</param>
+    /// <exception cref="RaftConfigurationException">A setting is wrong.</exception>
+    public static PartitionClient Start(ActorSystem system, RaftClientSettings settings)
+    {
+        var (groups, codec) = (GroupsOf(system, settings), RaftSerialization.CodecOf(system));
+        var props = Props.Create(() => new RouterActor(groups, codec)).On(system.Settings.Config.GetString("raft.dispatcher"));
+        return new PartitionClient(new RaftClient(system.ActorOf(props, $"partition-client-{settings.Group}"), settings.Timeout));
+    }
+
+    /// <summary>
+    /// The client for a key's commands and queries. They reach the state machine of the key's slot, which has other keys too. The
+    /// index and the term of an answer are those of the partition that gave it.
+    /// </summary>
+    public RaftClient For(string key) => _slots[Slots.Of(key)];
+
+    /// <summary>The same for a slot from 0 to 1,023, such as for a query that goes to all of them.</summary>
+    public RaftClient ForSlot(int slot) =>
+        Slots.Exists(slot) ? _slots[slot] : throw new ArgumentOutOfRangeException(nameof(slot), slot, "Use 0 to 1023.");
+
+    /// <summary>Reads the map, with all changes that were done before.</summary>
+    /// <exception cref="RaftRequestException">The map's group does not answer.</exception>
+    public async Task<PartitionMap> GetMapAsync(CancellationToken cancellation = default)
+    {
+        var query = PartitionJson.Write(new ReadMap(Known: -1));
+        return MapOf((await MapGroup.ReadAsync(query, cancellation: cancellation).ConfigureAwait(false)).Result);
+    }
+
+    /// <summary>Orders the upper half of a partition's slots to a new one. The servers carry it out.</summary>
+    /// <returns>The map with the order. It is done when the map has neither a reshaping nor a move.</returns>
+    /// <exception cref="RaftRequestException">The order was refused, or its outcome is not known.</exception>
+    public Task<PartitionMap> SplitAsync(int partition, CancellationToken cancellation = default) =>
+        ChangeAsync(new SplitPartition(partition), cancellation);
+
+    /// <summary>Orders all of a partition's slots to another one. The empty partition is retired afterwards.</summary>
+    /// <inheritdoc cref="SplitAsync" path="/returns|/exception"/>
+    public Task<PartitionMap> MergeAsync(int from, int into, CancellationToken cancellation = default) =>
+        ChangeAsync(new MergePartitions(from, into), cancellation);
+
+    /// <summary>Ends a split or a merge. The slots that have moved stay where they are.</summary>
+    /// <inheritdoc cref="SplitAsync" path="/returns|/exception"/>
+    public Task<PartitionMap> CancelReshapingAsync(CancellationToken cancellation = default) =>
+        ChangeAsync(new CancelReshaping(), cancellation);
+
+    /// <summary>Has a server emptied of leaders or of replicas, or filled again. You may repeat it.</summary>
+    /// <inheritdoc cref="SplitAsync" path="/exception"/>
+    public Task<PartitionMap> SetUseAsync(string server, ServerUse use, CancellationToken cancellation = default) =>
+        ChangeAsync(new SetUse(server, use), cancellation);
+
+    internal static GroupAccess GroupsOf(ActorSystem system, RaftClientSettings settings)
+    {
+        _ = RaftExtension.Get(system);
+        RaftSettings.Check(
+            settings.Validate().ClusterRole is null, nameof(settings.ClusterRole), settings.ClusterRole ?? string.Empty,
+            $"a partitioned state is found by {nameof(settings.Contacts)}");
+        return new GroupAccess(
+            settings,
+            (partition, address) => ((ExtendedActorSystem)system).Provider.ResolveActorRef(
+                $"{address}/user/{RaftSupervisor.NameOf(Partition.GroupOf(settings.Group, partition))}"),
+            RaftExtension.NewSeed());
+    }
+
+    private static PartitionMap MapOf(object? result) => PartitionJson.Read<MapAnswer>(result) switch
+    {
+        { Refusal: { } reason } => throw new RaftRequestException(new ConfigurationRefused(reason)),
+        var answer => answer.Map!,
+    };
+
+    private async Task<PartitionMap> ChangeAsync(MapCommand command, CancellationToken cancellation) =>
+        MapOf((await MapGroup.ApplyAsync(PartitionJson.Write(command), cancellation: cancellation).ConfigureAwait(false)).Result);
+
+    /// <summary>Adds its slot to each request.</summary>
+    private sealed class SlotRef(IActorRef router, int slot) : MinimalActorRef
+    {
+        public override ActorPath Path => router.Path / $"slot-{slot}";
+
+        public override IActorRefProvider Provider => ((IInternalActorRef)router).Provider;
+
+        protected override void TellInternal(object message, IActorRef sender) =>
+            router.Tell(message is ClientRequest request ? new SlotRequest(slot, request) : message, sender);
+    }
+}

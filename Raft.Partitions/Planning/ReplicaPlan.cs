@@ -1,0 +1,92 @@
+using Raft.Partitions.Messages;
+using Raft.Partitions.Model;
+
+namespace Raft.Partitions.Planning;
+
+/// <summary>A suggestion of the servers that a partition should have.</summary>
+internal sealed record Placement(Partition Partition, ImmutableArray<string> Servers, string Reason);
+
+/// <summary>Places replicas: in different zones first, then on the servers with the fewest.</summary>
+internal sealed class ReplicaPlan(PartitionMap map, Survey survey, PartitionSettings settings)
+{
+    private readonly Dictionary<string, int> _counts = map.Partitions.Where(partition => !map.IsUnused(partition.Id))
+        .SelectMany(static partition => partition.Wanted).CountBy(static server => server).ToDictionary();
+
+    private int Size => Math.Min(settings.Replicas, map.Servers.Count(static server => server.IsMember));
+
+    /// <summary>The founders of a new partition; null while too few servers are up, or one has yet to say its zone.</summary>
+    public Placement? Place(Partition partition)
+    {
+        ImmutableArray<string> servers = [];
+        while (servers.Length < Size && BestBeside(servers, partition) is { } next)
+        {
+            servers = servers.Add(next);
+        }
+
+        return servers.Length == Size && !map.Servers.Any(server => server.Zone is null && survey.IsUp(server.Id))
+            ? new Placement(partition, servers, "it is new")
+            : null;
+    }
+
+    /// <summary>The next change: a repair, or with all servers up and no change under way, a better spread.</summary>
+    public Placement? Next()
+    {
+        var led = map.Partitions.Where(one => one.IsFounded && !map.IsUnused(one.Id) && survey.LeaderOf(one.Id) is not null);
+        var isCalm = map.Servers.All(server => survey.IsUp(server.Id) || WhyLeave(server.Id) is not null)
+            && led.All(static one => one.Replicas.Length == one.Wanted.Length);
+        return led.Select(Repair).FirstOrDefault(static repair => repair is not null)
+            ?? (isCalm ? led.SelectMany(Improvements).OrderByDescending(static one => one.Gain).FirstOrDefault().Step : null);
+    }
+
+    /// <summary>
+    /// The next change of members on the way to the wanted servers; null if they are reached. No voter goes before all wanted
+    /// servers vote, so a partition never has fewer copies than before.
+    /// </summary>
+    public MembershipRequest? StepOf(Partition partition, Members members)
+    {
+        var spare = members.All.Where(member => !partition.Wanted.Contains(member.Id))
+            .OrderBy(member => (member.IsVoter, survey.Runs(partition.Id, member.Id))).FirstOrDefault();
+        var missing = partition.Wanted.Select(id => new Member(id, map.FindServer(id)!.Address, IsVoter: true))
+            .Except(members.All).MaxBy(member => survey.Runs(partition.Id, member.Id));
+        return spare is not null && (missing is null || !spare.IsVoter || spare.Address == missing.Address)
+            ? new RemoveServer(new ServerId(spare.Id)) { PreviousIndex = members.Index }
+            : missing is not null ? new AddVoter(new ServerId(missing.Id), missing.Address) { PreviousIndex = members.Index }
+            : null;
+    }
+
+    private string? WhyLeave(string id) => map.FindServer(id) switch
+    {
+        null or { IsMember: false } => $"{id} was removed",
+        { Use: ServerUse.None } => $"{id} is being emptied",
+        _ => survey.SilenceOf(id) >= settings.ReplaceAfter ? $"{id} is silent" : null,
+    };
+
+    private Placement? Repair(Partition partition)
+    {
+        var leaving = partition.Wanted.Where(server => WhyLeave(server) is not null).MinBy(survey.IsUp);
+        var staying = partition.Wanted.RemoveAll(server => server == leaving);
+        return (leaving is not null || staying.Length < Size) && BestBeside(staying, partition) is { } next
+            ? new Placement(partition, staying.Add(next), leaving is null ? "it has too few replicas" : WhyLeave(leaving)!)
+            : null;
+    }
+
+    private IEnumerable<(Placement Step, (int Zones, int Count) Gain)> Improvements(Partition partition) =>
+        from leaving in partition.Wanted
+        let staying = partition.Wanted.Remove(leaving)
+        let next = BestBeside(staying, partition)
+        where next is not null
+        let zones = InZoneOf(leaving, staying) - InZoneOf(next, staying)
+        let count = _counts[leaving] - _counts.GetValueOrDefault(next)
+        where zones > 0 || (zones == 0 && count >= 2)
+        let reason = zones > 0 ? "its replicas share a zone" : "the counts of replicas are uneven"
+        select (new Placement(partition, staying.Add(next), reason), (zones, count));
+
+    private string? BestBeside(ImmutableArray<string> others, Partition partition) => map.Servers
+        .Where(server => server.Zone is not null && !server.Discards.Contains(partition.Id))
+        .Select(static server => server.Id)
+        .Where(id => !others.Contains(id) && survey.IsUp(id) && WhyLeave(id) is null)
+        .MinBy(id => (InZoneOf(id, others), _counts.GetValueOrDefault(id)));
+
+    private int InZoneOf(string server, ImmutableArray<string> others) =>
+        map.FindServer(server)!.Zone is { Length: > 0 } zone ? others.Count(other => map.FindServer(other)!.Zone == zone) : 0;
+}

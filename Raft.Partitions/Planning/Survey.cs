@@ -1,0 +1,115 @@
+using Raft.Partitions.Model;
+
+namespace Raft.Partitions.Planning;
+
+/// <summary>The replicas' reports, round by round. They are hints for the planner: safety rests on none of them.</summary>
+internal sealed class Survey(TimeSpan began)
+{
+    private const int RoundsUntilSlow = 3;
+    private const double WeightOfNewLoad = 0.2;
+
+    // Nobody leads term 1, so the leader of term 2 has not come by a hand-over.
+    private const long FirstLedTerm = 2;
+
+    private readonly Dictionary<string, TimeSpan> _heard = [];
+    private Dictionary<(int Partition, string Server), RaftStatus> _coming = [];
+    private Dictionary<(int Partition, string Server), RaftStatus> _last = [];
+    private Dictionary<string, int> _slowRounds = [];
+    private Dictionary<int, Leadership> _leaders = [];
+    private TimeSpan? _now;
+
+    /// <summary>The end of the last round.</summary>
+    public TimeSpan Now => _now ?? began;
+
+    /// <summary>The replicas to ask in a round; the map's group shows which servers live.</summary>
+    public static IEnumerable<(int Partition, string Address)> ReplicasOf(PartitionMap map) =>
+        map.Servers.Select(static server => (Partition.OfMap, server.Address)).Concat(
+            map.Partitions.SelectMany(one => map.AddressesOf(one.Replicas), static (one, address) => (one.Id, address)));
+
+    public void Note(int partition, RaftStatus status) => _coming[(partition, status.ServerId.Value)] = status;
+
+    public void EndRound(PartitionMap map, TimeSpan now)
+    {
+        _slowRounds = _coming.Where(report => _last.TryGetValue(report.Key, out var before) && Lags(report.Value, before))
+            .Select(static report => report.Key.Server).Distinct()
+            .ToDictionary(static server => server, server => _slowRounds.GetValueOrDefault(server) + 1);
+        (_last, _coming, _now) = (_coming, [], now);
+        foreach (var server in map.Servers.Where(server => IsUp(server.Id)))
+        {
+            _heard[server.Id] = now;
+        }
+
+        _leaders = map.Partitions.Select(Follow).OfType<Leadership>().ToDictionary(static leadership => leadership.Partition);
+    }
+
+    public bool IsUp(string server) => _last.ContainsKey((Partition.OfMap, server));
+
+    public TimeSpan SilenceOf(string server) => Now - _heard.GetValueOrDefault(server, began);
+
+    /// <summary>Whether its disk or a state machine was a whole round behind, several times in a row.</summary>
+    public bool IsSlow(string server) => _slowRounds.GetValueOrDefault(server) >= RoundsUntilSlow;
+
+    /// <summary>Null if no leader has answered in the last round.</summary>
+    public Leadership? LeaderOf(int partition) =>
+        _leaders.TryGetValue(partition, out var leadership) && leadership.SeenAt == Now ? leadership : null;
+
+    public bool Runs(int partition, string server) => _last.GetValueOrDefault((partition, server)) is not null;
+
+    /// <summary>Whether a replica votes and has applied what was committed a round ago.</summary>
+    public bool CouldLead(int partition, string server) =>
+        LeaderOf(partition) is { } leadership && leadership.Status.Configuration.IsVoter(new ServerId(server))
+        && _last.GetValueOrDefault((partition, server)) is { NotServing: null } status
+        && status.LastApplied >= leadership.CommittedBefore;
+
+    /// <summary>A hand-over that fails has held up commands too, so it counts like one that succeeds.</summary>
+    public void NoteHandOver(int partition) => _leaders[partition] = _leaders[partition] with { Since = Now };
+
+    private static bool Lags(RaftStatus status, RaftStatus before) => status.Configuration.IsVoter(status.ServerId)
+        && (status.DurableIndex < before.LastLogIndex || (status.NotServing is null && status.LastApplied < before.CommitIndex));
+
+    private Leadership? Follow(Partition partition)
+    {
+        var before = _leaders.GetValueOrDefault(partition.Id);
+        var status = partition.Replicas.Select(server => _last.GetValueOrDefault((partition.Id, server)))
+            .Where(static one => one?.Role == RaftRole.Leader).MaxBy(static one => one!.Term);
+        if (status is null)
+        {
+            return before;
+        }
+
+        if (before is null)
+        {
+            return new Leadership(partition.Id, status, Now, status.Term > FirstLedTerm ? Now : null, status.CommitIndex, null);
+        }
+
+        var committed = before.Status.CommitIndex;
+        var load = Math.Max(0, status.CommitIndex - committed) / Math.Max(0.001, (Now - before.SeenAt).TotalSeconds);
+        return new Leadership(
+            partition.Id, status, Now, status.Term == before.Status.Term ? before.Since : Now, committed,
+            double.Lerp(before.Load ?? load, load, WeightOfNewLoad))
+        {
+            IsFilling = status.Followers.Any(follower => Gains(follower, status, before.Status)),
+        };
+    }
+
+    private static bool Gains(FollowerStatus follower, RaftStatus leader, RaftStatus before) =>
+        !leader.Configuration.IsVoter(follower.ServerId) && follower.MatchIndex < before.CommitIndex
+        && before.Followers.FirstOrDefault(one => one.ServerId == follower.ServerId) is { } earlier
+        && (follower.MatchIndex > earlier.MatchIndex || follower.Transfer != earlier.Transfer);
+}
+
+/// <summary>A partition's leader, as a survey has seen it.</summary>
+/// <param name="Partition">The partition.</param>
+/// <param name="Status">Its last report.</param>
+/// <param name="SeenAt">The end of that round.</param>
+/// <param name="Since">No hand-over was later; null: there was none.</param>
+/// <param name="CommittedBefore">The commit index of the report before.</param>
+/// <param name="Load">Entries per second, smoothed; null after one report.</param>
+internal sealed record Leadership(
+    int Partition, RaftStatus Status, TimeSpan SeenAt, TimeSpan? Since, long CommittedBefore, double? Load)
+{
+    public string Server => Status.ServerId.Value;
+
+    /// <summary>Whether a nonvoter is behind, and has got further in the last round.</summary>
+    public bool IsFilling { get; init; }
+}

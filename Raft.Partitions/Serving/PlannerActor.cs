@@ -1,0 +1,271 @@
+using Akka.Event;
+using Raft.Actors.Dispatch;
+using Raft.Partitions.Client;
+using Raft.Partitions.Messages;
+using Raft.Partitions.Model;
+using Raft.Partitions.Planning;
+
+namespace Raft.Partitions.Serving;
+
+/// <summary>
+/// Works while this server leads the map's group. Each round it hears all replicas, and begins the next steps towards what the
+/// map and the plans want. A step that fails is found again in a later round.
+/// </summary>
+internal sealed class PlannerActor(ServerEnvironment environment) : MapActor(environment.Groups)
+{
+    private const int MostHandOvers = 16;
+    private const int RoundsToFound = 30;
+
+    private readonly IActorRef _mover = Context.ActorOf(Props.Create(() => new MoverActor(environment)), "mover");
+    private readonly List<AnswerRef> _asked = [];
+
+    // The jobs that are under way, each with the id of its partition or of the map.
+    private readonly HashSet<(string Job, int Partition)> _busy = [];
+
+    // Since when partitions wait to be founded or retired.
+    private Dictionary<(int Id, long Changed), TimeSpan> _waiting = [];
+    private Survey? _survey;
+    private bool _leads;
+    private TimeSpan _noHandOversUntil;
+    private int _lastChanged;
+
+    private PartitionSettings Settings => environment.Settings;
+
+    protected override void PreStart() => BeginRound();
+
+    protected override void PostStop() => CloseQuestions();
+
+    protected override void OnReceive(object message)
+    {
+        switch (message)
+        {
+            case Answered { Question: int partition, Answer: RaftStatus status }:
+                _survey?.Note(partition, status);
+                _leads |= partition == Partition.OfMap && status.Role == RaftRole.Leader
+                    && status.ServerId.Value == environment.Self;
+                break;
+            case Answered { Question: int }:
+                // A replica that is starting or stopping counts as silent.
+                break;
+            default:
+                base.OnReceive(message);
+                break;
+        }
+    }
+
+    private void BeginRound()
+    {
+        var replicas = _survey is null ? [] : Survey.ReplicasOf(Map);
+        foreach (var (partition, address) in replicas.Append((Partition.OfMap, environment.Address)).Distinct())
+        {
+            _asked.Add(new AnswerRef(Self, partition, Asker));
+            Groups.Resolve(partition, address).Tell(new GetStatus(), _asked[^1]);
+        }
+
+        _leads = false;
+        After(Settings.Interval, nameof(EndRound), EndRound);
+    }
+
+    private void EndRound()
+    {
+        CloseQuestions();
+        if (!_leads)
+        {
+            (_survey, _waiting) = (null, []);
+            BeginRound();
+            return;
+        }
+
+        _survey?.EndRound(Map, Now);
+        Refresh(
+            () =>
+            {
+                Plan(_survey ??= new Survey(Now));
+                BeginRound();
+            },
+            _ => BeginRound());
+    }
+
+    private void CloseQuestions()
+    {
+        _asked.ForEach(static question => question.Close());
+        _asked.Clear();
+    }
+
+    private void Plan(Survey survey)
+    {
+        Run("placing new partitions", Partition.OfMap, job => PlaceNew(survey, job));
+        FoundAndRetire(survey);
+        Run("moving a replica", Partition.OfMap, job => MoveReplica(survey, job));
+        SpreadLeaders(survey);
+        if (Map.Reshaping is not null || Map.Move is not null)
+        {
+            _mover.Tell(new ReshapingDue());
+        }
+    }
+
+    /// <summary>Begins a job, unless it is under way.</summary>
+    private void Run(string name, int partition, Action<Job> begin)
+    {
+        if (_busy.Add((name, partition)))
+        {
+            begin(new Job(() => _busy.Remove((name, partition)), reason =>
+            {
+                Log.Info("{0}: {1} has to wait: {2}", Name, name, reason);
+                _busy.Remove((name, partition));
+            }));
+        }
+    }
+
+    private void PlaceNew(Survey survey, Job job)
+    {
+        if (Map.Owners.IsEmpty)
+        {
+            Change(new BeginState(environment.Partitions), job.End, job.Fail);
+        }
+        else if (Map.Partitions.FirstOrDefault(one => one.Replicas.IsEmpty && !Map.IsUnused(one.Id)) is { } partition
+            && new ReplicaPlan(Map, survey, Settings).Place(partition) is { } placement)
+        {
+            Want(placement, job with { End = () => PlaceNew(survey, job) });
+        }
+        else
+        {
+            job.End();
+        }
+    }
+
+    private void Want(Placement placement, Job job)
+    {
+        var (partition, servers, reason) = placement;
+        Log.Info("{0} goes to {1}: {2}", Partition.GroupOf(Name, partition.Id), string.Join(", ", servers), reason);
+        Change(new WantReplicas(partition.Id, partition.Changed, servers), job.End, job.Fail);
+    }
+
+    private void FoundAndRetire(Survey survey)
+    {
+        _waiting = Map.Partitions.Where(one => Map.IsUnused(one.Id) || one is { IsFounded: false, Replicas.IsEmpty: false })
+            .Select(static one => (one.Id, one.Changed))
+            .ToDictionary(static key => key, key => _waiting.GetValueOrDefault(key, Now));
+        foreach (var ((id, changed), since) in _waiting)
+        {
+            if (Map.IsUnused(id))
+            {
+                if (Now - since >= Settings.RetireAfter)
+                {
+                    Run("retiring", id, job => Change(new RetirePartition(id, changed), job.End, job.Fail));
+                }
+            }
+            else if (survey.LeaderOf(id) is not null)
+            {
+                Run("founding", id, job => Command(
+                    id, new OpenPartition(Map.SlotsOf(id)), _ => Change(new ConfirmFounding(id, changed), job.End, job.Fail),
+                    job.Fail));
+            }
+            else if (Now - since >= RoundsToFound * Settings.Interval)
+            {
+                Log.Warning("{0} does not begin; a new partition takes its place", Partition.GroupOf(Name, id));
+                Run("founding", id, job => Change(new RestartFounding(id, changed), job.End, job.Fail));
+            }
+        }
+    }
+
+    // One change of members at a time. The partitions take turns, so that one that is stuck holds up no other.
+    private void MoveReplica(Survey survey, Job job)
+    {
+        var plan = new ReplicaPlan(Map, survey, Settings);
+        if (plan.Next() is { } placement)
+        {
+            Want(placement, job);
+        }
+        else if (Map.Partitions.Where(CanGoOn).MinBy(one => (!IsFilling(one), one.Id <= _lastChanged, one.Id)) is { } partition)
+        {
+            // The map is the same before and after the members are read. So both were so at one moment.
+            _lastChanged = partition.Id;
+            Query<Members>(
+                partition.Id,
+                new ReadMembers(),
+                members => Refresh(() => ChangeMembers(survey, partition, members, job), job.Fail),
+                job.Fail);
+        }
+        else
+        {
+            job.End();
+        }
+
+        // It keeps its turn while it has the budget of bytes.
+        bool IsFilling(Partition one) => survey.LeaderOf(one.Id)!.IsFilling;
+
+        bool CanGoOn(Partition one) => one.IsFounded && survey.LeaderOf(one.Id) is { } leader
+            && plan.StepOf(one, Members.Of(0, leader.Status.Configuration)) switch
+            {
+                null => one.Replicas.Length > one.Wanted.Length,
+                AddVoter add => survey.Runs(one.Id, add.Server.Value),
+                _ => true,
+            };
+    }
+
+    private void ChangeMembers(Survey survey, Partition partition, Members members, Job job)
+    {
+        if (Map.Find(partition.Id)?.Changed != partition.Changed)
+        {
+            job.End();
+            return;
+        }
+
+        switch (new ReplicaPlan(Map, survey, Settings).StepOf(partition, members))
+        {
+            case null:
+                Change(new ConfirmReplicas(partition.Id, partition.Changed), job.End, job.Fail);
+                break;
+            case RemoveServer remove when survey.LeaderOf(partition.Id)?.Server == remove.Server.Value:
+                // A leader that removes itself leaves its clients waiting for an election.
+                var successor = partition.Wanted.MaxBy(server => survey.CouldLead(partition.Id, server))!;
+                Request(partition.Id, new TransferLeadership(new ServerId(successor)), job);
+                break;
+            case var step:
+                Request(partition.Id, step, job);
+                break;
+        }
+    }
+
+    private void SpreadLeaders(Survey survey)
+    {
+        if (Now < _noHandOversUntil)
+        {
+            return;
+        }
+
+        foreach (var (id, from, to, reason) in LeaderPlan.Of(Map, survey, Settings.MinLeadership).Take(MostHandOvers))
+        {
+            // The next rounds may still show the old leaders.
+            _noHandOversUntil = Now + (2.5 * Settings.Interval);
+            survey.NoteHandOver(id);
+            Log.Info("{0}: {1} is asked to hand over to {2}: {3}", Partition.GroupOf(Name, id), from, to, reason);
+            Run("a hand-over", id, job => Request(id, new TransferLeadership(new ServerId(to)), job));
+        }
+    }
+
+    // The leader that has just answered gets it once. A client would repeat a refused request, which is outdated by then.
+    private void Request(int partition, IRaftRequest request, Job job)
+    {
+        if (_survey?.LeaderOf(partition) is not { } leader || Map.FindServer(leader.Server) is not { } server)
+        {
+            job.Fail($"partition {partition} has no leader");
+            return;
+        }
+
+        AskOnce(partition, server.Address, request, answer =>
+        {
+            if (answer is RaftFailure failure)
+            {
+                job.Fail($"partition {partition}: {failure.Message}");
+            }
+            else
+            {
+                job.End();
+            }
+        });
+    }
+
+    private sealed record Job(Action End, Action<string> Fail);
+}

@@ -1,0 +1,42 @@
+using Raft.Actors.StateMachine;
+using Raft.Partitions.Messages;
+using Raft.Partitions.Model;
+
+namespace Raft.Partitions.State;
+
+/// <summary>The state machine of the map's group.</summary>
+internal sealed class MapMachine : IStateMachine, IConfigurationObserver
+{
+    public PartitionMap Map { get; private set; } = new();
+
+    public object? Apply(in Command command)
+    {
+        var answer = MapRules.Apply(Map, PartitionJson.TryRead<MapCommand>(command.Bytes));
+        Map = answer.Map ?? Map;
+        return PartitionJson.Write(answer with { Map = Map });
+    }
+
+    public void OnConfiguration(long index, Configuration configuration) => Map = MapRules.Follow(Map, configuration);
+
+    public object? Query(object query) =>
+        PartitionJson.Write(new MapAnswer(Map.Generation > PartitionJson.Read<ReadMap>(query).Known ? Map : null));
+
+    public IStateMachineSnapshot TakeSnapshot() => new BlockSnapshot([PartitionJson.Write(Map)]);
+
+    public IStateMachineRestore BeginRestore() => new Restore(this);
+
+    private sealed class Restore(MapMachine machine) : IStateMachineRestore
+    {
+        private PartitionMap? _map;
+
+        public void Add(ReadOnlyMemory<byte> block) => _map = PartitionJson.Read<PartitionMap>(block);
+
+        public void Check() => throw BlockSnapshot.NotByHand();
+
+        public void Complete() => machine.Map = _map ?? throw new InvalidDataException("the snapshot has no map");
+
+        public void Dispose()
+        {
+        }
+    }
+}

@@ -1,0 +1,153 @@
+using Raft.Partitions.Messages;
+using Raft.Partitions.Model;
+
+namespace Raft.Partitions.State;
+
+/// <summary>The effect of each command on the map.</summary>
+internal static class MapRules
+{
+    private static readonly MapAnswer Outdated = Refuse("the map has changed meanwhile");
+
+    /// <summary>The next map, or a refusal without one.</summary>
+    public static MapAnswer Apply(PartitionMap before, MapCommand? command)
+    {
+        var map = before with { Generation = before.Generation + 1 };
+        return command switch
+        {
+            BeginState { Partitions: > 0 and <= PartitionMap.MaxPartitions } begin when map.Owners.IsEmpty =>
+                new(Begin(map, begin.Partitions)),
+            SplitPartition or MergePartitions when map.Reshaping is not null || map.Move is not null =>
+                Refuse("another split or merge is under way; wait for its end, or cancel it"),
+            SplitPartition split => Split(map, split.Id),
+            MergePartitions merge => Merge(map, merge),
+            CancelReshaping => new(map with { Reshaping = null }),
+            ServerChange change => map.FindServer(change.Server) is { } server
+                ? Change(map, server, change)
+                : Refuse($"there is no such server, only {string.Join(", ", map.Servers.Select(static one => one.Id))}"),
+            PartitionChange change when map.Find(change.Id) is { } partition && partition.Changed == change.Changed =>
+                Change(map, partition, change),
+            BeginMove { Slots: > 0 } begin when map is { Move: null, Reshaping: { } rest } && map.Find(rest.To)!.IsFounded =>
+                new(map with { Move = new(map.Generation, rest.From, rest.To, [.. rest.Slots.Take(begin.Slots)], null) }),
+            DecideMove decide when map.Move is { IsCommitted: null } move && move.Id == decide.Move =>
+                new((decide.Commits ? Commit(map, move) : map) with { Move = move with { IsCommitted = decide.Commits } }),
+            EndMove end when map.Move is { IsCommitted: not null } move && move.Id == end.Move => new(map with { Move = null }),
+            null => Refuse("this group holds the map of a partitioned state; send commands through a PartitionClient"),
+            _ => Outdated,
+        };
+    }
+
+    /// <summary>The members of the map's group are the servers. So one change of members reaches all partitions.</summary>
+    public static PartitionMap Follow(PartitionMap map, Configuration configuration)
+    {
+        var members = configuration.Servers.Select(server => map.FindServer(server.Id.Value) is { } known
+            ? known with { Address = server.Address, IsMember = true }
+            : new PartitionServer(server.Id.Value, server.Address));
+        var former = map.Servers
+            .Where(server => !configuration.Contains(new ServerId(server.Id)))
+            .Select(static server => server with { IsMember = false });
+        return ForgetFormerMembers(map with
+        {
+            Identity = map.Identity.Length > 0 ? map.Identity : configuration.Identity.ToString(),
+            Generation = map.Generation + 1,
+            Servers = [.. members, .. former],
+        });
+    }
+
+    private static MapAnswer Refuse(string reason) => new(null, reason);
+
+    private static PartitionMap Begin(PartitionMap map, int count) => map with
+    {
+        LastId = count,
+        Partitions = [.. Enumerable.Range(1, count).Select(static id => new Partition(id))],
+        Owners = [.. Enumerable.Range(0, Slots.Count).Select(slot => 1 + (slot * count / Slots.Count))],
+    };
+
+    private static MapAnswer Split(PartitionMap map, int id)
+    {
+        var slots = map.SlotsOf(id);
+        var refusal = WhyNotServing(map, id)
+            ?? (slots.Length == 1 ? $"partition {id} has only one slot"
+                : map.Partitions.Length >= PartitionMap.MaxPartitions ? $"there are {map.Partitions.Length} partitions already"
+                : null);
+        return refusal is null
+            ? new(AddPartition(map, out var added) with { Reshaping = new Reshaping(id, added, slots[(slots.Length / 2)..]) })
+            : Refuse(refusal);
+    }
+
+    private static MapAnswer Merge(PartitionMap map, MergePartitions merge) =>
+        merge.From == merge.Into ? Refuse($"partition {merge.From} is named twice")
+        : (WhyNotServing(map, merge.From) ?? WhyNotServing(map, merge.Into)) is { } refusal ? Refuse(refusal)
+        : new(map with { Reshaping = new Reshaping(merge.From, merge.Into, map.SlotsOf(merge.From)) });
+
+    private static string? WhyNotServing(PartitionMap map, int id) =>
+        !map.Owners.Contains(id) ? $"no partition {id} has slots"
+        : !map.Find(id)!.IsFounded ? $"partition {id} has not begun yet; try again in a moment"
+        : null;
+
+    private static PartitionMap AddPartition(PartitionMap map, out int id)
+    {
+        id = map.LastId + 1;
+        return map with { LastId = id, Partitions = map.Partitions.Add(new Partition(id)) };
+    }
+
+    private static PartitionMap Commit(PartitionMap map, SlotMove move) => map with
+    {
+        Owners = [.. map.Owners.Select((owner, slot) => move.Slots.Contains(slot) ? move.To : owner)],
+        Reshaping = map.Reshaping?.Slots[move.Slots.Length..] is [_, ..] rest ? map.Reshaping with { Slots = rest } : null,
+    };
+
+    private static MapAnswer Change(PartitionMap map, PartitionServer server, ServerChange change)
+    {
+        var changed = change switch
+        {
+            SetUse set when Enum.IsDefined(set.Use) => server with { Use = set.Use },
+            SetZone { Zone.Length: <= 64 } set => server with { Zone = set.Zone },
+            ConfirmDiscards confirm when confirm.Ordered == server.Ordered => server with { Discards = [] },
+            _ => null,
+        };
+        return changed is null ? Outdated : new(map with { Servers = map.Servers.Replace(server, changed) });
+    }
+
+    private static MapAnswer Change(PartitionMap map, Partition partition, PartitionChange change) => change switch
+    {
+        WantReplicas { Servers: var wanted } when MayWant(map, partition, wanted) =>
+            new(Replace(map, partition, partition with { Wanted = wanted, Replicas = [.. partition.Replicas.Union(wanted)] })),
+        ConfirmReplicas => new(Replace(map, partition, partition with { Replicas = partition.Wanted })),
+        ConfirmFounding when !partition.Replicas.IsEmpty => new(Replace(map, partition, partition with { IsFounded = true })),
+        RestartFounding when !partition.IsFounded => new(AddPartition(Replace(map, partition, null), out var added) with
+        {
+            Owners = [.. map.Owners.Select(owner => owner == partition.Id ? added : owner)],
+            Reshaping = map.Reshaping?.To == partition.Id ? map.Reshaping with { To = added } : map.Reshaping,
+        }),
+        RetirePartition when map.IsUnused(partition.Id) => new(Replace(map, partition, null)),
+        _ => Outdated,
+    };
+
+    // Founders never change: two lists could begin two groups. And a server must not delete a replica that counts again.
+    private static bool MayWant(PartitionMap map, Partition partition, ImmutableArray<string> servers) =>
+        (partition.IsFounded || partition.Replicas.IsEmpty)
+        && !servers.IsEmpty && servers.Distinct().Count() == servers.Length
+        && servers.All(id => map.FindServer(id) is { } server && !server.Discards.Contains(partition.Id));
+
+    /// <summary>Changes or removes a partition. The servers that it has left get the order to delete their replicas.</summary>
+    private static PartitionMap Replace(PartitionMap map, Partition before, Partition? after)
+    {
+        var left = before.Replicas.RemoveRange(after?.Replicas ?? []);
+        var servers = map.Servers.Select(server => left.Contains(server.Id)
+            ? server with { Discards = server.Discards.Add(before.Id), Ordered = map.Generation }
+            : server);
+        return ForgetFormerMembers(map with
+        {
+            Servers = [.. servers],
+            Partitions = after is null
+                ? map.Partitions.Remove(before)
+                : map.Partitions.Replace(before, after with { Changed = map.Generation }),
+        });
+    }
+
+    private static PartitionMap ForgetFormerMembers(PartitionMap map) => map with
+    {
+        Servers = map.Servers.RemoveAll(
+            server => !server.IsMember && !map.Partitions.Any(one => one.Replicas.Contains(server.Id))),
+    };
+}

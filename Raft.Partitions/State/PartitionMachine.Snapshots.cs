@@ -1,0 +1,69 @@
+using Raft.Actors.StateMachine;
+using Raft.Partitions.Messages;
+
+namespace Raft.Partitions.State;
+
+/// <summary>A partition's snapshot: a head, the bytes of a copy that is coming in, and the slots.</summary>
+internal sealed partial class PartitionMachine
+{
+    private const int BlockBytes = 64 * 1024;
+
+    public IStateMachineSnapshot TakeSnapshot()
+    {
+        var head = new Head(_isOpen, _members, _concluded, _frozen, _incoming?.Name, _incoming?.Bytes.Length ?? 0);
+        List<ReadOnlyMemory<byte>> blocks = [PartitionJson.Write(head)];
+        for (var offset = 0; offset < head.Taken; offset += BlockBytes)
+        {
+            blocks.Add(_incoming!.Slice(offset, BlockBytes));
+        }
+
+        return new BlockSnapshot(blocks, new SlotSnapshot(Numbered(_slots)));
+    }
+
+    public IStateMachineRestore BeginRestore() => new Restore(this);
+
+    public void OnRestored(long index)
+    {
+        foreach (var slot in _slots)
+        {
+            (slot?.Machine as IRestoreObserver)?.OnRestored(index + slot!.IndexOffset);
+        }
+    }
+
+    private sealed record Head(bool IsOpen, Members Members, long Concluded, Frozen? Frozen, CopyName? Incoming, int Taken);
+
+    private sealed class Restore(PartitionMachine machine) : IStateMachineRestore
+    {
+        private readonly SlotSnapshot.Reader _slots = new(machine._factory);
+        private Head? _head;
+        private SlotCopy? _incoming;
+
+        public void Add(ReadOnlyMemory<byte> block)
+        {
+            if (_head is null)
+            {
+                _head = PartitionJson.Read<Head>(block);
+                _incoming = _head.Incoming is { } name ? new SlotCopy(name) : null;
+            }
+            else if (_incoming?.Bytes.Length < _head.Taken)
+            {
+                _incoming.Add(block.Span);
+            }
+            else
+            {
+                _slots.Add(block);
+            }
+        }
+
+        public void Check() => throw BlockSnapshot.NotByHand();
+
+        public void Complete()
+        {
+            machine._slots = _slots.Complete();
+            (machine._isOpen, machine._members, machine._concluded, machine._frozen, _, _) = _head!;
+            (machine._incoming, machine._outgoing) = (_incoming, null);
+        }
+
+        public void Dispose() => _slots.Dispose();
+    }
+}

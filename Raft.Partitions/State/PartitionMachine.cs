@@ -1,0 +1,116 @@
+using Raft.Actors.Serialization;
+using Raft.Actors.Settings;
+using Raft.Actors.StateMachine;
+using Raft.Partitions.Messages;
+using Raft.Partitions.Model;
+
+namespace Raft.Partitions.State;
+
+/// <summary>
+/// The state machine of a partition. Its own log says which slots it serves, and it checks that as it applies a command. A leader
+/// could not check it as it appends: a freeze may stand before the command, and not be applied yet.
+/// </summary>
+internal sealed partial class PartitionMachine
+    : IStateMachine, IConfigurationObserver, IVersionedStateMachine, ITimedStateMachine, IRestoreObserver
+{
+    private readonly Func<IStateMachine> _factory;
+    private readonly PayloadCodec _codec;
+
+    // Answers queries for slots without a state. It never gets a command.
+    private readonly IStateMachine _blank;
+    private Slot?[] _slots = new Slot?[Slots.Count];
+    private Members _members = new(0, []);
+    private bool _isOpen;
+
+    /// <exception cref="RaftConfigurationException">Such a state machine cannot be partitioned.</exception>
+    public PartitionMachine(Func<IStateMachine> factory, PayloadCodec codec)
+    {
+        (_factory, _codec, _blank) = (factory, codec, factory());
+        var obstacle = _blank is IDurableStateMachine ? "it keeps its state on disk"
+            : _blank is IConfigurationObserver ? "it observes the members of one group"
+            : ReferenceEquals(_blank, factory()) ? "the factory returns one instance, and each slot needs its own"
+            : null;
+        if (obstacle is not null)
+        {
+            throw new RaftConfigurationException($"{_blank.GetType()} cannot be partitioned: {obstacle}");
+        }
+    }
+
+    public int SupportedVersion => (_blank as IVersionedStateMachine)?.SupportedVersion ?? 0;
+
+    public TimedCommand? Next => _blank is ITimedStateMachine ? FindNext() : null;
+
+    public bool Serves(int slot) => Slots.Exists(slot) && _slots[slot] is not null && _frozen?.Slots.Contains(slot) != true;
+
+    public object? Apply(in Command command) => SlotEnvelope.SlotOf(command.Extensions.Span) is { } slot
+        ? ApplyTo(slot, command with { Extensions = command.Extensions[SlotEnvelope.Length..] })
+        : PartitionJson.TryRead<PartitionCommand>(command.Bytes) switch
+        {
+            RunTimedCommand timed => ApplyTo(timed.Slot, command with { Bytes = timed.Bytes }),
+            OpenPartition open => PartitionJson.Write(new StepAnswer(Open(open))),
+            FreezeSlots freeze => PartitionJson.Write(new StepAnswer(Freeze(freeze, command))),
+            TakePiece take => PartitionJson.Write(Take(take.Piece, command.Version)),
+            ConcludeMove conclude => PartitionJson.Write(new StepAnswer(Conclude(conclude, command))),
+            _ => SlotEnvelope.Refusal,
+        };
+
+    public object? Query(object query)
+    {
+        if (SlotEnvelope.BytesOf(query) is { } bytes && SlotEnvelope.SlotOf(bytes.Span) is { } slot)
+        {
+            return Serves(slot)
+                ? SlotEnvelope.WrapResult((_slots[slot]!.Machine ?? _blank).Query(SlotEnvelope.QueryOf(bytes, _codec)))
+                : SlotEnvelope.Refusal;
+        }
+
+        return PartitionJson.Read<PartitionQuery>(query) is ReadPiece read
+            ? PartitionJson.Write(PieceOf(read))
+            : PartitionJson.Write(_members);
+    }
+
+    public void OnConfiguration(long index, Configuration configuration) => _members = Members.Of(index, configuration);
+
+    private static IEnumerable<(int Number, Slot Slot)> Numbered(Slot?[] slots) =>
+        Enumerable.Range(0, slots.Length).Where(number => slots[number] is not null).Select(number => (number, slots[number]!));
+
+    private object? ApplyTo(int number, in Command command)
+    {
+        if (!Serves(number))
+        {
+            return SlotEnvelope.Refusal;
+        }
+
+        var slot = _slots[number] is { Machine: not null } filled ? filled : _slots[number] = new Slot(_factory(), 0, 0);
+        return SlotEnvelope.WrapResult(slot.Machine!.Apply(
+            command with { Index = command.Index + slot.IndexOffset, LogTime = command.LogTime + slot.TimeOffset }));
+    }
+
+    private bool Open(OpenPartition open)
+    {
+        if (!_isOpen && open.Slots.All(Slots.Exists))
+        {
+            _isOpen = true;
+            foreach (var number in open.Slots)
+            {
+                _slots[number] = Slot.Empty;
+            }
+        }
+
+        return _isOpen;
+    }
+
+    private TimedCommand? FindNext()
+    {
+        var (time, first) = (long.MaxValue, default(RunTimedCommand));
+        foreach (var (number, slot) in Numbered(_slots))
+        {
+            if (slot.Machine is ITimedStateMachine { Next: { } next } && Serves(number)
+                && (Int128)next.LogTime - slot.TimeOffset < time)
+            {
+                (time, first) = (next.LogTime - slot.TimeOffset, new RunTimedCommand(number, next.Bytes));
+            }
+        }
+
+        return first is null ? null : new TimedCommand(time, PartitionJson.Write<PartitionCommand>(first));
+    }
+}

@@ -1,0 +1,66 @@
+using System.Buffers;
+using System.Buffers.Binary;
+using System.Security.Cryptography;
+using Raft.Actors.StateMachine;
+using Raft.Partitions.Messages;
+
+namespace Raft.Partitions.State;
+
+/// <summary>The bytes of frozen slots, or their beginning: each block of their snapshot behind its length.</summary>
+internal sealed class SlotCopy(CopyName name, ArrayBufferWriter<byte> bytes)
+{
+    public const int MaxBytes = 256 * 1024 * 1024;
+
+    public SlotCopy(CopyName name)
+        : this(name, new ArrayBufferWriter<byte>())
+    {
+    }
+
+    public CopyName Name => name;
+
+    /// <summary>They only grow, so a snapshot may read them beside later commands.</summary>
+    public ReadOnlyMemory<byte> Bytes => bytes.WrittenMemory;
+
+    public bool IsWhole => Bytes.Length == name.Length && HashOf(Bytes.Span) == name.Hash;
+
+    public static SlotCopy Of(SlotSnapshot snapshot, long move, int version)
+    {
+        var bytes = new ArrayBufferWriter<byte>();
+        foreach (var block in snapshot.Blocks())
+        {
+            BinaryPrimitives.WriteInt32LittleEndian(bytes.GetSpan(sizeof(int)), block.Length);
+            bytes.Advance(sizeof(int));
+            bytes.Write(block.Span);
+            if (bytes.WrittenCount > MaxBytes)
+            {
+                throw new InvalidOperationException(
+                    $"the slots have over {MaxBytes} bytes; lower raft.partitions.slots-per-move");
+            }
+        }
+
+        return new SlotCopy(new CopyName(move, bytes.WrittenCount, HashOf(bytes.WrittenSpan), version), bytes);
+    }
+
+    public void Add(ReadOnlySpan<byte> piece) => bytes.Write(piece);
+
+    public ReadOnlyMemory<byte> Slice(int offset, int most)
+    {
+        var rest = Bytes[Math.Min(offset, Bytes.Length)..];
+        return rest[..Math.Min(most, rest.Length)];
+    }
+
+    public Slot?[] Read(Func<IStateMachine> factory)
+    {
+        using var reader = new SlotSnapshot.Reader(factory);
+        for (var rest = Bytes; !rest.IsEmpty;)
+        {
+            var end = sizeof(int) + BinaryPrimitives.ReadInt32LittleEndian(rest.Span);
+            reader.Add(rest[sizeof(int)..end]);
+            rest = rest[end..];
+        }
+
+        return reader.Complete();
+    }
+
+    private static string HashOf(ReadOnlySpan<byte> content) => Convert.ToHexString(SHA256.HashData(content));
+}
