@@ -12,8 +12,8 @@ internal sealed record Mutation(string Name, string File, string Right, string W
     /// <summary>The project that it changes.</summary>
     public string Project { get; init; } = "Raft.Actors";
 
-    /// <summary>Whether it shows only in the seeds with a state on disk.</summary>
-    public bool IsDurable { get; init; }
+    /// <summary>The beginning of the range of seeds in which it shows.</summary>
+    public ulong FirstSeed { get; init; }
 
     /// <summary>Each of them breaks a promise that the simulation must see broken.</summary>
     public static IReadOnlyList<Mutation> All { get; } =
@@ -315,10 +315,25 @@ internal sealed record Mutation(string Name, string File, string Right, string W
         OfLocks("locks: tokens go back with an import", "Coordinator.cs",
             "Math.Max(Math.Max(_lastToken, _replaced.LastToken), timestamp * TokensPerMillisecond)",
             "_lastToken + (0 * timestamp)"),
+        OfPartitions("partitions: the map before the data", "Serving/MoverActor.cs", "() => Copy(move, 0)",
+            "() => Change(new DecideMove(move.Id, true), () => Copy(move, 0), Fail)"),
+        OfPartitions("partitions: a copy that failed counts", "Serving/MoverActor.cs", "Commits: false", "Commits: true"),
+        OfPartitions("partitions: a command of an old map is not refused", "State/PartitionMachine.cs",
+            "if (!Serves(number))", "if (number < 0)"),
+        OfPartitions("partitions: a frozen slot is read", "State/PartitionMachine.cs",
+            "return Serves(slot)", "return _slots[slot] is not null"),
+        OfPartitions("partitions: an id is used twice", "State/MapRules.cs",
+            "id = map.LastId + 1;", "id = (map.Partitions.LastOrDefault()?.Id ?? 0) + 1;"),
+        OfPartitions("partitions: a late freeze counts", "State/PartitionMachine.Moves.cs", "freeze.Move > _concluded && ", ""),
+        OfPartitions("partitions: a late decision counts", "State/MapRules.cs", " && move.Id == decide.Move", ""),
+        OfPartitions("partitions: a slot's index goes back", "State/Slot.cs", "IndexOffset + index", "IndexOffset"),
     ];
 
+    private static Mutation OfPartitions(string name, string file, string right, string wrong) =>
+        new(name, file, right, wrong) { Project = "Raft.Partitions", FirstSeed = Seeds.PartitionSimulation.FirstSeed };
+
     private static Mutation OnDisk(string name, string file, string right, string wrong) =>
-        new(name, file, right, wrong) { IsDurable = true };
+        new(name, file, right, wrong) { FirstSeed = Groups.Swarm.FirstDurableSeed };
 
     private static Mutation OfEntities(string name, string file, string right, string wrong) =>
         OnDisk(name, file, right, wrong) with { Project = "Raft.Persistence" };

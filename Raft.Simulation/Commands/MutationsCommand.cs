@@ -78,8 +78,10 @@ internal static partial class MutationsCommand
 
             // The cheapest first. A situation that chance seldom brings about may have a scenario.
             var first = Math.Min(seeds, FirstSeeds);
-            var from = 1 + (mutation.IsDurable ? (long)Swarm.FirstDurableSeed : 0);
-            return BySeeds(copy, from, first) ?? ByScenario(copy) ?? BySeeds(copy, from + first, seeds - first);
+            var from = 1 + (long)mutation.FirstSeed;
+            return BySeeds(copy, from, first)
+                ?? (mutation.FirstSeed < Seeds.PartitionSimulation.FirstSeed ? ByScenario(copy) : null)
+                ?? BySeeds(copy, from + first, seeds - first);
         }
         finally
         {
@@ -163,7 +165,7 @@ internal static partial class MutationsCommand
         string[] projects =
         [
             "Remoting.Sockets", "Raft.Actors", "Raft.Coordination", "Raft.Hosting", "Raft.Hyperion", "Raft.Persistence",
-            "Raft.TestKit", "Raft.Simulation",
+            "Raft.Partitions", "Raft.TestKit", "Raft.Simulation",
         ];
         foreach (var project in projects)
         {

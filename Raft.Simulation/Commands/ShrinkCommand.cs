@@ -10,6 +10,12 @@ internal static class ShrinkCommand
     {
         var arguments = new Arguments(typed, [.. CaseArguments.Names, "--runs"]);
         var seed = arguments.Seed(0);
+        if (seed >= Seeds.PartitionSimulation.FirstSeed)
+        {
+            Console.WriteLine("A seed with partitions draws its faults as it goes and cannot be shrunk; replay it with --until.");
+            return 2;
+        }
+
         var shrinker = new Shrinker(seed, CaseArguments.Parse(seed, arguments), (int)(arguments.Number("--runs") ?? 1500))
         {
             Shrunk = ShowProgress,

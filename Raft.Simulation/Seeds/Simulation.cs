@@ -99,6 +99,11 @@ internal static class Simulation
     public static SimulationResult Run(ulong seed, SimulationOptions? options = null)
     {
         options ??= new SimulationOptions();
+        if (seed >= PartitionSimulation.FirstSeed)
+        {
+            return PartitionSimulation.Run(seed, options);
+        }
+
         var swarm = options.SwarmOf(seed);
         var trace = new Trace(options.KeepsText);
         var world = new SimulatedWorld(options.Luck == 0 ? seed : Digest.Mix(seed, (ulong)options.Luck), trace)

@@ -19,6 +19,7 @@ public sealed partial class FolderCycleTests
         { "Raft.AspNetCore", [] },
         { "Raft.Collections", [] },
         { "Raft.Coordination", [] },
+        { "Raft.Partitions", [] },
         { "Raft.Persistence", [] },
         { "Raft.Sql", [] },
         { "Remoting.Sockets", [] },
@@ -57,6 +58,7 @@ public sealed partial class FolderCycleTests
     [InlineData("Raft.Hosting")]
     [InlineData("Raft.AspNetCore")]
     [InlineData("Raft.Hyperion")]
+    [InlineData("Raft.Partitions")]
     [InlineData("Raft.Persistence")]
     [InlineData("Raft.Sql")]
     [InlineData("Remoting.Sockets")]

@@ -24,6 +24,16 @@ public sealed class SimulationTests(ITestOutputHelper output)
     public void Fixed_seeds_with_a_state_on_disk_break_no_rule() => SeedThreads.Run(
         Threads, SeedThreads.From(Swarm.FirstDurableSeed + 10).Take(12), seed => AssertNoViolation(Run.Run(seed)));
 
+    [Fact]
+    public void Fixed_seeds_with_partitions_break_no_rule_and_repeat()
+    {
+        var results = SeedThreads.From(PartitionSimulation.FirstSeed + 1).Take(4).Select(static seed => Run.Run(seed)).ToList();
+
+        results.ForEach(result => AssertNoViolation(result));
+        Assert.Contains(results, static result => result.Faults.ContainsKey("move committed"));
+        Assert.Equal(results[0].Hash, Run.Run(results[0].Seed).Hash);
+    }
+
     [Theory]
     [InlineData(1)]
     [InlineData(2)]

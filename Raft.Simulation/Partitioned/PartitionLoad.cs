@@ -1,0 +1,77 @@
+using Raft.Actors.Client;
+using Raft.Partitions.Client;
+using Raft.Partitions.Model;
+using Raft.Simulation.Registers;
+using Raft.TestKit.World;
+
+namespace Raft.Simulation.Partitioned;
+
+/// <summary>Clients that write and read some slots through real routers, and their history.</summary>
+internal sealed class PartitionLoad
+{
+    private const int Keys = 6;
+
+    private readonly PartitionedState _state;
+    private readonly SeededRandom _random;
+    private readonly int[] _slots;
+    private long _clock;
+
+    public PartitionLoad(PartitionedState state, int clients)
+    {
+        (_state, _random) = (state, SeededRandom.Stream(state.World.Seed, "load"));
+        _slots = [.. Enumerable.Range(0, Keys).Select(key => (key * Slots.Count / Keys) + _random.Next(Slots.Count / Keys))];
+        for (var client = 1; client <= clients; client++)
+        {
+            GoOn(client, state.StartClient());
+        }
+    }
+
+    public List<Operation> History { get; } = [];
+
+    /// <summary>The operations without an answer.</summary>
+    public int Open { get; private set; }
+
+    public bool IsStopped { get; set; }
+
+    /// <summary>A new client reads each slot.</summary>
+    public List<Operation> ReadAll()
+    {
+        var ask = _state.StartClient();
+        return [.. _slots.Select(slot => Begin(0, ask, OperationKind.Read, slot, TimeSpan.FromSeconds(20)))];
+    }
+
+    // It does not wait for answers: a slot that is away must not spare the others.
+    private void GoOn(int client, Action<object, Action<object>> ask) =>
+        _state.World.Schedule(_random.Around(TimeSpan.FromMilliseconds(400)), null, () =>
+        {
+            if (!IsStopped)
+            {
+                var kind = _random.Chance(0.6) ? OperationKind.Write : OperationKind.Read;
+                Begin(client, ask, kind, _random.Pick<int>(_slots), TimeSpan.FromSeconds(_random.Pick(1, 4)));
+                GoOn(client, ask);
+            }
+        });
+
+    private Operation Begin(int client, Action<object, Action<object>> ask, OperationKind kind, int slot, TimeSpan timeout)
+    {
+        var operation = new Operation(++_clock, client, kind, slot, _clock, 0, _clock);
+        History.Add(operation);
+        Open++;
+        IRaftRequest request = operation.Writes
+            ? new Apply(operation.Value)
+            : new Read("value", _random.Pick(ReadConsistency.Linearizable, ReadConsistency.Follower));
+        ask(new SlotRequest(slot, new ClientRequest(request, timeout)), answer =>
+        {
+            Open--;
+            if (answer is RaftFailure { Outcome: Outcome.NotDone })
+            {
+                operation.NotDone(++_clock);
+            }
+            else if (answer is not RaftFailure)
+            {
+                operation.Done(++_clock, (long)((answer as Applied)?.Result ?? ((ReadResult)answer).Result!));
+            }
+        });
+        return operation;
+    }
+}

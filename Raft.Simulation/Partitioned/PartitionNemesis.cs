@@ -1,0 +1,136 @@
+using Raft.Actors.Client;
+using Raft.Partitions.Messages;
+using Raft.Partitions.Model;
+using Raft.TestKit.World;
+
+namespace Raft.Simulation.Partitioned;
+
+/// <summary>Faults, and a restless operator. Some faults aim at the leaders of a move, in its midst.</summary>
+internal sealed class PartitionNemesis
+{
+    private readonly PartitionedState _state;
+    private readonly SeededRandom _random;
+    private readonly Action<object, Action<object>> _ask;
+    private bool _hasLostDisk;
+    private bool _hasRemoved;
+
+    public PartitionNemesis(PartitionedState state)
+    {
+        (_state, _random, _ask) = (state, SeededRandom.Stream(state.World.Seed, "nemesis"), state.StartClient());
+        Repeat(_random.Pick(3, 8, 20), () => Strike(AnyProcess()));
+        Repeat(1, Reshape);
+        Repeat(_random.Pick(4, 15), ChangeServers);
+        var aim = _random.Pick(0, 0.1, 0.3);
+        state.Rules.Moving = move => Later(0.03, () =>
+        {
+            if (_random.Chance(aim) && state.LeaderOf(_random.Pick(Partition.OfMap, move.From, move.To)) is { } leader)
+            {
+                Strike(state.Processes.Find(process => process.Id == leader.Id)!);
+            }
+        });
+    }
+
+    public bool IsStopped { get; set; }
+
+    public void Order(MapCommand command) => Request(new Apply(PartitionJson.Write(command)));
+
+    private void Request(IRaftRequest request) => _ask(new ClientRequest(request, TimeSpan.FromSeconds(2)), static _ => { });
+
+    private SimulatedProcess AnyProcess() => _state.Processes[_random.Next(_state.Processes.Count)];
+
+    private void Later(double seconds, Action action) =>
+        _state.World.Schedule(_random.Around(TimeSpan.FromSeconds(seconds)), null, () =>
+        {
+            if (!IsStopped)
+            {
+                action();
+            }
+        });
+
+    private void Repeat(double seconds, Action action) => Later(seconds, () =>
+    {
+        action();
+        Repeat(seconds, action);
+    });
+
+    private void Reshape()
+    {
+        int[] ids = [.. _state.Map.Owners.Distinct()];
+        if (_random.Chance(0.05))
+        {
+            Order(new CancelReshaping());
+        }
+        else if (ids.Length > 0 && _state.Map.Reshaping is null)
+        {
+            var id = _random.Pick<int>(ids);
+            Order(ids.Length <= _random.Pick(1, 2)
+                ? new SplitPartition(id)
+                : new MergePartitions(id, _random.Pick<int>([.. ids.Except([id])])));
+        }
+    }
+
+    private void ChangeServers()
+    {
+        var process = AnyProcess();
+        if (_state.Map.FindServer(process.Id.Value) is not { IsMember: true })
+        {
+            _state.Rules.Count("add a server");
+            Request(new AddVoter(process.Id, process.Address));
+        }
+        else if (!_hasRemoved && _state.Founders.Servers.Length > 3 && _random.Chance(0.3))
+        {
+            _hasRemoved = true;
+            _state.Rules.Count("remove a server");
+            Request(new RemoveServer(process.Id));
+        }
+        else
+        {
+            _state.Rules.Count("empty a server");
+            Order(new SetUse(process.Id.Value, _random.Pick(ServerUse.None, ServerUse.None, ServerUse.NoLeaders)));
+            Later(5, () => Order(new SetUse(process.Id.Value, ServerUse.Full)));
+        }
+    }
+
+    private void Strike(SimulatedProcess process)
+    {
+        var fault = _random.Pick("crash", "crash", "cut", "cut", "pause", "late planner", "power failure", "disk loss");
+        switch (fault)
+        {
+            case "crash":
+                process.Kill();
+                Later(3, process.Begin);
+                break;
+            case "cut":
+                Cut(process);
+                break;
+            case "pause" or "late planner":
+                process.Pause(_random.Around(TimeSpan.FromSeconds(3)), withNodes: fault == "pause");
+                break;
+            case "power failure":
+                _state.Processes.ForEach(static one => one.Kill());
+                _state.Processes.ForEach(one => Later(0.5, one.Begin));
+                break;
+
+            // No group of three survives two lost disks.
+            case "disk loss" when !_hasLostDisk && !_state.Map.Owners.IsEmpty:
+                _hasLostDisk = true;
+                process.LoseDisk();
+                Later(3, process.Begin);
+                break;
+            default:
+                return;
+        }
+
+        _state.Rules.Count(fault);
+    }
+
+    private void Cut(SimulatedProcess process)
+    {
+        var share = _random.Pick(1, 0.5);
+        var links = _state.Processes.Where(other => other != process)
+            .SelectMany(other => new[] { (From: process.Id, To: other.Id), (From: other.Id, To: process.Id) })
+            .Where(_ => _random.Chance(share)).ToList();
+        links.ForEach(link => _state.Cut(link.From, link.To));
+        Later(3, () => links.ForEach(link => _state.Mend(link.From, link.To)));
+    }
+}

@@ -1,0 +1,92 @@
+using Raft.Partitions.Model;
+using Raft.Partitions.State;
+using Raft.TestKit.World;
+
+namespace Raft.Simulation.Partitioned;
+
+/// <summary>The rules that no step may break. They look at the replica of each group that has applied most.</summary>
+internal sealed class PartitionRules(SimulatedWorld world)
+{
+    private readonly Dictionary<int, (long Epoch, int[] Served)> _partitions = [];
+    private readonly HashSet<int> _retired = [];
+
+    public PartitionMap Map { get; private set; } = new();
+
+    public List<string> Violations { get; } = [];
+
+    /// <summary>How often each fault and each kind of change has happened.</summary>
+    public Dictionary<string, int> Counts { get; } = [];
+
+    /// <summary>Called when a move has begun or is decided.</summary>
+    public Action<SlotMove>? Moving { get; set; }
+
+    public void Violate(string what) => Violations.Add($"at {world.Elapsed.TotalSeconds:0.000} s: {what}");
+
+    public void Count(string what)
+    {
+        world.Note(world.Outside, what);
+        Counts[what] = Counts.GetValueOrDefault(what) + 1;
+    }
+
+    public void See(PartitionMap map)
+    {
+        if (map.Generation <= Map.Generation)
+        {
+            return;
+        }
+
+        (var before, Map) = (Map, map);
+        foreach (var old in before.Partitions)
+        {
+            if (map.Find(old.Id) is not { } now)
+            {
+                _retired.Add(old.Id);
+                Count(old.IsFounded ? "partition retired" : "founding given up");
+            }
+            else if (now.Replicas.Length < old.Replicas.Length)
+            {
+                Count("replica moved");
+            }
+        }
+
+        if (map.Partitions.FirstOrDefault(one => _retired.Contains(one.Id)) is { } again)
+        {
+            Violate($"the id {again.Id} is used twice");
+        }
+
+        if (map.Move is { } move && (move.Id, move.IsCommitted) != (before.Move?.Id, before.Move?.IsCommitted))
+        {
+            Count(move.IsCommitted switch { null => "move begun", true => "move committed", false => "move aborted" });
+            Moving?.Invoke(move);
+        }
+
+        Check();
+    }
+
+    public void See(int partition, PartitionMachine machine)
+    {
+        if (machine.Epoch > _partitions.GetValueOrDefault(partition).Epoch)
+        {
+            _partitions[partition] = (machine.Epoch, [.. Enumerable.Range(0, Slots.Count).Where(machine.Serves)]);
+            Check();
+        }
+    }
+
+    /// <summary>A partition serves exactly the slots that the map gives it; a moving slot may have nobody.</summary>
+    private void Check()
+    {
+        foreach (var partition in Map.Partitions.Where(static one => one.IsFounded))
+        {
+            var served = _partitions.GetValueOrDefault(partition.Id).Served ?? [];
+            var moving = Map.Move?.Slots.Count(slot => Map.Owners[slot] == partition.Id && Array.BinarySearch(served, slot) < 0);
+            if (served.Any(slot => Map.Owners[slot] != partition.Id))
+            {
+                Violate($"partition {partition.Id} serves a slot that the map gives to another");
+            }
+            else if (served.Length + (moving ?? 0) != Map.Owners.AsSpan().Count(partition.Id))
+            {
+                Violate($"partition {partition.Id} does not serve a slot that the map gives to it");
+            }
+        }
+    }
+}

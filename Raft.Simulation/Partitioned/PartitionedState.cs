@@ -1,0 +1,217 @@
+using Akka.Event;
+using Raft.Actors.Client;
+using Raft.Actors.Serialization;
+using Raft.Actors.StateMachine;
+using Raft.Partitions.Client;
+using Raft.Partitions.Model;
+using Raft.Partitions.State;
+using Raft.TestKit.Journal;
+using Raft.TestKit.Network;
+using Raft.TestKit.Servers;
+using Raft.TestKit.World;
+
+namespace Raft.Simulation.Partitioned;
+
+/// <summary>The processes of a partitioned state in a world. Each group has a network; a cut goes through all of them.</summary>
+internal sealed class PartitionedState
+{
+    public const string Name = "state";
+
+    private readonly SortedDictionary<int, (SimulatedNetwork Network, List<SimulatedServer> Servers)> _groups = [];
+    private readonly Dictionary<Life, (int Partition, SimulatedServer Server)> _nodes = [];
+    private readonly List<(ServerId From, ServerId To)> _cuts = [];
+    private readonly SeededRandom _random;
+    private int _names;
+    private bool _isHealed;
+
+    public PartitionedState(SimulatedWorld world, PartitionPlan plan)
+    {
+        (World, Plan, Rules) = (world, plan, new PartitionRules(world));
+        _random = SeededRandom.Stream(world.Seed, "partitioned");
+        Processes =
+        [
+            .. Enumerable.Range(1, plan.Servers)
+                .Select(number => new SimulatedProcess(this, new ServerId($"n{number}"), $"zone-{number % plan.Zones}")),
+        ];
+        Founders = new([.. Processes.SkipLast(plan.Spare).Select(static process => new Server(process.Id, process.Address))]);
+        world.Stepped = OnStepped;
+        world.Logged = OnLogged;
+        Processes.ForEach(static process => process.Begin());
+    }
+
+    public SimulatedWorld World { get; }
+
+    public PartitionPlan Plan { get; }
+
+    public PartitionRules Rules { get; }
+
+    public List<SimulatedProcess> Processes { get; }
+
+    public Configuration Founders { get; }
+
+    /// <summary>The newest map that any server has applied.</summary>
+    public PartitionMap Map => Rules.Map;
+
+    public long Messages => _groups.Values.Sum(static group => group.Network.Delivered);
+
+    /// <summary>Whether all that the map wants is done, and each group's members vote with the disks that they have.</summary>
+    public bool IsSettled => Map is { Owners.IsEmpty: false, Reshaping: null, Move: null }
+        && IsWhole(Partition.OfMap, null)
+        && Map.Partitions.All(one => one.IsFounded && !Map.IsUnused(one.Id) && one.Replicas.Length == one.Wanted.Length
+            && IsWhole(one.Id, one.Wanted));
+
+    public SimulatedNetwork NetworkOf(int partition) => GroupOf(partition).Network;
+
+    public SimulatedServer ServerOf(int partition, ServerId id) => GroupOf(partition).Servers.Find(server => server.Id == id)!;
+
+    public IEnumerable<SimulatedServer> ServersOf(ServerId id) => _groups.Keys.Select(partition => ServerOf(partition, id));
+
+    public SimulatedServer? LeaderOf(int partition) => GroupOf(partition).Servers
+        .Where(static server => server.Observe() is { Role: RaftRole.Leader }).MaxBy(static one => one.Observe()!.Value.Term);
+
+    public IStateMachine NewRegister() => new SlotRegister(_random, Rules.Violate);
+
+    public void Watch(Life life, int partition, SimulatedServer server) => _nodes[life] = (partition, server);
+
+    public void MountEmptyDisk(SimulatedServer server)
+    {
+        var name = $"{server.Id}-{++_names}";
+        var disk = new SimulatedDisk(World, name)
+        {
+            Faults = new DiskFaults { LosesWritesInACrash = true },
+            Crash = static _ => { },
+            BecomesDurable = static _ => { },
+            Snapshots = new SimulatedSnapshots(World, name),
+            CommittedUpTo = static _ => [],
+        };
+        server.Mount(disk, World.Now);
+    }
+
+    public (Life Life, IActorRef Actor) Spawn(string name, Props props)
+    {
+        var life = new Life($"{name}-{++_names}", 1, TimeSpan.Zero);
+        World.Begin(life);
+        return (life, World.System.ActorOf(props, life.Name));
+    }
+
+    /// <summary>Starts a real client outside of the servers; the result asks it.</summary>
+    public Action<object, Action<object>> StartClient()
+    {
+        var (groups, codec) = (GroupsFrom(default), RaftSerialization.CodecOf(World.System));
+        var router = Spawn("router", Props.Create(() => new RouterActor(groups, codec))).Actor;
+        return (request, then) => router.Tell(request, new Wire(World, router.Path, (answer, _) => then(answer)));
+    }
+
+    public GroupAccess GroupsFrom(ServerId from) => new(
+        new RaftClientSettings
+        {
+            Group = Name,
+            Contacts = [.. Founders.Servers.Select(static server => server.Address)],
+            AttemptTimeout = TimeSpan.FromMilliseconds(500),
+            Timeout = TimeSpan.FromSeconds(3),
+        },
+        (partition, address) => Connect(from, partition, GroupOf(partition).Servers.Find(one => one.Address == address)!),
+        _random.Next(int.MaxValue));
+
+    public void Cut(ServerId from, ServerId to)
+    {
+        _cuts.Add((from, to));
+        _groups.Values.ToList().ForEach(group => group.Network.Cut(from, to));
+    }
+
+    public void Mend(ServerId from, ServerId to)
+    {
+        _cuts.Remove((from, to));
+        _groups.Values.ToList().ForEach(group => group.Network.Mend(from, to));
+    }
+
+    /// <summary>Ends all faults.</summary>
+    public void Heal()
+    {
+        _isHealed = true;
+        _cuts.ToList().ForEach(cut => Mend(cut.From, cut.To));
+        _groups.Values.ToList().ForEach(static group => group.Network.Faults = new NetworkFaults());
+        Processes.ForEach(static process => process.Pause(TimeSpan.Zero, withNodes: true));
+        Processes.ForEach(static process => process.Begin());
+    }
+
+    private bool IsWhole(int partition, IEnumerable<string>? wanted) =>
+        LeaderOf(partition)?.Observe() is { Configuration: var configuration }
+        && (wanted is null || wanted.Select(static id => new ServerId(id)).ToHashSet().SetEquals(configuration.Voters))
+        && configuration.Servers.All(member => !member.RegainsVote
+            && (member.Journal.IsNone || ServerOf(partition, member.Id).Disk.Durable.Journal == member.Journal));
+
+    private Wire Connect(ServerId from, int partition, SimulatedServer to)
+    {
+        var (network, path) = (NetworkOf(partition), new RootActorPath(to.AkkaAddress));
+        return new Wire(World, path, (request, asker) =>
+        {
+            var answers = new ClientRef(World, network, "client", answer =>
+            {
+                if (!network.IsCut(to.Id, from))
+                {
+                    asker?.Tell(answer, new Wire(World, path, static (_, _) => { }));
+                }
+            });
+            var isLate = !_isHealed && !from.IsNone && request is not GetStatus && _random.Chance(Plan.LateRate);
+            if (!network.IsCut(from, to.Id))
+            {
+                World.Schedule(
+                    isLate ? _random.Around(TimeSpan.FromSeconds(3)) : TimeSpan.Zero, null,
+                    () => network.Request(to, (IRaftRequest)request, answers, static _ => { }));
+            }
+        });
+    }
+
+    private (SimulatedNetwork Network, List<SimulatedServer> Servers) GroupOf(int partition)
+    {
+        if (!_groups.TryGetValue(partition, out var group))
+        {
+            var network = new SimulatedNetwork(World) { Said = static (_, _, _) => { }, Crash = static _ => { } };
+            network.Faults = _isHealed ? new NetworkFaults() : Plan.Network;
+            _groups[partition] = group = (network, Processes.ConvertAll(static process => new SimulatedServer(process.Id, 1)));
+            group.Servers.ForEach(MountEmptyDisk);
+            group.Servers.ForEach(network.Add);
+            _cuts.ForEach(cut => network.Cut(cut.From, cut.To));
+        }
+
+        return group;
+    }
+
+    private void OnStepped(Life life, string path)
+    {
+        if (_nodes.TryGetValue(life, out var node))
+        {
+            if (node.Server.StateMachine is MapMachine map)
+            {
+                Rules.See(map.Map);
+            }
+            else if (node.Server.StateMachine is PartitionMachine machine)
+            {
+                Rules.See(node.Partition, machine);
+            }
+        }
+    }
+
+    private void OnLogged(Life? life, LogEvent entry)
+    {
+        if (World.Trace.KeepsText)
+        {
+            World.Trace.Line(World.Now, life?.Name ?? string.Empty, $"{entry.LogLevel()} {entry.Message}");
+        }
+
+        if (entry is Error && (entry.Cause is not null || life is null || !_nodes.ContainsKey(life)))
+        {
+            Rules.Violate($"{life} logs an error: {entry.Message} {entry.Cause}");
+        }
+    }
+
+    private sealed class Wire(SimulatedWorld world, ActorPath path, Action<object, IActorRef?> take) : MinimalActorRef
+    {
+        public override ActorPath Path => path;
+
+        public override IActorRefProvider Provider => ((ExtendedActorSystem)world.System).Provider;
+
+        protected override void TellInternal(object message, IActorRef sender) => take(message, sender);
+    }
+}

@@ -1,0 +1,101 @@
+using Raft.Actors.Node;
+using Raft.Actors.Serialization;
+using Raft.Actors.Settings;
+using Raft.Actors.StateMachine;
+using Raft.Partitions.Model;
+using Raft.Partitions.Serving;
+using Raft.Partitions.State;
+using Raft.TestKit.Servers;
+using Raft.TestKit.World;
+
+namespace Raft.Simulation.Partitioned;
+
+/// <summary>A server of a partitioned state: its keeper and planner, and a real node for the map and each replica.</summary>
+internal sealed class SimulatedProcess(PartitionedState state, ServerId id, string zone) : IReplicas
+{
+    private readonly List<Life> _own = [];
+
+    public ServerId Id => id;
+
+    public string Address => state.ServerOf(Partition.OfMap, id).Address;
+
+    public bool IsUp => _own.Count > 0;
+
+    public IEnumerable<SimulatedServer> Running => state.ServersOf(id).Where(static server => server.IsUp);
+
+    public void Begin()
+    {
+        if (IsUp)
+        {
+            return;
+        }
+
+        Start(Partition.OfMap, state.Founders.Contains(id) ? state.Founders : Configuration.Empty, static () => new MapMachine());
+        var environment = new ServerEnvironment(
+            id.Value, Address, state.Plan.Partitions, state.Plan.Settings with { Zone = zone }, state.GroupsFrom(id), this,
+            state.Plan.PieceBytes);
+        _own.Add(state.Spawn($"{id}-keeper", Props.Create(() => new KeeperActor(environment))).Life);
+        _own.Add(state.Spawn($"{id}-planner", Props.Create(() => new PlannerActor(environment))).Life);
+    }
+
+    public void Kill()
+    {
+        _own.ForEach(state.World.End);
+        _own.Clear();
+        Running.ToList().ForEach(server => server.End(state.World));
+    }
+
+    public void LoseDisk()
+    {
+        Kill();
+        state.ServersOf(id).ToList().ForEach(state.MountEmptyDisk);
+    }
+
+    /// <summary>Stops the whole process for a while, or only keeper and planner: those go on with what they knew.</summary>
+    public void Pause(TimeSpan time, bool withNodes)
+    {
+        foreach (var life in withNodes ? _own.Concat(Running.Select(static server => server.Life!)) : _own)
+        {
+            life.PausedUntil = state.World.Now + time.Ticks;
+        }
+    }
+
+    public void Start(PartitionMap map, int partition, Configuration founders) => Start(
+        partition, founders, () => new PartitionMachine(state.NewRegister, RaftSerialization.CodecOf(state.World.System)));
+
+    public void Discard(PartitionMap map, int partition)
+    {
+        var server = state.ServerOf(partition, id);
+        if (server.IsUp)
+        {
+            server.End(state.World);
+        }
+
+        state.MountEmptyDisk(server);
+    }
+
+    private void Start(int partition, Configuration founders, Func<IStateMachine> factory)
+    {
+        var server = state.ServerOf(partition, id);
+        if (server.IsUp)
+        {
+            return;
+        }
+
+        var life = new Life($"{id}-p{partition}-{++server.Lives}", 1, TimeSpan.Zero);
+        var settings = new RaftSettings
+        {
+            Group = Partition.GroupOf(PartitionedState.Name, partition),
+            ServerId = id,
+            InitialConfiguration = founders,
+            Snapshots = state.Plan.Snapshots,
+        };
+        state.Watch(life, partition, server);
+        server.Begin(state.World, life, new RaftEnvironment(
+            settings,
+            state.NetworkOf(partition).ResolverOf(server, life),
+            () => server.StateMachine = factory(),
+            RaftSerialization.CodecOf(state.World.System),
+            SeededRandom.Stream(state.World.Seed, life.Name).Next(int.MaxValue)));
+    }
+}

@@ -1,0 +1,63 @@
+using System.Text;
+using Raft.Partitions.Messages;
+using Raft.Partitions.Model;
+using Raft.Simulation.Linearizability;
+using Raft.Simulation.Partitioned;
+using Raft.Simulation.Registers;
+using Raft.TestKit.World;
+
+namespace Raft.Simulation.Seeds;
+
+/// <summary>A seed with a partitioned state: splits, merges, moves and hand-overs among faults.</summary>
+internal static class PartitionSimulation
+{
+    public const ulong FirstSeed = 2_000_000_000_000_000;
+
+    private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(500);
+
+    public static SimulationResult Run(ulong seed, SimulationOptions options)
+    {
+        var world = new SimulatedWorld(seed, new Trace(options.KeepsText));
+        var state = new PartitionedState(world, PartitionPlan.Draw(SeededRandom.Stream(seed, "plan")));
+        var (load, nemesis, rules) = (new PartitionLoad(state, 2), new PartitionNemesis(state), state.Rules);
+
+        // Half of the time, because there are several groups.
+        world.RunUntil(options.Until ?? options.Duration / 2, () => rules.Violations.Count > 0);
+        load.IsStopped = nemesis.IsStopped = true;
+        state.Heal();
+        Await("the state has not settled", () =>
+        {
+            foreach (var server in state.Map.Servers.Where(static server => server.Use != ServerUse.Full))
+            {
+                nemesis.Order(new SetUse(server.Id, ServerUse.Full));
+            }
+
+            return state.IsSettled && load.Open == 0;
+        });
+        var last = load.ReadAll();
+        Await("a slot cannot be read", () => last.TrueForAll(static read => read.Outcome == OperationOutcome.Done));
+        if (LinearizabilityChecker.Check(load.History) is { } flaw)
+        {
+            rules.Violate(flaw);
+        }
+
+        var leaders = state.Map.Partitions.Select(partition => state.LeaderOf(partition.Id)?.Observe()).ToList();
+        return new SimulationResult(
+            seed, world.Trace.Hash, rules.Violations, world.Elapsed, world.Steps, state.Messages,
+            (int)leaders.Sum(static leader => leader?.Term - 1 ?? 0), rules.Counts.GetValueOrDefault("crash"),
+            rules.Counts.GetValueOrDefault("cut"), rules.Counts, leaders.Sum(static leader => leader?.CommitIndex ?? 0),
+            load.History.Count, load.History.Count(static one => one.Outcome == OperationOutcome.Done), world.Trace.Text);
+
+        void Await(string otherwise, Func<bool> holds)
+        {
+            for (var end = world.Elapsed + (2 * options.RecoveryTime); rules.Violations.Count == 0 && !holds();)
+            {
+                world.RunUntil(world.Elapsed + Look);
+                if (world.Elapsed > end)
+                {
+                    rules.Violate($"{otherwise}: {Encoding.UTF8.GetString(PartitionJson.Write(state.Map with { Owners = [] }))}");
+                }
+            }
+        }
+    }
+}

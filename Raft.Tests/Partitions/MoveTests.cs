@@ -1,0 +1,187 @@
+using System.Text;
+using Raft.Actors.Serialization;
+using Raft.Actors.Settings;
+using Raft.Actors.StateMachine;
+using Raft.Partitions.Messages;
+using Raft.Partitions.Model;
+using Raft.Partitions.State;
+
+namespace Raft.Tests.Partitions;
+
+/// <summary>Two partitions' state machines, without actors. Each is rebuilt from its snapshot before each command.</summary>
+public sealed class MoveTests
+{
+    private static readonly PayloadCodec Codec = new([]);
+
+    private readonly Replica _source = new([1, 2], index: 5000);
+    private readonly Replica _target = new([], index: 0);
+
+    [Theory]
+    [InlineData("", 910)]
+    [InlineData("a", 810)]
+    [InlineData("apples", 982)]
+    [InlineData("order-17", 458)]
+    [InlineData("größe", 845)]
+    public void A_key_keeps_its_slot_forever(string key, int slot) => Assert.Equal(slot, Slots.Of(key));
+
+    [Fact]
+    public void A_slot_moves_with_its_state_and_its_timer_while_its_neighbour_serves()
+    {
+        _source.Write(1, "moves");
+        Assert.True(_source.Step(new FreezeSlots(7, [1])).IsDone);
+        Assert.Null(_source.Machine.Next);
+        Assert.True(SlotEnvelope.IsRefusal(_source.Write(1, "too late")));
+        Assert.Equal(string.Empty, _source.Write(2, "stays"));
+        Assert.False(_target.Step(new ConcludeMove(7, true)).IsDone);
+
+        Assert.True(Copy(7));
+        Assert.True(SlotEnvelope.IsRefusal(_target.Write(1, "too early")));
+        Assert.True(_target.Step(new ConcludeMove(7, true)).IsDone);
+
+        // One of its hundred milliseconds has passed before the freeze.
+        Assert.Equal(_target.Index + 99, _target.Machine.Next!.LogTime);
+        _target.Apply(_target.Machine.Next.Bytes);
+        Assert.Equal("moves, expired", _target.Write(1, "goes on"));
+    }
+
+    [Fact]
+    public void A_target_with_an_older_version_takes_no_copy()
+    {
+        _source.Version = 2;
+        _source.Step(new FreezeSlots(7, [1]));
+
+        Assert.False(Copy(7));
+        _target.Version = 2;
+        Assert.True(Copy(7));
+    }
+
+    [Fact]
+    public void A_snapshot_that_cannot_be_read_never_leaves_its_source()
+    {
+        _source.Write(1, "unreadable");
+        _source.IsRebuilt = false;
+        _source.Step(new FreezeSlots(7, [1]));
+
+        Assert.Throws<FormatException>(() => Copy(7));
+        _source.Step(new ConcludeMove(7, false));
+        Assert.Equal("unreadable", _source.Write(1, "goes on"));
+    }
+
+    [Theory]
+    [InlineData("")]
+    [InlineData("null")]
+    [InlineData("{}")]
+    [InlineData("""{"$type":"freeze","Move":1}""")]
+    [InlineData("""{"$type":"freeze","Move":1,"Slots":null}""")]
+    [InlineData("""{"$type":"freeze","Move":1,"Slots":[1,4096]}""")]
+    [InlineData("""{"$type":"take","Piece":null}""")]
+    [InlineData("""{"$type":"timed","Slot":-1,"Bytes":""}""")]
+    [InlineData("""{"$type":"split","Id":0}""")]
+    [InlineData("""{"$type":"use","Server":null,"Use":1}""")]
+    public void A_stray_command_changes_nothing(string text)
+    {
+        var (bytes, map) = (Encoding.UTF8.GetBytes(text), new MapMachine());
+
+        _source.Apply(bytes);
+        map.Apply(new Command(1, 1, bytes, null, default, 0));
+
+        Assert.True(_source.Machine.Serves(1));
+        Assert.Equal(0, map.Map.Generation);
+    }
+
+    [Fact]
+    public void No_group_is_restored_by_hand() => Assert.All<IStateMachine>(
+        [_source.Machine, new MapMachine()],
+        static machine => Assert.Throws<NotSupportedException>(machine.BeginRestore().Check));
+
+    [Fact]
+    public void Slots_cannot_share_an_instance()
+    {
+        var only = new Note();
+
+        var refusal = Assert.Throws<RaftConfigurationException>(() => new PartitionMachine(() => only, Codec));
+
+        Assert.Contains("one instance", refusal.Message);
+    }
+
+    private bool Copy(long move)
+    {
+        for (var offset = 0; ;)
+        {
+            var read = PartitionJson.Write<PartitionQuery>(new ReadPiece(move, offset, 20));
+            var take = new TakePiece(PartitionJson.Read<Piece>(_source.Machine.Query(read)));
+            var answer = _target.Step(take);
+            Assert.Equal(answer, _target.Step(take));
+            if (answer.IsDone || answer.Taken == offset)
+            {
+                return answer.IsDone;
+            }
+
+            offset = answer.Taken;
+        }
+    }
+
+    /// <summary>Its log time is its index.</summary>
+    private sealed class Replica
+    {
+        public Replica(ImmutableArray<int> slots, long index)
+        {
+            Index = index;
+            Step(new OpenPartition(slots));
+        }
+
+        public PartitionMachine Machine { get; private set; } = new(static () => new Note(), Codec);
+
+        public long Index { get; private set; }
+
+        public int Version { get; set; }
+
+        public bool IsRebuilt { get; set; } = true;
+
+        public StepAnswer Step(PartitionCommand command) => PartitionJson.Read<StepAnswer>(Apply(PartitionJson.Write(command)));
+
+        public object? Write(int slot, string text) => Apply(default, text, SlotEnvelope.Wrap(slot, []));
+
+        public object? Apply(ReadOnlyMemory<byte> bytes, object? value = null, byte[]? extensions = null)
+        {
+            if (IsRebuilt)
+            {
+                using var snapshot = Machine.TakeSnapshot();
+                Machine = new PartitionMachine(static () => new Note(), Codec);
+                using var restore = Machine.BeginRestore();
+                foreach (var block in snapshot.Blocks())
+                {
+                    restore.Add(block);
+                }
+
+                restore.Complete();
+            }
+
+            return Machine.Apply(new Command(++Index, 1, bytes, value, extensions, 0) { LogTime = Index, Version = Version });
+        }
+    }
+
+    /// <summary>A text that expires after 100 ms.</summary>
+    private sealed class Note : IStateMachine, ITimedStateMachine
+    {
+        private Saved _state = new(string.Empty, 0);
+
+        public TimedCommand? Next => new(_state.Due, ", expired"u8.ToArray());
+
+        public object? Apply(in Command command)
+        {
+            var before = _state.Text;
+            _state = new(command.Value as string ?? before + Encoding.UTF8.GetString(command.Bytes.Span), command.LogTime + 100);
+            return before;
+        }
+
+        public object? Query(object query) => _state.Text;
+
+        public IStateMachineSnapshot TakeSnapshot() => JsonSnapshot.Of(_state);
+
+        public IStateMachineRestore BeginRestore() =>
+            JsonSnapshot.Restore<Saved>(saved => _state = saved.Text == "unreadable" ? throw new FormatException() : saved);
+    }
+
+    private sealed record Saved(string Text, long Due);
+}

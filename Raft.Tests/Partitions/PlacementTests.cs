@@ -1,0 +1,136 @@
+using Raft.Actors.Client;
+using Raft.Partitions.Client;
+using Raft.Partitions.Messages;
+using Raft.Partitions.Model;
+using Raft.Simulation.Partitioned;
+using Raft.TestKit.World;
+
+namespace Raft.Tests.Partitions;
+
+/// <summary>Where leaders and replicas go: real keepers, planners and nodes in virtual time.</summary>
+public sealed class PlacementTests
+{
+    private readonly SimulatedWorld _world = new(1, new Trace(keepsText: false));
+    private PartitionedState _state = null!;
+    private Action<object, Action<object>> _ask = null!;
+
+    private IEnumerable<string?> Leaders => _state.Map.Partitions.Select(one => _state.LeaderOf(one.Id)?.Id.Value);
+
+    private IEnumerable<string> Replicas => _state.Map.Partitions.SelectMany(static one => one.Replicas);
+
+    [Fact]
+    public void A_server_that_returns_gets_its_leaders_back_but_not_within_a_minute()
+    {
+        Start(new PartitionPlan(3, 6));
+        Within(15, () => AreEven(Leaders, 3));
+
+        _state.Processes[0].Kill();
+        Within(5, () => !Leaders.Contains(null));
+        var terms = Terms();
+        _state.Processes[0].Begin();
+
+        // Only partitions with their first leader, of term 2, may move within the minute.
+        Within(120, () => AreEven(Leaders, 3));
+        Assert.All(Terms(), (term, at) => Assert.True(term == terms[at] || terms[at] == 2 || _world.Elapsed.TotalMinutes > 1));
+
+        List<long> Terms() => [.. _state.Map.Partitions.Select(one => _state.LeaderOf(one.Id)!.Observe()!.Value.Term)];
+    }
+
+    [Fact]
+    public void A_server_that_is_about_to_stop_is_emptied_at_once()
+    {
+        Start(new PartitionPlan(3, 6));
+        Within(15, () => AreEven(Leaders, 3));
+
+        Request(new Apply(PartitionJson.Write<MapCommand>(new SetUse("n2", ServerUse.NoLeaders))));
+
+        Within(6, () => !Leaders.Contains("n2") && AreEven(Leaders, 2));
+    }
+
+    [Fact]
+    public void Two_busy_partitions_get_two_servers()
+    {
+        Start(new PartitionPlan(3, 6) { Settings = new() { MinLeadership = TimeSpan.FromSeconds(2) } });
+        Within(15, () => AreEven(Leaders, 3));
+        var busy = _state.Map.Partitions.Select(static one => one.Id).Where(id => _state.LeaderOf(id)!.Id.Value == "n1").ToList();
+
+        busy.ForEach(id => Write(_state.Map.SlotsOf(id)[0], TimeSpan.FromMilliseconds(7)));
+
+        Within(20, () => AreEven(Leaders, 3) && _state.LeaderOf(busy[0])!.Id != _state.LeaderOf(busy[1])!.Id);
+    }
+
+    [Fact]
+    public void A_server_with_a_slow_disk_loses_its_leaders()
+    {
+        Start(new PartitionPlan(3, 3) { Settings = new() { MinLeadership = TimeSpan.FromSeconds(2) } });
+        Within(15, () => AreEven(Leaders, 3));
+        _state.Map.Partitions.ToList().ForEach(one => Write(_state.Map.SlotsOf(one.Id)[0], TimeSpan.FromMilliseconds(100)));
+
+        // Below raft.journal.stall-timeout, so no leader steps down by itself.
+        foreach (var replica in _state.Processes[0].Running)
+        {
+            replica.Disk.Faults = new() { WriteTime = TimeSpan.FromSeconds(1.2) };
+        }
+
+        Within(20, () => !Leaders.Contains("n1") && !Leaders.Contains(null));
+    }
+
+    [Fact]
+    public void Replicas_move_to_a_new_server_and_off_a_dead_one_and_keep_to_their_zones()
+    {
+        Start(new PartitionPlan(7, 6) { Spare = 1, Zones = 3, Settings = new() { ReplaceAfter = TimeSpan.FromSeconds(10) } });
+        Assert.True(AreEven(Replicas, 6));
+
+        Request(new AddVoter(_state.Processes[6].Id, _state.Processes[6].Address));
+        Within(40, () =>
+        {
+            Assert.InRange(Replicas.Count(), 18, 19);
+            return _state.IsSettled && Replicas.Count(static server => server == "n7") == 2;
+        });
+        _state.Processes[1].Kill();
+        Within(60, () => _state.IsSettled && !Replicas.Contains("n2"));
+
+        Assert.All(_state.Map.Partitions, one => Assert.Equal(
+            ["zone-0", "zone-1", "zone-2"], one.Replicas.Select(id => _state.Map.FindServer(id)!.Zone).Order()));
+    }
+
+    [Fact]
+    public void A_server_that_is_removed_from_the_map_leaves_all_partitions()
+    {
+        Start(new PartitionPlan(4, 3));
+
+        Request(new RemoveServer(new ServerId("n1")));
+
+        Within(60, () => _state.IsSettled && _state.Map.FindServer("n1") is null);
+        Assert.Equal(9, Replicas.Count());
+    }
+
+    private static bool AreEven(IEnumerable<string?> servers, int count) =>
+        !servers.Contains(null) && servers.CountBy(static server => server!).Select(static one => one.Value).ToList() is var all
+        && all.Count == count && all.Max() == all.Min();
+
+    private void Start(PartitionPlan plan)
+    {
+        _state = new PartitionedState(_world, plan);
+        _ask = _state.StartClient();
+        Within(20, () => _state.IsSettled);
+    }
+
+    private void Request(IRaftRequest request) => _ask(new ClientRequest(request), static _ => { });
+
+    private void Write(int slot, TimeSpan every) => _world.Schedule(every, null, () =>
+    {
+        _ask(new SlotRequest(slot, new ClientRequest(new Apply(1L))), static _ => { });
+        Write(slot, every);
+    });
+
+    private void Within(int seconds, Func<bool> holds)
+    {
+        for (var end = _world.Elapsed + TimeSpan.FromSeconds(seconds); !holds();)
+        {
+            Assert.True(_world.Elapsed < end, $"leaders: {string.Join(' ', Leaders)}; replicas: {string.Join(' ', Replicas)}");
+            _world.RunUntil(_world.Elapsed + TimeSpan.FromMilliseconds(100));
+            Assert.Empty(_state.Rules.Violations);
+        }
+    }
+}
