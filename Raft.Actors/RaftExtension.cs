@@ -68,8 +68,7 @@ public sealed class RaftExtension : IExtension
             Journal = settings.Journal with { Plugin = JournalPluginOf(settings) },
             Snapshots = settings.Snapshots with { Plugin = SnapshotPluginOf(settings) },
         };
-        var resolver = new DiscoveredPeerResolver(
-            new ShortcutResolver(new RemotePeerResolver(_system, settings.Group), Shortcuts.Of(_system), _codec));
+        var resolver = new DiscoveredPeerResolver(PeersOf(settings.Group));
         Type? made = null;
         var environment = new RaftEnvironment(settings, resolver, Make, _codec, NewSeed())
         {
@@ -102,6 +101,13 @@ public sealed class RaftExtension : IExtension
             return machine;
         }
     }
+
+    internal IPeerResolver PeersOf(string group) =>
+        new ShortcutResolver(new RemotePeerResolver(_system, group), Shortcuts.Of(_system), _codec);
+
+    /// <summary>Stops a node in good order; its supervisor stays. Bounded: a node that hangs must not hold its process.</summary>
+    internal static Task ShutDownAsync(IActorRef supervisor, RaftSettings settings) => supervisor.Ask<object>(
+        new Shutdown { WithSystem = true }, settings.ElectionTimeout + settings.Journal.StallTimeout + settings.HeartbeatTimeout);
 
     private void StartDiscovery(
         RaftSettings settings, IActorRef supervisor, DiscoveredPeerResolver resolver, ICluster? cluster)
@@ -136,7 +142,7 @@ public sealed class RaftExtension : IExtension
     /// <summary>
     /// Whether each message is held against its sender's certificate: only then it proves that a server of the group sent it.
     /// </summary>
-    private bool ArePeersProven() =>
+    internal bool ArePeersProven() =>
         _system.Provider is Akka.Remote.IRemoteActorRefProvider
         && IdentitySettings.Create(_system.Settings.Config).Mode == IdentityMode.On;
 
@@ -237,9 +243,7 @@ public sealed class RaftExtension : IExtension
             $"shut-down-{RaftSupervisor.NameOf(settings.Group)}",
             async () =>
             {
-                // Bounded: a node that hangs must not keep its process from ending.
-                var patience = settings.ElectionTimeout + settings.Journal.StallTimeout + settings.HeartbeatTimeout;
-                await supervisor.Ask<object>(new Shutdown { WithSystem = true }, patience).ConfigureAwait(false);
+                await ShutDownAsync(supervisor, settings).ConfigureAwait(false);
                 return Akka.Done.Instance;
             });
 }

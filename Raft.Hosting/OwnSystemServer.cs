@@ -17,7 +17,11 @@ using Raft.Actors.Watching;
 namespace Raft.Hosting;
 
 /// <summary>A server that is about to start.</summary>
-internal sealed record PlannedServer(RaftSettings Settings, Func<IStateMachine> StateMachine, ChangeFeed? Changes);
+internal sealed record PlannedServer(RaftSettings Settings, Func<IStateMachine> StateMachine, ChangeFeed? Changes)
+{
+    /// <summary>Runs before the storage is opened. Its result starts further actors beside the server.</summary>
+    public Func<Config, Action<ActorSystem>>? Prepare { get; init; }
+}
 
 /// <summary>An actor system with servers, and a client beside each, by the groups' names.</summary>
 internal sealed record RunningServers(ActorSystem System, ImmutableDictionary<string, RaftClient> Clients);
@@ -102,6 +106,7 @@ internal sealed class OwnSystemServer(Func<RunningServers> start, LastingActorSy
             .WithFallback("akka.actor.provider = remote")
             .WithFallback(ListeningAddress.WhatIsOpenIn(config, address))
             .WithFallback(RaftRemoting.Defaults);
+        var companions = servers.Select(server => server.Prepare?.Invoke(config)).ToList();
         var storage = RaftStorage.Open(config);
         ActorSystem system;
         try
@@ -125,6 +130,7 @@ internal sealed class OwnSystemServer(Func<RunningServers> start, LastingActorSy
                     system, new RaftClientSettings { Group = own.Group, Contacts = ListeningAddress.ContactsOf(system, own) });
             }
 
+            companions.ForEach(begin => begin?.Invoke(system));
             return new RunningServers(system, clients.ToImmutable());
         }
         catch

@@ -40,6 +40,9 @@ public sealed partial class RaftClient
     /// <summary>The client's actor.</summary>
     public IActorRef Actor { get; }
 
+    /// <summary>The arguments of <see cref="Start"/>; null for a front that was made otherwise.</summary>
+    internal (ActorSystem System, RaftClientSettings Settings)? Origin { get; private init; }
+
     /// <summary>Starts a client in an actor system.</summary>
     /// <param name="system">The system, which need not have a server of the group.</param>
     /// <param name="settings">Where the group is.</param>
@@ -58,7 +61,7 @@ public sealed partial class RaftClient
             ContactsOf(system, settings));
         var actor = system.ActorOf(
             props.On(system.Settings.Config.GetString("raft.dispatcher")), name ?? $"raft-client-{settings.Group}");
-        return new RaftClient(actor, settings.Timeout);
+        return new RaftClient(actor, settings.Timeout) { Origin = (system, settings) };
     }
 
     private static Func<ImmutableArray<string>>? ContactsOf(ActorSystem system, RaftClientSettings settings)

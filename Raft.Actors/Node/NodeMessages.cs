@@ -15,3 +15,9 @@ internal sealed record NodeExcluded(string Reason);
 
 /// <summary>From the supervisor to its node: it goes on with other settings, which have been checked.</summary>
 internal sealed record SettingsChanged(RaftSettings Settings);
+
+/// <summary>
+/// To a supervisor that was shut down and has stayed: start a node again. A new supervisor might never hear from other servers,
+/// because Akka.Remote remembers the actor of a path.
+/// </summary>
+internal sealed record StartAgain(RaftEnvironment Environment);

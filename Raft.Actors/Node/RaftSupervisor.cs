@@ -150,6 +150,12 @@ internal sealed class RaftSupervisor : UntypedActor, IWithTimers
             case Shutdown shutdown:
                 OnShutdown(shutdown);
                 break;
+            case StartAgain again when _isShutDown:
+                _environment = again.Environment with { Metrics = _environment.Metrics };
+                _isStopping = _isShutDown = false;
+                _environment.Metrics.Begin(Context.System.Scheduler, _environment.HasGauges);
+                StartNode();
+                break;
             case ForwardedRequest when _isStopping || _node is null || !_condition.HasRecovered:
                 Sender.Tell(NotDone(), Self);
                 break;
@@ -333,6 +339,8 @@ internal sealed class RaftSupervisor : UntypedActor, IWithTimers
             // The other phases of a system's end may take long. A client that still asks here is told to ask another server; from
             // an actor that is gone clients would hear nothing, and wait for as long as a server may be slow.
             _isShutDown = true;
+            _awaitingShutdown.Clear();
+            _environment.Metrics.End();
         }
         else
         {

@@ -119,6 +119,9 @@ public sealed record RaftSettings
     /// <summary>The section <c>raft.watch</c>.</summary>
     public WatchSettings Watch { get; init; } = new();
 
+    /// <summary>The section <c>raft.partitions</c>.</summary>
+    public PartitionSettings Partitions { get; init; } = new();
+
     /// <summary>
     /// <c>raft.restart.min-backoff</c>: the pause before a node starts again after its journal or state machine failed. It
     /// doubles with each failure that follows. Above zero; 200 ms by default.
@@ -246,6 +249,7 @@ public sealed record RaftSettings
         Sessions.Validate();
         Snapshots.Validate();
         Watch.Validate();
+        Partitions.Validate();
         Positive(RestartMinBackoff, "raft.restart.min-backoff");
         Check(
             RestartMaxBackoff >= RestartMinBackoff, "raft.restart.max-backoff", RestartMaxBackoff,

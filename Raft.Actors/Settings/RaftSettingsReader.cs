@@ -127,6 +127,17 @@ internal static class RaftSettingsReader
                 MaxBytes = Bytes(raft, "watch.max-bytes", long.MaxValue),
                 MaxWaiting = Number(raft, "watch.max-waiting"),
             },
+            Partitions = new PartitionSettings
+            {
+                Replicas = Number(raft, "partitions.replicas"),
+                Zone = Text(raft, "partitions.zone"),
+                Interval = Duration(raft, "partitions.interval"),
+                ReplaceAfter = Duration(raft, "partitions.replace-after"),
+                MinLeadership = Duration(raft, "partitions.min-leadership"),
+                RetireAfter = Duration(raft, "partitions.retire-after"),
+                SlotsPerMove = Number(raft, "partitions.slots-per-move"),
+                MaxBytesPerSecond = Bytes(raft, "partitions.max-bytes-per-second", long.MaxValue),
+            },
             RestartMinBackoff = Duration(raft, "restart.min-backoff"),
             RestartMaxBackoff = Duration(raft, "restart.max-backoff"),
             Dispatcher = Text(raft, "dispatcher"),

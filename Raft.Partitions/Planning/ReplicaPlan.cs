@@ -1,3 +1,4 @@
+using Raft.Actors.Settings;
 using Raft.Partitions.Messages;
 using Raft.Partitions.Model;
 

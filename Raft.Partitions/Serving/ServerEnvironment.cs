@@ -1,3 +1,4 @@
+using Raft.Actors.Settings;
 using Raft.Partitions.Client;
 using Raft.Partitions.Model;
 

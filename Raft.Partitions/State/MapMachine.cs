@@ -5,8 +5,11 @@ using Raft.Partitions.Model;
 namespace Raft.Partitions.State;
 
 /// <summary>The state machine of the map's group.</summary>
-internal sealed class MapMachine : IStateMachine, IConfigurationObserver
+internal sealed class MapMachine : IStateMachine, IConfigurationObserver, IVersionedStateMachine
 {
+    /// <summary>Above 0, so that a release with an ordinary state machine of this name leaves the map alone.</summary>
+    public int SupportedVersion => 1;
+
     public PartitionMap Map { get; private set; } = new();
 
     public object? Apply(in Command command)

@@ -1,5 +1,4 @@
 using Raft.Actors.Settings;
-using Raft.Partitions.Model;
 using Raft.TestKit.Groups;
 using Raft.TestKit.Network;
 using Raft.TestKit.World;

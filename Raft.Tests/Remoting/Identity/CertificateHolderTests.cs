@@ -18,6 +18,8 @@ public sealed class CertificateHolderTests : IDisposable
         Assert.Equal([new HolderName("kv", "app")], holder.Clients.AsEnumerable());
         Assert.True(holder.Is("kv"u8, "n1"u8));
         Assert.False(holder.Is("locks"u8, "n1"u8));
+        Assert.True(holder.Is("kv.p12"u8, "n1"u8));
+        Assert.False(holder.Is("kv.p12"u8, "n7"u8) || holder.Is("kv.private"u8, "n1"u8) || holder.Is("kv2"u8, "n1"u8));
         Assert.False(holder.Is("kv"u8, "n7"u8));
         Assert.False(holder.Is("kv"u8, "app"u8));
         Assert.True(holder.Is("n7"u8));

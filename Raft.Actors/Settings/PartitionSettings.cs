@@ -1,8 +1,6 @@
-using Raft.Actors.Settings;
+namespace Raft.Actors.Settings;
 
-namespace Raft.Partitions.Model;
-
-/// <summary>How a partitioned state is placed and moved. All but <see cref="Zone"/> are the same on every server.</summary>
+/// <summary>The section <c>raft.partitions</c>: how the package Raft.Partitions places and moves a state.</summary>
 public sealed record PartitionSettings
 {
     /// <summary>The number of replicas of each partition: 3 or 5. With fewer servers, each has one.</summary>
@@ -29,9 +27,7 @@ public sealed record PartitionSettings
     /// <summary>The budget for moving slots, and as much again for filling a new replica.</summary>
     public long MaxBytesPerSecond { get; init; } = 32 * 1024 * 1024;
 
-    /// <summary>Checks the settings.</summary>
-    /// <exception cref="RaftConfigurationException">The message names the setting and what to do.</exception>
-    public PartitionSettings Validate()
+    internal void Validate()
     {
         RaftSettings.Check(Replicas is 3 or 5, "raft.partitions.replicas", Replicas, "use 3 or 5");
         RaftSettings.Check(Zone is { Length: <= 64 }, "raft.partitions.zone", Zone, "use at most 64 characters");
@@ -42,6 +38,5 @@ public sealed record PartitionSettings
         RaftSettings.Positive(RetireAfter, "raft.partitions.retire-after");
         RaftSettings.Positive(SlotsPerMove, "raft.partitions.slots-per-move");
         RaftSettings.Positive(MaxBytesPerSecond, "raft.partitions.max-bytes-per-second");
-        return this;
     }
 }

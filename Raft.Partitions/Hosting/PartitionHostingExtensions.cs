@@ -1,0 +1,77 @@
+using Akka.Hosting;
+using Microsoft.Extensions.DependencyInjection;
+using Raft.Actors.Client;
+using Raft.Actors.Settings;
+using Raft.Actors.StateMachine;
+using Raft.Hosting;
+using Raft.Partitions.State;
+
+namespace Raft.Partitions.Hosting;
+
+/// <summary>A partitioned state in a .NET host (docs/partitions.md).</summary>
+public static class PartitionHostingExtensions
+{
+    /// <summary>
+    /// Runs this process's server of a partitioned state, as the section <c>Raft</c> of the host's configuration says. Inject
+    /// <see cref="PartitionClient"/> with the name as its key; the only state needs no key.
+    /// </summary>
+    /// <param name="services">The services.</param>
+    /// <param name="name">The name of the state and of its map's group: 1 to 52 characters out of A-Z a-z 0-9 . _ -</param>
+    /// <param name="partitions">How many partitions the state begins with, 1 to 256. Later, split or merge them.</param>
+    /// <param name="stateMachine">Makes a state machine in memory, without any state. Each slot gets its own.</param>
+    /// <param name="types">The types of commands, queries and results, as for <c>AddRaftGroup</c>.</param>
+    public static IServiceCollection AddRaftPartitions(
+        this IServiceCollection services, string name, int partitions, Func<IStateMachine> stateMachine, params Type[] types)
+    {
+        ArgumentNullException.ThrowIfNull(stateMachine);
+        ConfiguredGroups.Add(services, name, types, settings => new(settings, static () => new MapMachine(), Changes: null)
+        {
+            Prepare = config => new PartitionedServer(config, name, partitions, stateMachine).Start,
+        });
+        return AddClient(services, name);
+    }
+
+    /// <summary>
+    /// Runs this server of a partitioned state in the application's actor system. Its settings are found as by <c>WithRaft</c>,
+    /// and <see cref="AddPartitionClient"/> lets its client be injected.
+    /// </summary>
+    /// <param name="builder">The builder of the actor system.</param>
+    /// <param name="name">The name of the state and of its map's group: 1 to 52 characters out of A-Z a-z 0-9 . _ -</param>
+    /// <param name="partitions">How many partitions the state begins with, 1 to 256. Later, split or merge them.</param>
+    /// <param name="stateMachine">Makes a state machine in memory, without any state. Each slot gets its own.</param>
+    /// <param name="options">Settings of this state; null: HOCON has them all.</param>
+    /// <exception cref="RaftConfigurationException">A setting, the storage or the state machine does not fit.</exception>
+    public static AkkaConfigurationBuilder WithRaftPartitions(
+        this AkkaConfigurationBuilder builder,
+        string name,
+        int partitions,
+        Func<IStateMachine> stateMachine,
+        RaftOptions? options = null)
+    {
+        ArgumentNullException.ThrowIfNull(builder);
+        ArgumentNullException.ThrowIfNull(stateMachine);
+        builder.AddHocon((options ?? new RaftOptions()).ToConfig(name), HoconAddMode.Prepend);
+
+        // Even a single server finds its partitions by its address in the map.
+        builder.AddHocon("akka.actor.provider = remote", HoconAddMode.Append);
+        var server = new PartitionedServer(builder.Configuration.Value, name, partitions, stateMachine);
+        return builder.WithRaft(name, static () => new MapMachine()).WithActors((system, _) => server.Start(system));
+    }
+
+    /// <summary>
+    /// Lets the <see cref="PartitionClient"/> of <see cref="WithRaftPartitions"/>, or of <c>WithRaftClient</c>, be injected with
+    /// the name as its key. The only state needs no key.
+    /// </summary>
+    public static IServiceCollection AddPartitionClient(this IServiceCollection services, string name) =>
+        AddClient(services.AddRaftClient(name), name);
+
+    private static IServiceCollection AddClient(IServiceCollection services, string name) => services
+        .AddKeyedSingleton(name, (provider, _) =>
+        {
+            var (system, settings) = provider.GetRequiredKeyedService<RaftClient>(name).Origin!.Value;
+            return PartitionClient.Start(system, settings);
+        })
+        .AddSingleton(static provider => provider.GetKeyedServices<PartitionClient>(KeyedService.AnyKey).ToList() is [var only]
+            ? only
+            : throw new InvalidOperationException("The host has several partitioned states; name one by [FromKeyedServices]."));
+}

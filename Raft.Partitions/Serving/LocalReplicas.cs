@@ -1,0 +1,133 @@
+using Raft.Actors;
+using Raft.Actors.Node;
+using Raft.Actors.Serialization;
+using Raft.Actors.Settings;
+using Raft.Actors.StateMachine;
+using Raft.Actors.Storage;
+using Raft.Partitions.Model;
+
+namespace Raft.Partitions.Serving;
+
+/// <summary>The replicas of this process. The keeper calls it, and the end of the actor system.</summary>
+internal sealed class LocalReplicas : IReplicas
+{
+    private readonly ActorSystem _system;
+    private readonly RaftSettings _settings;
+    private readonly ReplicaDirectories _directories;
+    private readonly Func<IStateMachine> _stateMachine;
+    private readonly bool _arePeersProven;
+    private readonly Lock _gate = new();
+    private readonly Dictionary<int, GroupStorage> _running = [];
+
+    // One outlives its replica until the partition is retired. It sends clients on at once, and the replica may come back.
+    private readonly Dictionary<int, IActorRef> _supervisors = [];
+    private volatile PartitionMap _map = new();
+    private bool _isEnding;
+
+    public LocalReplicas(
+        ActorSystem system, RaftSettings settings, ReplicaDirectories directories, Func<IStateMachine> stateMachine)
+    {
+        (_system, _directories, _stateMachine) = (system, directories, stateMachine);
+        _settings = settings with
+        {
+            ShutdownOnRemove = false,
+            AcceptRemoteShutdown = false,
+            Discovery = new DiscoverySettings(),
+            Journal = settings.Journal with { Plugin = SharedStorage.JournalPlugin },
+            Snapshots = settings.Snapshots with { Plugin = SharedStorage.SnapshotPlugin, RestoreOnStart = true },
+        };
+        _arePeersProven = RaftExtension.Get(system).ArePeersProven();
+        CoordinatedShutdown.Get(system).AddTask(
+            CoordinatedShutdown.PhaseBeforeServiceUnbind, $"shut-down-partitions-{settings.Group}", ShutDownAsync);
+        system.RegisterOnTermination(Release);
+    }
+
+    public void Start(PartitionMap map, int partition, Configuration founders)
+    {
+        _map = map;
+        lock (_gate)
+        {
+            if (_isEnding || _running.ContainsKey(partition))
+            {
+                return;
+            }
+
+            var storage = _running[partition] = _directories.Open(map, partition);
+            SharedStorage.Of(_system).Add(storage);
+            var environment = new RaftEnvironment(
+                _settings with { Group = storage.Group, InitialConfiguration = founders },
+                new PeersByMap(this, RaftExtension.Get(_system).PeersOf(storage.Group)),
+                _stateMachine,
+                RaftSerialization.CodecOf(_system),
+                RaftExtension.NewSeed())
+            {
+                ArePeersProven = _arePeersProven,
+                HasGauges = true,
+            };
+            if (_supervisors.TryGetValue(partition, out var supervisor))
+            {
+                supervisor.Tell(new StartAgain(environment));
+            }
+            else
+            {
+                _supervisors[partition] =
+                    _system.ActorOf(RaftSupervisor.Props(environment), RaftSupervisor.NameOf(storage.Group));
+            }
+        }
+    }
+
+    public void Discard(PartitionMap map, int partition)
+    {
+        lock (_gate)
+        {
+            if (_running.TryGetValue(partition, out var storage))
+            {
+                RaftExtension.ShutDownAsync(_supervisors[partition], _settings).GetAwaiter().GetResult();
+                SharedStorage.Of(_system).RemoveAsync(storage).GetAwaiter().GetResult();
+                storage.Dispose();
+                _running.Remove(partition);
+            }
+
+            foreach (var retired in _supervisors.Keys.Where(id => map.Find(id) is null && !_running.ContainsKey(id)).ToList())
+            {
+                _system.Stop(_supervisors[retired]);
+                _supervisors.Remove(retired);
+            }
+        }
+
+        _directories.Delete(map, partition);
+    }
+
+    private async Task<Akka.Done> ShutDownAsync()
+    {
+        // On another thread: the keeper may hold the gate while a disk hangs, and the phase has a limit of time.
+        await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+        Task[] ends;
+        lock (_gate)
+        {
+            _isEnding = true;
+            ends = [.. _supervisors.Values.Select(supervisor => RaftExtension.ShutDownAsync(supervisor, _settings))];
+        }
+
+        await Task.WhenAll(ends).ConfigureAwait(false);
+        return Akka.Done.Instance;
+    }
+
+    private void Release()
+    {
+        lock (_gate)
+        {
+            foreach (var storage in _running.Values)
+            {
+                storage.Dispose();
+            }
+        }
+    }
+
+    /// <summary>The map learns of a new address first. A partition whose servers have all moved could not.</summary>
+    private sealed class PeersByMap(LocalReplicas replicas, IPeerResolver peers) : IPeerResolver
+    {
+        public IActorRef Resolve(Server server) => peers.Resolve(
+            replicas._map.FindServer(server.Id.Value) is { } known ? server with { Address = known.Address } : server);
+    }
+}

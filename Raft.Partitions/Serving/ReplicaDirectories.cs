@@ -1,0 +1,82 @@
+using Raft.Actors.Settings;
+using Raft.Actors.Storage;
+using Raft.Actors.Storage.Files;
+using Raft.Partitions.Model;
+
+namespace Raft.Partitions.Serving;
+
+/// <summary>The directories of one server of a partitioned state. Empty files in them say whose data they hold.</summary>
+internal sealed class ReplicaDirectories(RaftSettings server, RaftStorageSettings storage)
+{
+    private const string OfMap = "map-of-partitions";
+    private const string OfPartition = "partition-of-";
+
+    private readonly string _root = Path.GetFullPath(storage.Directory);
+
+    /// <summary>Call it before the map's node starts: that would pass over an ordinary group's log, and compact it.</summary>
+    /// <exception cref="RaftConfigurationException">The storage is of another kind, or holds an ordinary group.</exception>
+    public void ClaimMap()
+    {
+        RaftSettings.Check(
+            storage.Provider == StorageProvider.Files, "raft.storage.provider", storage.Provider, "partitions need files");
+        RaftSettings.Check(storage.Journal != JournalKind.Sql, "raft.storage.journal", "sql", "partitions need segments");
+        using var opened = RaftStorage.Open(storage, server.ServerId, server.Group);
+        var directory = DirectoryOf(Partition.OfMap);
+        RaftSettings.Check(
+            File.Exists(Path.Combine(directory, OfMap))
+                || !(KeptJournal.Has(directory, JournalKind.Segments) || KeptJournal.Has(directory, JournalKind.Sql)),
+            "raft.storage.directory", storage.Directory,
+            $"it holds a group '{server.Group}' without partitions; give the partitioned state another name, and copy the data");
+        Mark(directory, OfMap);
+    }
+
+    public GroupStorage Open(PartitionMap map, int partition)
+    {
+        var group = Partition.GroupOf(server.Group, partition);
+        var directory = DurableDirectory.Create(_root, group, server.ServerId.Value);
+        RequireOwn(map, directory);
+        Mark(directory, OfPartition + map.Identity);
+        return DirectoryStorage.Open(storage with { Journal = JournalKind.Segments }, new Databases(), group, server.ServerId);
+    }
+
+    public void Delete(PartitionMap map, int partition)
+    {
+        // The mark must not go before the data, or a crash would leave data that is nobody's.
+        var directory = DirectoryOf(partition);
+        var doomed = directory + "~deleted";
+        if (Directory.Exists(directory))
+        {
+            RequireOwn(map, directory);
+            Directory.Move(directory, doomed);
+        }
+
+        if (Directory.Exists(doomed))
+        {
+            DurableDirectory.Sync(Path.GetDirectoryName(doomed)!);
+            Directory.Delete(doomed, recursive: true);
+        }
+    }
+
+    // After the loss of all its replicas a new map begins, and gives out the same ids again.
+    private static void RequireOwn(PartitionMap map, string directory)
+    {
+        if (!File.Exists(Path.Combine(directory, OfPartition + map.Identity)) && Directory.EnumerateFiles(directory).Any())
+        {
+            throw new InvalidOperationException(
+                $"{directory} does not belong to the map {map.Identity}; bring its own map back, or move it away");
+        }
+    }
+
+    private static void Mark(string directory, string name)
+    {
+        var mark = Path.Combine(directory, name);
+        if (!File.Exists(mark))
+        {
+            File.OpenHandle(mark, FileMode.CreateNew, FileAccess.Write).Dispose();
+            DurableDirectory.Sync(directory);
+        }
+    }
+
+    private string DirectoryOf(int partition) =>
+        Path.Combine(_root, Partition.GroupOf(server.Group, partition), server.ServerId.Value);
+}

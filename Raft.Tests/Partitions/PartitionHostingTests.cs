@@ -1,0 +1,146 @@
+using Akka.Hosting;
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Raft.Actors.Client;
+using Raft.Actors.Settings;
+using Raft.Actors.StateMachine;
+using Raft.Hosting;
+using Raft.Partitions;
+using Raft.Partitions.Hosting;
+using Raft.Partitions.Model;
+using Raft.Tests.Infrastructure;
+using Raft.Tests.Processes;
+
+namespace Raft.Tests.Partitions;
+
+/// <summary>Real hosts in this process, with sockets and files.</summary>
+public sealed class PartitionHostingTests : IAsyncLifetime, IDisposable
+{
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(120);
+    private static readonly string[] Keys = [.. Enumerable.Range(0, 20).Select(static number => $"key-{number}")];
+
+    private readonly TemporaryDirectory _directory = new();
+    private readonly int[] _ports = HostGroup.FreePorts(4);
+    private readonly List<IHost> _hosts = [];
+
+    private PartitionClient Client => _hosts[0].Services.GetRequiredService<PartitionClient>();
+
+    [Fact]
+    public async Task A_state_is_split_and_a_replica_leaves_and_comes_back_and_all_start_again()
+    {
+        await StartAllAsync(4, AddPartitions);
+        await CountAsync(1);
+        var first = (await Client.GetMapAsync()).Partitions[0];
+        var (leaving, files) = (first.Replicas[0], _directory[$"data/counts.p{first.Id}/{first.Replicas[0]}"]);
+
+        await Client.SetUseAsync(leaving, ServerUse.None);
+        await AwaitAsync(_ => !Directory.Exists(files));
+        await Client.SetUseAsync(leaving, ServerUse.Full);
+        await Client.SetUseAsync(first.Replicas[1], ServerUse.None);
+        await Client.SplitAsync(first.Id);
+        await CountAsync(2);
+        await AwaitAsync(
+            map => map is { Reshaping: null, Move: null } && !map.Find(first.Id)!.Replicas.Contains(first.Replicas[1]));
+        await DisposeAsync();
+        await StartAllAsync(4, AddPartitions);
+
+        await CountAsync(3);
+        Assert.Equal(512, (await Client.GetMapAsync()).SlotsOf(first.Id).Length);
+        Assert.Equal(3, (await Client.For(Keys[0]).ReadAsync(new Count(Keys[0]), timeout: Patience)).Result);
+    }
+
+    [Fact]
+    public async Task An_application_with_its_own_actor_system_has_partitions_too()
+    {
+        var hocon = $$"""
+            akka { loglevel = OFF, stdout-loglevel = OFF }
+            raft {
+              server-id = n0, servers = [{ id = n0, address = "akka.tcp://raft@127.0.0.1:{{_ports[0]}}" }]
+              types = ["{{typeof(Count).AssemblyQualifiedName}}"]
+              storage.directory = "{{_directory["data"]}}", partitions.interval = 200ms
+            }
+            """;
+        await StartAllAsync(1, services => services.AddPartitionClient("counts").AddAkka("raft", akka => akka
+            .AddHocon(hocon, HoconAddMode.Prepend).WithRaftPartitions("counts", 4, static () => new Counters())));
+
+        await CountAsync(1);
+        var refusal = await Assert.ThrowsAsync<RaftRequestException>(() => Client.MergeAsync(1, 99));
+        Assert.Equal(Outcome.NotDone, refusal.Outcome);
+    }
+
+    [Fact]
+    public async Task The_data_of_an_ordinary_group_is_not_taken_for_a_map()
+    {
+        await StartAllAsync(1, static services => services.AddRaftGroup("counts", static () => new Counters(), typeof(Count)));
+        await _hosts[0].Services.GetRequiredService<RaftClient>().ApplyAsync(new Count("a"), Patience);
+        await DisposeAsync();
+
+        var refusal = await Assert.ThrowsAsync<RaftConfigurationException>(() => StartAllAsync(1, AddPartitions));
+
+        Assert.Contains("without partitions", refusal.Message);
+    }
+
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public async Task DisposeAsync()
+    {
+        await Task.WhenAll(_hosts.Select(static host => host.StopAsync()));
+        _hosts.ForEach(static host => host.Dispose());
+        _hosts.Clear();
+    }
+
+    public void Dispose() => _directory.Dispose();
+
+    private static void AddPartitions(IServiceCollection services) =>
+        services.AddRaftPartitions("counts", 1, static () => new Counters(), typeof(Count));
+
+    private async Task StartAllAsync(int servers, Action<IServiceCollection> add)
+    {
+        for (var server = 0; server < servers; server++)
+        {
+            var builder = Microsoft.Extensions.Hosting.Host.CreateEmptyApplicationBuilder(null);
+            builder.Configuration.AddInMemoryCollection(new Dictionary<string, string?>
+            {
+                ["Raft:ServerId"] = $"n{server}",
+                ["Raft:Servers"] = string.Join(',', _ports.Take(servers).Select(static (port, id) => $"n{id}@127.0.0.1:{port}")),
+                ["Raft:Storage:Directory"] = _directory["data"],
+                ["Raft:Partitions:Interval"] = "300ms",
+                ["Raft:Partitions:SlotsPerMove"] = "128",
+                ["Raft:Snapshots:ThresholdBytes"] = "4KiB",
+                ["Raft:Snapshots:TrailingEntries"] = "2",
+            });
+            add(builder.Services);
+            _hosts.Add(builder.Build());
+            await _hosts[^1].StartAsync();
+        }
+    }
+
+    private Task CountAsync(int expected) => Task.WhenAll(Keys.Select(
+        async key => Assert.Equal(expected, (await Client.For(key).ApplyAsync(new Count(key), Patience)).Result)));
+
+    private async Task AwaitAsync(Func<PartitionMap, bool> holds)
+    {
+        using var patience = new CancellationTokenSource(Patience);
+        while (!holds(await Client.GetMapAsync(patience.Token)))
+        {
+            await Task.Delay(100, patience.Token);
+        }
+    }
+
+    public sealed record Count(string Key);
+
+    private sealed class Counters : IStateMachine
+    {
+        private Dictionary<string, int> _counts = [];
+
+        public object? Apply(in Command command) =>
+            command.Value is Count count ? _counts[count.Key] = _counts.GetValueOrDefault(count.Key) + 1 : null;
+
+        public object? Query(object query) => _counts.GetValueOrDefault(((Count)query).Key);
+
+        public IStateMachineSnapshot TakeSnapshot() => JsonSnapshot.Of(_counts);
+
+        public IStateMachineRestore BeginRestore() => JsonSnapshot.Restore<Dictionary<string, int>>(counts => _counts = counts);
+    }
+}
