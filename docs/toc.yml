@@ -32,6 +32,12 @@
     href: entities-operations.md
   - name: How it is tested
     href: entities-testing.md
+- name: Partitions
+  items:
+  - name: A state in many groups
+    href: partitions.md
+  - name: How it works
+    href: partitions-design.md
 - name: Testing
   href: testing-applications.md
 - name: Production
