@@ -141,7 +141,7 @@ internal sealed record Mutation(string Name, string File, string Right, string W
         new("entry behind a restored snapshot skipped", "Applying/StateMachineActor.Snapshots.cs",
             "_lastApplied = restoration.Snapshot.Content.Index;", "_lastApplied = restoration.Snapshot.Content.Index + 1;"),
         new("sessions not restored", "Sessions/SessionBlocks.cs",
-            "            complete(table);\n", "            _ = complete;\n"),
+            "complete(SessionTable.Read(_gathered.WrittenSpan, codec));", "_ = (complete, codec);"),
         new("number of a snapshot used twice", "Node/JournalRecovery.cs", "kept.RecoverNumber(begun.Number);", "_ = begun;"),
         new("older snapshots kept that the log does not reach", "Node/Snapshotting/StateLoading.cs",
             "older.Index >= state.Log.BaseIndex)", "older.Index >= 0)"),
