@@ -23,14 +23,18 @@ internal sealed class ApplicationGroups
     private readonly Lazy<ImmutableArray<Group>> _groups;
     private readonly CancellationToken _started;
 
-    public ApplicationGroups(IServiceProvider services, Func<HttpContext, Task<bool>> mayOperate)
+    public ApplicationGroups(IServiceProvider services, PolicyAccess access)
     {
         _groups = new(() =>
         {
             var servers = HostedServers.Of(services)
                 .OrderBy(static server => server.System.Settings.Config.GetString("raft.group") != server.Settings.Group)
                 .ToArray();
-            var process = new ServedProcess([.. servers.Select(static server => server.Settings.Group)], mayOperate);
+            var process = new ServedProcess(
+                [.. servers.Select(static server => server.Settings.Group)], context => access.MayAsync(context, Role.Operate))
+            {
+                MaySeeReasons = context => access.MayAsync(context, Role.Read),
+            };
             return [.. servers.Select(server => Serve(server, process))];
         });
 

@@ -39,7 +39,7 @@ public static class RaftEndpointExtensions
         ArgumentNullException.ThrowIfNull(routes);
         ArgumentNullException.ThrowIfNull(prefix);
         var access = new PolicyAccess(routes.ServiceProvider, (Role.Read, read), (Role.Write, write), (Role.Operate, operate));
-        var groups = new ApplicationGroups(routes.ServiceProvider, context => access.MayAsync(context, Role.Operate));
+        var groups = new ApplicationGroups(routes.ServiceProvider, access);
         var all = routes.MapGroup(prefix).WithMetadata(DecidedLater).ExcludeFromDescription();
         foreach (var place in new[] { all, all.MapGroup($"{RequestTarget.GroupPrefix}{{{ApplicationGroups.Parameter}}}") })
         {

@@ -8,6 +8,9 @@ namespace Raft.AspNetCore.Endpoints;
 /// <param name="MayOperate">Whether the sender of a request may operate them.</param>
 internal sealed record ServedProcess(ImmutableArray<string> Groups, Func<HttpContext, Task<bool>> MayOperate)
 {
+    /// <summary>Whether the sender of a probe may learn why it fails.</summary>
+    public Func<HttpContext, Task<bool>> MaySeeReasons { get; init; } = static _ => Task.FromResult(true);
+
     /// <summary>Gives the address of another server's dashboard; null if it is unknown.</summary>
     public Func<Server, Configuration, Uri?> PageOf { get; init; } = static (_, _) => null;
 

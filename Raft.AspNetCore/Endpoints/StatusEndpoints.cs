@@ -70,9 +70,13 @@ internal sealed class StatusEndpoints(RaftGateway gateway, ServerHealth health, 
             context, isWell ? StatusCodes.Status200OK : StatusCodes.Status503ServiceUnavailable, answers);
     }
 
+    // Everybody may probe, and a reason may quote an exception of the application's state machine, with its data.
+    private async Task<string?> ShownAsync(string? reason, HttpContext context) =>
+        reason is null || await process.MaySeeReasons(context) ? reason : "the reason takes the right to read";
+
     private async Task LiveAsync(HttpContext context)
     {
-        var reason = await WhyNotAsync(HealthQuestion.Live, context);
+        var reason = await ShownAsync(await WhyNotAsync(HealthQuestion.Live, context), context);
         await JsonAnswer.WriteAsync(
             context,
             reason is null ? StatusCodes.Status200OK : StatusCodes.Status503ServiceUnavailable,
@@ -82,7 +86,7 @@ internal sealed class StatusEndpoints(RaftGateway gateway, ServerHealth health, 
     private async Task ReadyAsync(HttpContext context)
     {
         var (status, silence) = await AskAsync(context);
-        var reason = status is null ? silence : HealthRules.WhyNotReady(status);
+        var reason = await ShownAsync(status is null ? silence : HealthRules.WhyNotReady(status), context);
         await JsonAnswer.WriteAsync(
             context,
             reason is null ? StatusCodes.Status200OK : StatusCodes.Status503ServiceUnavailable,

@@ -11,6 +11,8 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
+using Raft.Actors.Client;
+using Raft.Actors.StateMachine;
 using Raft.AspNetCore;
 using Raft.Coordination;
 using Raft.Coordination.Client;
@@ -76,6 +78,22 @@ public sealed class MapRaftTests(MapRaftTests.Shop shop) : IClassFixture<MapRaft
         Assert.Equal(expected, (await shop.SendAsync("operator", "POST", "/raft/leader?x", (header, value))).Status);
 
     [Fact]
+    public async Task A_probe_tells_no_stranger_what_a_state_machine_has_thrown()
+    {
+        const string Probe = "/raft/groups/fragile/health/ready";
+        using var patience = new CancellationTokenSource(TimeSpan.FromMinutes(1));
+        shop.App.Services.GetRequiredKeyedService<RaftClient>("fragile").Actor
+            .Tell(new ClientRequest(new Apply("a secret"), TimeSpan.FromMinutes(1)), ActorRefs.NoSender);
+        while (!(await shop.SendAsync("reader", "GET", Probe)).Text.Contains("a secret", StringComparison.Ordinal))
+        {
+            await Task.Delay(100, patience.Token);
+        }
+
+        Assert.DoesNotContain("a secret", (await shop.SendAsync(null, "GET", Probe)).Text, StringComparison.Ordinal);
+        Assert.DoesNotContain("a secret", (await shop.SendAsync("customer", "GET", Probe)).Text, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task The_page_gets_its_slash_and_sends_strangers_to_the_login()
     {
         Assert.Equal((302, "./raft/?group=a"), await shop.SendAsync(null, "GET", "/base/raft?group=a"));
@@ -88,7 +106,7 @@ public sealed class MapRaftTests(MapRaftTests.Shop shop) : IClassFixture<MapRaft
     [Fact]
     public async Task It_serves_each_group_in_whichever_way_it_was_added()
     {
-        string[] groups = ["counter", "entities", "in-akka", "locks", "own"];
+        string[] groups = ["counter", "entities", "fragile", "in-akka", "locks", "own"];
         var main = await shop.ReadAsync("/raft/status");
 
         Assert.Equal("counter", (string?)main["group"]);
@@ -132,6 +150,17 @@ public sealed class MapRaftTests(MapRaftTests.Shop shop) : IClassFixture<MapRaft
         Assert.Throws<InvalidOperationException>(() => shop.App.MapRaft(operate: "oprator")).Message,
         StringComparison.Ordinal);
 
+    private sealed class Fragile : IStateMachine
+    {
+        public object? Apply(in Command command) => throw new KeyNotFoundException($"{command.Value} is unknown");
+
+        public object? Query(object query) => null;
+
+        public IStateMachineSnapshot TakeSnapshot() => JsonSnapshot.Of(string.Empty);
+
+        public IStateMachineRestore BeginRestore() => JsonSnapshot.Restore<string>(static _ => { });
+    }
+
     /// <summary>The application. A user's name is the role.</summary>
     public sealed class Shop : IAsyncLifetime, IDisposable
     {
@@ -145,6 +174,7 @@ public sealed class MapRaftTests(MapRaftTests.Shop shop) : IClassFixture<MapRaft
             builder.Services.AddRouting()
                 .AddRaftGroup("locks", static () => new Coordinator()).AddRaftCoordination("locks")
                 .AddRaftGroup("counter", static () => new CounterExample.Counter())
+                .AddRaftGroup("fragile", static () => new Fragile())
                 .AddRaftServer(RaftConfiguration.Read(Section("own")), static () => new CounterExample.Counter())
                 .AddAkka("shop", akka => akka
                     .WithRaft(RaftConfiguration.Read(Section("in-akka"), "shop"), static () => new CounterExample.Counter())
