@@ -45,6 +45,15 @@ internal sealed class ConfiguredGroups
     public static IServiceCollection Add(
         IServiceCollection services, string group, Type[] types, Func<RaftSettings, PlannedServer> plan)
     {
+        var client = AddServer(services, group, types, plan);
+        services.AddKeyedSingleton(group, (provider, _) => client(provider));
+        return services.AddKeyedSingleton(typeof(IRaftGroup<,>), group, typeof(NamedRaftGroup<,>));
+    }
+
+    /// <summary>Adds a group whose client is not injected, and returns the way to that client.</summary>
+    public static Func<IServiceProvider, RaftClient> AddServer(
+        IServiceCollection services, string group, Type[] types, Func<RaftSettings, PlannedServer> plan)
+    {
         ArgumentNullException.ThrowIfNull(services);
         ArgumentNullException.ThrowIfNull(types);
         if (!ServerId.IsValid(group))
@@ -67,8 +76,7 @@ internal sealed class ConfiguredGroups
             services.AddHealthChecks().Add(check.Registration(provider => all._running(provider).System));
         }
 
-        services.AddKeyedSingleton(group, (provider, _) => all._running(provider).Clients[group]);
-        return services.AddKeyedSingleton(typeof(IRaftGroup<,>), group, typeof(NamedRaftGroup<,>));
+        return provider => all._running(provider).Clients[group];
     }
 
     private static Type[] MeantBy(Type type)
@@ -90,8 +98,13 @@ internal sealed class ConfiguredGroups
     private RaftClient Unnamed(IServiceProvider provider)
     {
         var (system, clients) = _running(provider);
-        return clients.Keys.Where(group => clients.Count == 1 || group != Collections).ToArray() is [var only] ? clients[only]
-            : clients.GetValueOrDefault(system.Settings.Config.GetString("raft.group")) ?? throw new InvalidOperationException(
+        var meant = clients.Keys.Where(group => clients.Count == 1 || group != Collections).ToArray() is [var only]
+            ? only
+            : system.Settings.Config.GetString("raft.group");
+        return clients.ContainsKey(meant)
+            ? provider.GetKeyedService<RaftClient>(meant) ?? throw new InvalidOperationException(
+                $"'{meant}' is a partitioned state; inject PartitionClient, and send commands through For(key).")
+            : throw new InvalidOperationException(
                 $"The host has several groups ({string.Join(", ", _groups.Keys)}); name one by [FromKeyedServices(…)], "
                 + $"or set {RaftConfiguration.SectionName}:Group to the one that is meant without a key.");
     }

@@ -24,11 +24,12 @@ public static class PartitionHostingExtensions
         this IServiceCollection services, string name, int partitions, Func<IStateMachine> stateMachine, params Type[] types)
     {
         ArgumentNullException.ThrowIfNull(stateMachine);
-        ConfiguredGroups.Add(services, name, types, settings => new(settings, static () => new MapMachine(), Changes: null)
+        return AddClient(services, name, ConfiguredGroups.AddServer(services, name, types, Plan));
+
+        PlannedServer Plan(RaftSettings settings) => new(settings, static () => new MapMachine(), Changes: null)
         {
             Prepare = config => new PartitionedServer(config, name, partitions, stateMachine).Start,
-        });
-        return AddClient(services, name);
+        };
     }
 
     /// <summary>
@@ -62,13 +63,18 @@ public static class PartitionHostingExtensions
     /// Lets the <see cref="PartitionClient"/> of <see cref="WithRaftPartitions"/>, or of <c>WithRaftClient</c>, be injected with
     /// the name as its key. The only state needs no key.
     /// </summary>
-    public static IServiceCollection AddPartitionClient(this IServiceCollection services, string name) =>
-        AddClient(services.AddRaftClient(name), name);
+    public static IServiceCollection AddPartitionClient(this IServiceCollection services, string name)
+    {
+        LastingActorSystem.AddTo(services);
+        return AddClient(services, name, provider => HostedClients.Of(provider).Named(provider, name));
+    }
 
-    private static IServiceCollection AddClient(IServiceCollection services, string name) => services
+    // The map's own client is not injected: it would answer an application's command as applied, and no slot would have it.
+    private static IServiceCollection AddClient(
+        IServiceCollection services, string name, Func<IServiceProvider, RaftClient> ofMap) => services
         .AddKeyedSingleton(name, (provider, _) =>
         {
-            var (system, settings) = provider.GetRequiredKeyedService<RaftClient>(name).Origin!.Value;
+            var (system, settings) = ofMap(provider).Origin!.Value;
             return PartitionClient.Start(system, settings);
         })
         .AddSingleton(static provider => provider.GetKeyedServices<PartitionClient>(KeyedService.AnyKey).ToList() is [var only]

@@ -67,6 +67,7 @@ public sealed class PartitionHostingTests : IAsyncLifetime, IDisposable
         await CountAsync(1);
         var refusal = await Assert.ThrowsAsync<RaftRequestException>(() => Client.MergeAsync(1, 99));
         Assert.Equal(Outcome.NotDone, refusal.Outcome);
+        Assert.Null(_hosts[0].Services.GetKeyedService<RaftClient>("counts"));
     }
 
     [Fact]
@@ -79,6 +80,17 @@ public sealed class PartitionHostingTests : IAsyncLifetime, IDisposable
         var refusal = await Assert.ThrowsAsync<RaftConfigurationException>(() => StartAllAsync(1, AddPartitions));
 
         Assert.Contains("without partitions", refusal.Message);
+    }
+
+    [Fact]
+    public async Task Code_that_was_written_for_one_group_gets_no_client_of_the_map()
+    {
+        await StartAllAsync(1, AddPartitions);
+
+        var refusal = Assert.Throws<InvalidOperationException>(_hosts[0].Services.GetService<IRaftGroup<Count, int>>);
+
+        Assert.Contains("inject PartitionClient", refusal.Message);
+        Assert.Null(_hosts[0].Services.GetKeyedService<RaftClient>("counts"));
     }
 
     public Task InitializeAsync() => Task.CompletedTask;
