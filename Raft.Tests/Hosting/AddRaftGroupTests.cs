@@ -1,4 +1,3 @@
-using System.Threading.Channels;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
@@ -55,7 +54,7 @@ public sealed class AddRaftGroupTests
     [Fact]
     public async Task The_hosts_log_gets_a_repeated_warning_of_remoting_once()
     {
-        using var log = new Lines();
+        using var log = new AwaitedLog("cannot reach", Patience);
         using var loggers = new LoggerFactory([log]);
         using var system = ActorSystem.Create("logging", OwnSystemServer.SetupOf("akka.loglevel = WARNING", loggers));
 
@@ -83,31 +82,6 @@ public sealed class AddRaftGroupTests
     public sealed record Hello(string To) : Greeting;
 
     public sealed record Unlisted(int Number);
-
-    private sealed class Lines : ILoggerProvider, ILogger
-    {
-        private readonly Channel<string> _lines = Channel.CreateUnbounded<string>();
-
-        public Task<string> NextAsync() => _lines.Reader.ReadAsync().AsTask().WaitAsync(Patience);
-
-        public ILogger CreateLogger(string categoryName) => this;
-
-        public IDisposable? BeginScope<TState>(TState state)
-            where TState : notnull => null;
-
-        public bool IsEnabled(LogLevel logLevel) => true;
-
-        public void Log<TState>(
-            LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
-        {
-            if (formatter(state, exception) is var line && line.Contains("cannot reach", StringComparison.Ordinal))
-            {
-                _lines.Writer.TryWrite(line);
-            }
-        }
-
-        public void Dispose() => _lines.Writer.TryComplete();
-    }
 
     private sealed class Echo(string name) : IStateMachine
     {
