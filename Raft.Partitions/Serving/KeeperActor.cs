@@ -17,7 +17,9 @@ internal sealed class KeeperActor(ServerEnvironment environment) : MapActor(envi
 
     private void Keep()
     {
-        if (Map.FindServer(environment.Self) is not { } self)
+        // No partition is placed until this server says its zone. So a new map begins no empty state beside a lost map's data.
+        if (Map.FindServer(environment.Self) is not { } self
+            || (self.Zone is null && !Try("use", Partition.OfMap, () => environment.Replicas.RequireOwn(Map))))
         {
             Rest();
             return;

@@ -42,6 +42,8 @@ internal sealed class LocalReplicas : IReplicas
         system.RegisterOnTermination(Release);
     }
 
+    public void RequireOwn(PartitionMap map) => _directories.RequireOwn(map);
+
     public void Start(PartitionMap map, int partition, Configuration founders)
     {
         _map = map;

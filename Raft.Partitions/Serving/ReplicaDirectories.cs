@@ -30,6 +30,18 @@ internal sealed class ReplicaDirectories(RaftSettings server, RaftStorageSetting
         Mark(directory, OfMap);
     }
 
+    public void RequireOwn(PartitionMap map)
+    {
+        var prefix = $"{server.Group}.p";
+        foreach (var group in new DirectoryInfo(_root).EnumerateDirectories($"{prefix}*"))
+        {
+            if (int.TryParse(group.Name.AsSpan(prefix.Length), out var id) && id > 0 && Directory.Exists(DirectoryOf(id)))
+            {
+                RequireOwn(map, DirectoryOf(id));
+            }
+        }
+    }
+
     public GroupStorage Open(PartitionMap map, int partition)
     {
         var group = Partition.GroupOf(server.Group, partition);

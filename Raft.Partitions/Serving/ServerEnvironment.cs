@@ -19,6 +19,9 @@ internal sealed record ServerEnvironment(
 /// <summary>The replicas of one server. Calls may wait for the disk, and are repeated after an exception.</summary>
 internal interface IReplicas
 {
+    /// <summary>Throws if the disk has a replica of another map.</summary>
+    void RequireOwn(PartitionMap map);
+
     /// <summary>Starts a replica with what its disk has, unless it runs.</summary>
     /// <param name="map">The map that asks for it.</param>
     /// <param name="partition">The partition.</param>

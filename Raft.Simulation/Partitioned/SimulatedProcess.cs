@@ -60,6 +60,11 @@ internal sealed class SimulatedProcess(PartitionedState state, ServerId id, stri
         }
     }
 
+    public void RequireOwn(PartitionMap map)
+    {
+        // A simulation has only one map.
+    }
+
     public void Start(PartitionMap map, int partition, Configuration founders) => Start(
         partition, founders, () => new PartitionMachine(state.NewRegister, RaftSerialization.CodecOf(state.World.System)));
 

@@ -2,6 +2,7 @@ using Akka.Hosting;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
 using Raft.Actors.Client;
 using Raft.Actors.Settings;
 using Raft.Actors.StateMachine;
@@ -91,6 +92,29 @@ public sealed class PartitionHostingTests : IAsyncLifetime, IDisposable
 
         Assert.Contains("inject PartitionClient", refusal.Message);
         Assert.Null(_hosts[0].Services.GetKeyedService<RaftClient>("counts"));
+    }
+
+    [Fact]
+    public async Task No_empty_state_begins_beside_the_replicas_of_a_lost_map()
+    {
+        using var log = new AwaitedLog("bring its own map back", Patience);
+        await StartAllAsync(1, AddPartitions);
+        await CountAsync(1);
+        await DisposeAsync();
+        Directory.Move(_directory["data/counts"], _directory["lost"]);
+
+        await StartAllAsync(1, services => AddPartitions(services.AddSingleton<ILoggerProvider>(log)));
+        await log.NextAsync();
+        await AwaitAsync(static map => !map.Partitions.IsEmpty);
+
+        var waiting = await Client.GetMapAsync();
+        Assert.Null(waiting.Servers[0].Zone);
+        Assert.Empty(waiting.Partitions[0].Replicas);
+        await DisposeAsync();
+        Directory.Delete(_directory["data/counts"], recursive: true);
+        Directory.Move(_directory["lost"], _directory["data/counts"]);
+        await StartAllAsync(1, AddPartitions);
+        await CountAsync(2);
     }
 
     public Task InitializeAsync() => Task.CompletedTask;
