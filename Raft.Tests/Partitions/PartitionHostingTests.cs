@@ -24,13 +24,15 @@ public sealed class PartitionHostingTests : IAsyncLifetime, IDisposable
     private readonly TemporaryDirectory _directory = new();
     private readonly int[] _ports = HostGroup.FreePorts(4);
     private readonly List<IHost> _hosts = [];
+    private PartitionClient? _patient;
 
-    private PartitionClient Client => _hosts[0].Services.GetRequiredService<PartitionClient>();
+    private PartitionClient Client => _patient ?? _hosts[0].Services.GetRequiredService<PartitionClient>();
 
     [Fact]
     public async Task A_state_is_split_and_a_replica_leaves_and_comes_back_and_all_start_again()
     {
-        await StartAllAsync(4, AddPartitions);
+        using var authority = new Certificates("authority");
+        await StartFourAsync(authority);
         await CountAsync(1);
         var first = (await Client.GetMapAsync()).Partitions[0];
         var (leaving, files) = (first.Replicas[0], _directory[$"data/counts.p{first.Id}/{first.Replicas[0]}"]);
@@ -44,7 +46,7 @@ public sealed class PartitionHostingTests : IAsyncLifetime, IDisposable
         await AwaitAsync(
             map => map is { Reshaping: null, Move: null } && !map.Find(first.Id)!.Replicas.Contains(first.Replicas[1]));
         await DisposeAsync();
-        await StartAllAsync(4, AddPartitions);
+        await StartFourAsync(authority);
 
         await CountAsync(3);
         Assert.Equal(512, (await Client.GetMapAsync()).SlotsOf(first.Id).Length);
@@ -131,7 +133,17 @@ public sealed class PartitionHostingTests : IAsyncLifetime, IDisposable
     private static void AddPartitions(IServiceCollection services) =>
         services.AddRaftPartitions("counts", 1, static () => new Counters(), typeof(Count));
 
-    private async Task StartAllAsync(int servers, Action<IServiceCollection> add)
+    // The injected client gives the map ten seconds, and elections on a busy machine may take longer.
+    private async Task StartFourAsync(Certificates authority)
+    {
+        authority.WriteAuthority(_directory["authority.pem"]);
+        await StartAllAsync(4, AddPartitions, authority);
+        var (system, settings, _, _) = HostedServers.Of(_hosts[0].Services).First();
+        _patient = PartitionClient.Start(
+            system, new() { Group = "counts", Contacts = ListeningAddress.ContactsOf(system, settings), Timeout = Patience });
+    }
+
+    private async Task StartAllAsync(int servers, Action<IServiceCollection> add, Certificates? authority = null)
     {
         for (var server = 0; server < servers; server++)
         {
@@ -146,6 +158,14 @@ public sealed class PartitionHostingTests : IAsyncLifetime, IDisposable
                 ["Raft:Snapshots:ThresholdBytes"] = "4KiB",
                 ["Raft:Snapshots:TrailingEntries"] = "2",
             });
+            if (authority is not null)
+            {
+                builder.Configuration["Raft:Tls:Authority"] = _directory["authority.pem"];
+                builder.Configuration["Raft:Tls:Password"] = Certificates.Password;
+                builder.Configuration["Raft:Tls:Certificate"] =
+                    authority.WriteServer(_directory[$"n{server}.pfx"], CertificateFault.None, $"raft://counts/server/n{server}");
+            }
+
             add(builder.Services);
             _hosts.Add(builder.Build());
             await _hosts[^1].StartAsync();

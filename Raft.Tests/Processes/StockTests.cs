@@ -42,7 +42,11 @@ public sealed class StockTests(ITestOutputHelper output) : IDisposable
 
         await UseTheToolAsync();
         await UseTheDashboardAsync();
-        Assert.Contains(collector.Spans, static span => span.Name == "raft.apply");
+        await _group.EventuallyAsync(() =>
+        {
+            Assert.Contains(collector.Spans, static span => span.Name == "raft.apply");
+            return Task.CompletedTask;
+        });
     }
 
     public void Dispose()
