@@ -11,6 +11,7 @@ using Raft.Actors.Client;
 using Raft.Actors.Json;
 using Raft.Actors.Model;
 using Raft.Actors.Remoting;
+using Raft.Actors.Remoting.Identity;
 using Raft.Actors.Serialization;
 using Raft.Actors.Settings;
 using Raft.Actors.Telemetry;
@@ -159,6 +160,10 @@ internal sealed class ConfiguredGroups
         }
 
         _ = PayloadCodec.Of(config);
+        RaftSettings.Check(
+            config.GetBoolean($"{ListeningAddress.Tcp}.enable-ssl", false)
+                || IdentitySettings.Create(config).AuthorityFiles.IsEmpty,
+            "raft.tls.certificate", string.Empty, "name the .pfx file of this process, because raft.tls.authority is set");
         RaftRemoting.RequireCertificate(config);
     }
 

@@ -92,6 +92,7 @@ public sealed class RaftConfigurationTests
     [InlineData("Group=lock", "Raft:Group = 'lock': is none of Raft:Groups (eu.locks)")]
     [InlineData("Types:0=No.Such, Thing", "Raft:Types: there is no type")]
     [InlineData("Tls:Certificate=/no/such.pfx", "Raft:Tls:Certificate = '/no/such.pfx'")]
+    [InlineData("Tls:Authority=authority.pem", "Raft:Tls:Certificate = '': name the .pfx file")]
     [InlineData("Hocon=raft.prevote = on", "Raft:Hocon: ")]
     [InlineData("ClientOnly=true", "Raft:Address = '': say where")]
     public void A_wrong_setting_stops_the_start_and_names_its_path(string setting, string expected)
