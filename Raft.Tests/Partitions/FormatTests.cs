@@ -1,0 +1,119 @@
+using System.Reflection;
+using System.Text;
+using System.Text.Json.Serialization;
+using Raft.Actors.Serialization;
+using Raft.Actors.StateMachine;
+using Raft.Partitions.Messages;
+using Raft.Partitions.State;
+
+namespace Raft.Tests.Partitions;
+
+/// <summary>
+/// The bytes of 0.1.0; never change one. They come from the names of properties, and a command that cannot be read counts as a
+/// stray one. So after a renaming, a replica would pass over its own log without a word.
+/// </summary>
+public sealed class FormatTests
+{
+    [Fact]
+    public void The_commands_of_the_map_keep_their_bytes() => Keep<MapCommand>(
+        """{"$type":"begin","Partitions":1}""",
+        """{"$type":"split","Id":1}""",
+        """{"$type":"merge","From":1,"Into":2}""",
+        """{"$type":"cancel"}""",
+        """{"$type":"use","Use":2,"Server":"a"}""",
+        """{"$type":"zone","Zone":"z","Server":"a"}""",
+        """{"$type":"discarded","Ordered":1,"Server":"a"}""",
+        """{"$type":"want","Servers":["a"],"Id":1,"Changed":2}""",
+        """{"$type":"placed","Id":1,"Changed":2}""",
+        """{"$type":"founded","Id":1,"Changed":2}""",
+        """{"$type":"refound","Id":1,"Changed":2}""",
+        """{"$type":"retire","Id":1,"Changed":2}""",
+        """{"$type":"move","Slots":8}""",
+        """{"$type":"decide","Move":1,"Commits":true}""",
+        """{"$type":"moved","Move":1}""");
+
+    [Fact]
+    public void The_commands_of_a_partition_keep_their_bytes() => Keep<PartitionCommand>(
+        """{"$type":"open","Slots":[1]}""",
+        """{"$type":"freeze","Move":1,"Slots":[2]}""",
+        """{"$type":"take","Piece":{"Copy":{"Move":1,"Length":2,"Hash":"AB","Version":3},"Offset":1,"Bytes":"AQ=="}}""",
+        """{"$type":"conclude","Move":1,"IsCommitted":true}""",
+        """{"$type":"timed","Slot":1,"Bytes":"AQ=="}""");
+
+    [Fact]
+    public void Queries_and_answers_keep_their_bytes()
+    {
+        Keep<PartitionQuery>("""{"$type":"piece","Move":1,"Offset":2,"MaxBytes":3}""", """{"$type":"members"}""");
+        Keep<StepAnswer>("""{"IsDone":true,"Taken":1}""");
+        Keep<ReadMap>("""{"Known":1}""");
+        Keep<MapAnswer>("""{"Map":null,"Refusal":"no"}""");
+        Assert.Equal("F6", Convert.ToHexString((byte[])SlotEnvelope.Refusal));
+    }
+
+    [Fact]
+    public void The_snapshot_of_the_map_keeps_its_bytes() => KeepSnapshot(new MapMachine(), """
+        {"Identity":"ab","Generation":9,"LastId":2,
+        "Servers":[{"Id":"a","Address":"b","IsMember":false,"Zone":"z","Use":1,"Discards":[2],"Ordered":3}],
+        "Partitions":[{"Id":1,"Replicas":["a"],"Wanted":["a"],"IsFounded":true,"Changed":4}],"Owners":[1],
+        "Reshaping":{"From":1,"To":2,"Slots":[5]},"Move":{"Id":8,"From":1,"To":2,"Slots":[6],"IsCommitted":true}}
+        """);
+
+    [Fact]
+    public void The_snapshot_of_a_partition_keeps_its_bytes() => KeepSnapshot(
+        new PartitionMachine(static () => new OneBlock(), new PayloadCodec([])),
+        """
+        {"IsOpen":true,"Members":{"Index":1,"All":[{"Id":"a","Address":"b","IsVoter":true}]},"Concluded":2,
+        "Frozen":{"Move":3,"Slots":[4],"Index":5,"LogTime":6,"Version":7},
+        "Incoming":{"Move":8,"Length":9,"Hash":"AB","Version":1},"Taken":5}
+        """,
+        "piece",
+        """{"Empty":[4],"Filled":[{"Number":258,"IndexOffset":1,"TimeOffset":-2}]}""",
+        "\u00F5\u0002\u0001",
+        "the state of a slot");
+
+    private static void Keep<T>(params string[] texts)
+        where T : class
+    {
+        var read = Array.ConvertAll(texts, static text => PartitionJson.Read<T>(Encoding.UTF8.GetBytes(text)));
+
+        Assert.Equal(texts, read.Select(static one => Encoding.UTF8.GetString(PartitionJson.Write(one))));
+        Assert.Equal(
+            typeof(T).GetCustomAttributes<JsonDerivedTypeAttribute>().Select(static kind => kind.DerivedType)
+                .DefaultIfEmpty(typeof(T)),
+            read.Select(static one => one.GetType()));
+    }
+
+    private static void KeepSnapshot(IStateMachine machine, params string[] texts)
+    {
+        var blocks = Array.ConvertAll(texts, static text => text.ReplaceLineEndings(string.Empty));
+        using var restore = machine.BeginRestore();
+        Array.ForEach(blocks, block => restore.Add(Encoding.Latin1.GetBytes(block)));
+        restore.Complete();
+
+        using var snapshot = machine.TakeSnapshot();
+        Assert.Equal(blocks, snapshot.Blocks().Select(static block => Encoding.Latin1.GetString(block.Span)));
+    }
+
+    private sealed class OneBlock : IStateMachine, IStateMachineRestore
+    {
+        private ReadOnlyMemory<byte> _block;
+
+        public object? Apply(in Command command) => null;
+
+        public object? Query(object query) => null;
+
+        public IStateMachineSnapshot TakeSnapshot() => new BlockSnapshot([_block]);
+
+        public IStateMachineRestore BeginRestore() => this;
+
+        public void Add(ReadOnlyMemory<byte> block) => _block = block;
+
+        public void Complete()
+        {
+        }
+
+        public void Dispose()
+        {
+        }
+    }
+}
