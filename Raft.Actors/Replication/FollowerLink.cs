@@ -11,6 +11,9 @@ internal sealed record FollowerLink(string Group, ServerId Leader, ServerId Foll
     /// <summary>The header of everything the leader sends to the follower in this term.</summary>
     public PeerHeader Header { get; private init; } = new(ProtocolVersion.Current, Group, Leader, Follower, Term);
 
+    /// <summary>How fast the follower gets what it lacks when the link is made; 0: as fast as it takes it.</summary>
+    public long CatchUpBytesPerSecond { get; init; }
+
     /// <summary>Which group and which journals are meant.</summary>
     public PeerIdentity? Identity
     {

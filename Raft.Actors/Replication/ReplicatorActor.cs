@@ -19,6 +19,10 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
     private readonly TimeSpan _commitTimeout;
     private readonly Random _random;
     private readonly Progress _progress;
+    private readonly ByteBudget _budget;
+
+    // Later entries cost no budget, or a follower of a busy leader would never catch up.
+    private readonly long _budgetUpTo;
     private LogView _log;
     private long _commitIndex;
     private ImmutableArray<SkippedEntry> _skips;
@@ -39,6 +43,7 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
         _random = random;
         (_log, _commitIndex, _skips) = log;
         _progress = new Progress(firstIndex, settings.Replication.MaxMessagesInFlight);
+        (_budget, _budgetUpTo) = (new ByteBudget(link.CatchUpBytesPerSecond), firstIndex);
     }
 
     public ITimerScheduler Timers { get; set; } = null!;
@@ -88,6 +93,9 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
             case Tick.BackoffEnds:
                 _isBackingOff = false;
                 _probeIsDue = true;
+                SendWhatIsDue();
+                break;
+            case Tick.Budget:
                 SendWhatIsDue();
                 break;
             case Tick.CommitIndexIsDue:
@@ -238,6 +246,12 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
                 return;
             }
 
+            if (_progress.NextIndex <= _budgetUpTo && _budget.PauseAt(Now) is { } pause)
+            {
+                Timers.StartSingleTimer(Tick.Budget, Tick.Budget, pause);
+                return;
+            }
+
             Send(_settings.MaxEntriesPerMessage);
         }
 
@@ -262,6 +276,11 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
             ?? throw new InvalidOperationException($"entry {previous} is not in the log, which begins at {_log.FirstIndex}");
         var entries = maxEntries == 0 ? [] : _log.Slice(_progress.NextIndex, maxEntries, _settings.MaxBytesPerMessage);
         var sequence = _progress.Sent(previous + entries.Length, Now);
+        if (previous < _budgetUpTo)
+        {
+            _budget.Spend(entries.Sum(static entry => entry.Size), Now);
+        }
+
         if (_commitIndex >= _finishAt && previous + entries.Length >= _finishAt)
         {
             _finishSequence = Math.Min(_finishSequence, sequence);
@@ -328,5 +347,6 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
         BackoffEnds,
         CommitIndexIsDue,
         Idle,
+        Budget,
     }
 }

@@ -23,6 +23,7 @@ internal sealed class SnapshotSender : UntypedActor, IWithTimers
     private readonly ReplicationSettings _settings;
     private readonly Random _random;
     private readonly TransferWindow _window;
+    private readonly ByteBudget _budget;
     private readonly string _name;
 
     // The chunk that is at hand, by its number, which begins with 1; and the number of the one that the store is asked for.
@@ -43,6 +44,7 @@ internal sealed class SnapshotSender : UntypedActor, IWithTimers
         _settings = settings.Replication;
         _random = random;
         _name = settings.PersistenceId;
+        _budget = new ByteBudget(link.CatchUpBytesPerSecond);
         _window = new TransferWindow(
             snapshot.Content.Bytes, settings.Replication.MaxBytesPerMessage, settings.Snapshots.MaxMessagesInFlight);
     }
@@ -84,7 +86,7 @@ internal sealed class SnapshotSender : UntypedActor, IWithTimers
             case Tick.ResponseDeadline:
                 OnSilence();
                 break;
-            case Tick.Load:
+            case Tick.Load or Tick.Budget:
                 SendWhatIsDue();
                 break;
             default:
@@ -146,7 +148,14 @@ internal sealed class SnapshotSender : UntypedActor, IWithTimers
     {
         while (_window.CanSend && TryGetBytes(out var bytes))
         {
+            if (_budget.PauseAt(Now) is { } pause)
+            {
+                Timers.StartSingleTimer(Tick.Budget, Tick.Budget, pause);
+                return;
+            }
+
             var piece = bytes[.._window.PieceOf(bytes.Length)];
+            _budget.Spend(piece.Length, Now);
             Send(piece);
         }
 
@@ -279,5 +288,6 @@ internal sealed class SnapshotSender : UntypedActor, IWithTimers
     {
         ResponseDeadline,
         Load,
+        Budget,
     }
 }

@@ -11,6 +11,12 @@ public sealed record MembershipSettings
     public TimeSpan CatchUpTimeout { get; init; } = TimeSpan.FromMinutes(1);
 
     /// <summary>
+    /// <c>catch-up-bytes-per-second</c>: how fast a nonvoter gets a snapshot, and a new one the entries from before it came. New
+    /// entries and a state on disk do not count. 0 (the default): as fast as it takes them.
+    /// </summary>
+    public long CatchUpBytesPerSecond { get; init; }
+
+    /// <summary>
     /// <c>replace-lost-journals</c>: what happens to a voter that comes back with an empty disk. True (the default): the leader
     /// makes it a nonvoter, fills it up and makes it a voter again. False: the leader logs an error, and an operator does it.
     /// In both cases the server counts for nothing until it is a voter again.
@@ -27,6 +33,8 @@ public sealed record MembershipSettings
     internal void Validate()
     {
         RaftSettings.Positive(CatchUpTimeout, "raft.membership.catch-up-timeout");
+        RaftSettings.Check(
+            CatchUpBytesPerSecond >= 0, "raft.membership.catch-up-bytes-per-second", CatchUpBytesPerSecond, "use 0 for no limit");
         RaftSettings.Positive(AnswerTimeout, "raft.membership.answer-timeout");
     }
 }

@@ -43,6 +43,7 @@ internal static class RaftSettingsReader
             Membership = new MembershipSettings
             {
                 CatchUpTimeout = Duration(raft, "membership.catch-up-timeout"),
+                CatchUpBytesPerSecond = Bytes(raft, "membership.catch-up-bytes-per-second", long.MaxValue),
                 AnswerTimeout = Duration(raft, "membership.answer-timeout"),
                 ReplaceLostJournals = Flag(raft, "membership.replace-lost-journals"),
             },

@@ -32,6 +32,7 @@ internal sealed class LocalReplicas : IReplicas
         {
             ShutdownOnRemove = false,
             AcceptRemoteShutdown = false,
+            Membership = settings.Membership with { CatchUpBytesPerSecond = settings.Partitions.MaxBytesPerSecond },
             Discovery = new DiscoverySettings(),
             Journal = settings.Journal with { Plugin = SharedStorage.JournalPlugin },
             Snapshots = settings.Snapshots with { Plugin = SharedStorage.SnapshotPlugin, RestoreOnStart = true },

@@ -45,6 +45,7 @@ internal sealed record PartitionPlan(int Servers, int Partitions)
                 ReplaceAfter = TimeSpan.FromSeconds(random.Pick(2, 5, 300)),
                 MinLeadership = TimeSpan.FromSeconds(random.Pick(1, 5)),
                 RetireAfter = TimeSpan.FromSeconds(random.Pick(0.1, 5)),
+                MaxBytesPerSecond = random.Pick(20_000, 32_000_000),
                 SlotsPerMove = random.Pick(100, 200, 1024),
             },
             Snapshots = new SnapshotSettings

@@ -93,6 +93,7 @@ internal sealed class SimulatedProcess(PartitionedState state, ServerId id, stri
             Group = Partition.GroupOf(PartitionedState.Name, partition),
             ServerId = id,
             InitialConfiguration = founders,
+            Membership = new() { CatchUpBytesPerSecond = state.Plan.Settings.MaxBytesPerSecond },
             Snapshots = state.Plan.Snapshots,
         };
         state.Watch(life, partition, server);

@@ -36,6 +36,7 @@ internal sealed class Followers(NodeState state, Outbox outbox, Leadership leade
         new(state.Settings.Group, state.Self, server.Id, leadership.Term, outbox.Resolve(server))
         {
             Identity = state.Identity.To(state.Configuration.Find(server.Id)),
+            CatchUpBytesPerSecond = server.Suffrage == Suffrage.Voter ? 0 : state.Settings.Membership.CatchUpBytesPerSecond,
         };
 
     /// <summary>

@@ -1,0 +1,36 @@
+using Raft.Actors.Settings;
+
+namespace Raft.Tests.Groups;
+
+public sealed class CatchUpBudgetTests(ITestOutputHelper output) : MembershipTest(output)
+{
+    protected override RaftSettings SettingsOf(int number, int size) => base.SettingsOf(number, size) with
+    {
+        Membership = new MembershipSettings { CatchUpBytesPerSecond = 200_000 },
+        Snapshots = new SnapshotSettings { Plugin = $"test-snapshots.n{number}", TrailingEntries = 0 },
+    };
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_new_server_gets_a_megabyte_in_five_seconds(bool asSnapshot)
+    {
+        await StartFirst();
+        for (var count = 0; count < 50; count++)
+        {
+            await Apply(await Leader(), new string('x', 20_000));
+        }
+
+        if (asSnapshot)
+        {
+            await Ask<SnapshotTaken>(this[1], new TakeSnapshot());
+            await Eventually(async () => Assert.InRange((await StatusOf(this[1])).FirstLogIndex, 50, 60));
+        }
+
+        StartEmpty(2);
+        var began = Now;
+        await Change(new AddVoter(Id(2), AddressOf(2)));
+
+        Assert.InRange((Now - began).TotalSeconds, 4.5, 7);
+    }
+}
