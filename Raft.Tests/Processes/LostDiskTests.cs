@@ -248,10 +248,12 @@ public sealed class LostDiskTests(ITestOutputHelper output)
         Directory.Delete(group["n3"].Options.DataDirectory, recursive: true);
         Directory.Move(group.Path("forgotten"), group["n3"].Options.DataDirectory);
         group["n3"].Start();
-        await group.EventuallyAsync(() =>
+        await group.EventuallyAsync(async () =>
         {
             Assert.Contains("another group of this name", group["n3"].Output + group["n3"].Error, StringComparison.Ordinal);
-            return Task.CompletedTask;
+
+            // The node runs before the web server listens.
+            Assert.NotEqual(0, (await group["n3"].Client.ReadyAsync()).Status);
         });
         Assert.Equal(503, (await group["n3"].Client.ReadyAsync()).Status);
         var stray = await group["n3"].Client.AskAsync("/kv/key?consistency=follower");

@@ -20,7 +20,7 @@ public sealed class StockTests(ITestOutputHelper output) : IDisposable
 
     private static readonly WaitForFunctionOptions Patience = new() { Timeout = 120_000, PollingInterval = 100 };
 
-    private readonly byte[] _key = RandomNumberGenerator.GetBytes(32);
+    private readonly byte[] _key = SHA256.HashData("the key of this test"u8);
     private readonly HttpClient _http = new();
     private readonly HostGroup _group = new(output, static options =>
         options with { Program = RepositoryFiles.OutputOf("Raft.Tests.Stock"), Assembly = "Raft.Tests.Stock.dll" });

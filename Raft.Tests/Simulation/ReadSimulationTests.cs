@@ -2,11 +2,13 @@ using Raft.Actors.Settings;
 using Raft.Simulation.Faults;
 using Raft.Simulation.Groups;
 using Raft.Simulation.Seeds;
+using Raft.Tests.Infrastructure;
 using Run = Raft.Simulation.Seeds.Simulation;
 
 namespace Raft.Tests.Simulation;
 
 /// <summary>Reads that rest on leases hold as long as clocks do, and no longer.</summary>
+[Trait("Category", "Simulation")]
 public sealed class ReadSimulationTests
 {
     private const double Drift = 0.3;
@@ -14,6 +16,7 @@ public sealed class ReadSimulationTests
     private static readonly TimeSpan Heartbeat = TimeSpan.FromMilliseconds(300);
 
     [Fact]
+    [Trait("Category", SlowTest.Category)]
     public void While_clocks_keep_to_the_allowed_drift_lease_reads_are_linearizable()
     {
         foreach (var seed in Seeds(20))
