@@ -13,7 +13,7 @@ namespace Raft.Tests.Processes;
 /// The bank of samples/bank in three processes, under load and faults. <c>RAFT_TEST_BANK_KILLS</c> sets how often a random
 /// process is killed.
 /// </summary>
-[Collection(ProcessGroup.OperatingLane)]
+[Collection(ProcessGroup.WaitingLane)]
 [Trait("Category", ProcessGroup.Category)]
 public sealed class BankTests : IDisposable
 {

@@ -129,7 +129,14 @@ internal sealed class HostProcess : IDisposable
             start.Environment[name] = value;
         }
 
-        // A process per server on a machine with few cores: no background compilation, no heap per core.
+        // The image's code is compiled already. To compile it again takes half of a short life's processor time.
+        if (Options.Program == HostOptions.Today && HostOptions.Today != AppContext.BaseDirectory)
+        {
+            start.Environment["DOTNET_TC_CallCountingDelayMs"] = $"{30_000:X}";
+        }
+
+        // A process per server on a machine with few cores: no idle thread spins, and no heap per core.
+        start.Environment["DOTNET_ThreadPool_UnfairSemaphoreSpinLimit"] = "0";
         start.Environment["DOTNET_gcServer"] = "0";
         start.Environment["DOTNET_CLI_TELEMETRY_OPTOUT"] = "1";
         _process?.Dispose();

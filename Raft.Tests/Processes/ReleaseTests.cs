@@ -4,7 +4,7 @@ using Raft.Tests.Processes.Shop;
 namespace Raft.Tests.Processes;
 
 /// <summary>An application whose records change from release to release, on a group that goes on working.</summary>
-[Collection(ProcessGroup.OperatingLane)]
+[Collection(ProcessGroup.WaitingLane)]
 [Trait("Category", ProcessGroup.Category)]
 public sealed class ReleaseTests : IDisposable
 {

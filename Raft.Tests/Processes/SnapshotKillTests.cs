@@ -5,7 +5,7 @@ namespace Raft.Tests.Processes;
 /// <summary>
 /// kill -9 in each phase of taking a snapshot and of installing one: the old state or the new one, never a mix.
 /// </summary>
-[Collection(ProcessGroup.WaitingLane)]
+[Collection(ProcessGroup.Name)]
 [Trait("Category", ProcessGroup.Category)]
 public sealed class SnapshotKillTests(ITestOutputHelper output)
 {
