@@ -1,4 +1,5 @@
 using Raft.Actors.Settings;
+using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Groups;
 
