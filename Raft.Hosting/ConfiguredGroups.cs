@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Akka.Actor;
 using Akka.Configuration;
+using Akka.Remote;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
@@ -127,6 +128,10 @@ internal sealed class ConfiguredGroups
         catch (RaftConfigurationException wrong)
         {
             throw new RaftConfigurationException(reader.InOwnWords(wrong.Message), wrong);
+        }
+        catch (AggregateException nested) when (nested.Flatten().InnerException is RemoteTransportException deaf)
+        {
+            throw new RaftConfigurationException(reader.InOwnWords(deaf.Message), deaf);
         }
     }
 

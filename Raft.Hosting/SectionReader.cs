@@ -54,6 +54,7 @@ internal sealed partial class SectionReader(IConfigurationSection root, string s
     /// <summary>A message of the library, with the paths of HOCON as those of the section.</summary>
     public string InOwnWords(string message) => HoconPath().Replace(
         message.Replace($"{Tcp}.hostname and .port", "raft.address", StringComparison.Ordinal)
+            .Replace($"{Tcp}.port", "port in raft.servers or raft.address", StringComparison.Ordinal)
             .Replace($"{Tcp}.ssl.certificate.path", "raft.tls.certificate", StringComparison.Ordinal)
             .Replace($"{Tcp}.ssl.certificate.password", "raft.tls.password", StringComparison.Ordinal),
         path => root.Path + (path.Groups["group"].Success ? $":Groups:{path.Groups["group"].Value}" : string.Empty)

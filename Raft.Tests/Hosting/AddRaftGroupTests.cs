@@ -1,9 +1,12 @@
+using System.Net;
+using System.Net.Sockets;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Raft.Actors.Client;
+using Raft.Actors.Settings;
 using Raft.Actors.StateMachine;
 using Raft.Hosting;
 using Raft.Tests.Infrastructure;
@@ -65,6 +68,19 @@ public sealed class AddRaftGroupTests
 
         Assert.EndsWith("n2", await log.NextAsync(), StringComparison.Ordinal);
         Assert.EndsWith("n3", await log.NextAsync(), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_port_that_is_taken_stops_the_start_with_one_line()
+    {
+        using var directory = new TemporaryDirectory();
+        using var other = new TcpListener(IPAddress.Loopback, 0);
+        other.Start();
+        using var server = Build([$"Servers:n1={other.LocalEndpoint}", "ServerId=n1", $"Storage:Directory={directory.Path}"]);
+
+        var refusal = await Assert.ThrowsAsync<RaftConfigurationException>(() => server.StartAsync());
+
+        Assert.EndsWith("set another port in Raft:Servers or Raft:Address", refusal.Message, StringComparison.Ordinal);
     }
 
     private static IHost Build(string[] settings)
