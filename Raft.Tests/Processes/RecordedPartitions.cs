@@ -3,6 +3,7 @@ using Microsoft.Extensions.Hosting;
 using Raft.Actors.Client;
 using Raft.Collections;
 using Raft.Collections.KeyValue;
+using Raft.Hosting;
 using Raft.Partitions;
 using Raft.Partitions.Hosting;
 using Raft.Tests.Infrastructure;
@@ -71,7 +72,7 @@ internal static class RecordedPartitions
         await host.StartAsync();
         try
         {
-            var system = host.Services.GetRequiredKeyedService<RaftClient>("stock").Origin!.Value.System;
+            var system = HostedServers.Of(host.Services).First().System;
             await work(system, host.Services.GetRequiredService<PartitionClient>());
         }
         finally
