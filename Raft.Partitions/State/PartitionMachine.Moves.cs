@@ -14,7 +14,7 @@ internal sealed partial class PartitionMachine
     private SlotCopy? _outgoing;
 
     /// <summary>Rises with each change of the slots that it serves; for the simulation's rules.</summary>
-    public long Epoch => _frozen is not null ? 2 * _frozen.Move : (2 * _concluded) + (_isOpen ? 1 : 0);
+    public long Epoch => (2 * _concluded) + (_isOpen ? 1 : 0) + (_frozen is null ? 0 : 1);
 
     private bool Freeze(FreezeSlots freeze, in Command command)
     {
