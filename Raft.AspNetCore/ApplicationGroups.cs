@@ -9,6 +9,7 @@ using Raft.AspNetCore.Gateway;
 using Raft.AspNetCore.Requests;
 using Raft.Coordination;
 using Raft.Hosting;
+using Raft.Partitions;
 
 namespace Raft.AspNetCore;
 
@@ -34,6 +35,7 @@ internal sealed class ApplicationGroups
                 [.. servers.Select(static server => server.Settings.Group)], context => access.MayAsync(context, Role.Operate))
             {
                 MaySeeReasons = context => access.MayAsync(context, Role.Read),
+                IsPartitioned = group => services.GetKeyedService<PartitionClient>(group) is not null,
             };
             return [.. servers.Select(server => Serve(server, process))];
         });
@@ -46,6 +48,14 @@ internal sealed class ApplicationGroups
     private ImmutableArray<Group> All => _started.IsCancellationRequested ? _groups.Value : throw Starting();
 
     public GroupEndpoints EndpointsOf(HttpContext context) => GroupOf(context).Endpoints;
+
+    public PartitionEndpoints PartitionsOf(HttpContext context)
+    {
+        var group = GroupOf(context).Server.Settings.Group;
+        return context.RequestServices.GetKeyedService<PartitionClient>(group) is { } client
+            ? new PartitionEndpoints(client, Settings)
+            : throw NotFound($"group '{group}' is not of AddRaftPartitions or AddPartitionClient; name another by groups/NAME");
+    }
 
     public ActorSystem SystemOf(HttpContext context) => GroupOf(context).Server.System;
 

@@ -45,6 +45,7 @@ public static class RaftEndpointExtensions
         {
             GroupEndpoints.Map(place, groups.EndpointsOf);
             LockEndpoints.Map(place.Needing(Role.Read, Role.Write), groups.LocksOf);
+            PartitionEndpoints.Map(place.Needing(Role.Read, Role.Operate), groups.PartitionsOf);
             SettingsEndpoint.Map(place, groups.SystemOf, "raft", "akka.remote");
         }
 

@@ -12,6 +12,7 @@ COPY Raft.Cluster/Raft.Cluster.csproj Raft.Cluster/
 COPY Raft.Collections/Raft.Collections.csproj Raft.Collections/
 COPY Raft.Coordination/Raft.Coordination.csproj Raft.Coordination/
 COPY Raft.Hyperion/Raft.Hyperion.csproj Raft.Hyperion/
+COPY Raft.Partitions/Raft.Partitions.csproj Raft.Partitions/
 COPY Raft.Sql/Raft.Sql.csproj Raft.Sql/
 COPY Raft.Host/Raft.Host.csproj Raft.Host/
 # It is compiled ahead of time: it then starts in half of the time, and elects its first leader as fast as its tenth.
@@ -26,6 +27,7 @@ COPY Raft.Cluster/ Raft.Cluster/
 COPY Raft.Collections/ Raft.Collections/
 COPY Raft.Coordination/ Raft.Coordination/
 COPY Raft.Hyperion/ Raft.Hyperion/
+COPY Raft.Partitions/ Raft.Partitions/
 COPY Raft.Sql/ Raft.Sql/
 COPY Raft.Host/ Raft.Host/
 RUN dotnet publish Raft.Host/Raft.Host.csproj -c Release --no-restore --use-current-runtime --no-self-contained \

@@ -7,6 +7,7 @@ using Raft.Actors.Settings;
 using Raft.Partitions.Client;
 using Raft.Partitions.Messages;
 using Raft.Partitions.Model;
+using Raft.Partitions.Planning;
 
 namespace Raft.Partitions;
 
@@ -15,10 +16,11 @@ namespace Raft.Partitions;
 public sealed class PartitionClient
 {
     private readonly RaftClient[] _slots;
+    private readonly GroupAccess _groups;
 
-    private PartitionClient(RaftClient router)
+    private PartitionClient(RaftClient router, GroupAccess groups)
     {
-        MapGroup = router;
+        (MapGroup, _groups) = (router, groups);
         _slots = [.. Enumerable.Range(0, Slots.Count).Select(slot => new RaftClient(router, new SlotRef(router.Actor, slot)))];
     }
 
@@ -33,7 +35,7 @@ public sealed class PartitionClient
     {
         var (groups, codec) = (GroupsOf(system, settings), RaftSerialization.CodecOf(system));
         var props = Props.Create(() => new RouterActor(groups, codec)).On(system.Settings.Config.GetString("raft.dispatcher"));
-        return new PartitionClient(new RaftClient(system.ActorOf(props, $"partition-client-{settings.Group}"), settings.Timeout));
+        return new(new RaftClient(system.ActorOf(props, $"partition-client-{settings.Group}"), settings.Timeout), groups);
     }
 
     /// <summary>
@@ -52,6 +54,14 @@ public sealed class PartitionClient
     {
         var query = PartitionJson.Write(new ReadMap(Known: -1));
         return MapOf((await MapGroup.ReadAsync(query, cancellation: cancellation).ConfigureAwait(false)).Result);
+    }
+
+    /// <summary>Asks all replicas for leaders and load, and says what the planner wants. It takes one to two seconds.</summary>
+    /// <inheritdoc cref="GetMapAsync" path="/exception"/>
+    public async Task<PartitionReport> GetStatusAsync(CancellationToken cancellation = default)
+    {
+        var map = await GetMapAsync(cancellation).ConfigureAwait(false);
+        return SurveyReport.Of(map, await ClientSurvey.TakeAsync(_groups, map, cancellation).ConfigureAwait(false));
     }
 
     /// <summary>Orders the upper half of a partition's slots to a new one. The servers carry it out.</summary>

@@ -63,6 +63,7 @@ internal sealed class DashboardEndpoints(IActorRef history, ServerHealth health,
             Now = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(),
             latest?.Group,
             Groups = process.SeveralGroups,
+            IsPartitioned = latest is not null && process.IsPartitioned(latest.Group),
             Server = own?.ServerId.Value,
             own?.NotServing,
 

@@ -17,6 +17,9 @@ internal sealed record ServedProcess(ImmutableArray<string> Groups, Func<HttpCon
     /// <summary>Gives the members of its Akka.Cluster; null if none are shown.</summary>
     public Func<object?> Cluster { get; init; } = static () => null;
 
+    /// <summary>Says whether a group holds the map of a partitioned state.</summary>
+    public Func<string, bool> IsPartitioned { get; init; } = static _ => false;
+
     /// <summary>The names of the groups; null if there is no choice.</summary>
     public string[]? SeveralGroups => Groups.Length > 1 ? [.. Groups] : null;
 }

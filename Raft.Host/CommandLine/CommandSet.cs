@@ -31,6 +31,7 @@ internal sealed class CommandSet
         [
             StatusCommand.Create(_options),
             .. MemberCommands.Create(_options),
+            PartitionCommands.Create(_options),
             SnapshotCommands.Create(_options),
             .. KeyCommands.Create(_options),
             LockCommand.Create(_options),

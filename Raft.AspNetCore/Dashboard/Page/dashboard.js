@@ -36,12 +36,12 @@ function trouble(text) {
   find('trouble').textContent = text ?? '';
 }
 
-async function send(method, path) {
+async function send(method, path, patience = method === 'GET' ? 4000 : 95000) {
   const token = sessionStorage.getItem('token');
   return await fetch(base + path, {
     method,
     headers: token ? { Authorization: `Bearer ${token}` } : {},
-    signal: AbortSignal.timeout(method === 'GET' ? 4000 : 95000),
+    signal: AbortSignal.timeout(patience),
   });
 }
 
@@ -170,6 +170,33 @@ function showServer(data) {
   find('server').replaceChildren(...facts.flatMap(([name, value]) => [element('dt', name), element('dd', value)]));
 }
 
+function fill(table, items, columns, isBad) {
+  table.replaceChildren();
+  if (!items) return;
+  table.createTHead().insertRow().append(...Object.values(columns).map(title => element('th', title)));
+  table.createTBody().append(...items.map(item => {
+    const row = element('tr', '', { class: isBad(item) ? 'bad' : '' });
+    row.append(...Object.entries(columns).map(([key, title]) =>
+      element('td', [item[key] ?? '?'].flat().join(', '), { 'data-name': title })));
+    return row;
+  }));
+}
+
+// A loop of its own: this answer takes a second, and needs a majority.
+async function askPartitions() {
+  const data = await send('GET', '/partitions', 20000).then(answer => answer.json())
+    .catch(() => ({ error: 'This server does not answer.' }));
+  find('partition-trouble').textContent = data.error ?? '';
+  fill(find('partitions'), data.partitions, {
+    id: 'Partition', slots: 'Slots', leader: 'Leader', entriesPerSecond: 'Entries per second', replicas: 'Replicas',
+    behind: 'Behind', plans: 'Plans',
+  }, partition => partition.slots > 0 && !partition.leader);
+  fill(find('partition-servers'), data.servers,
+    { id: 'Server', state: 'State', zone: 'Zone', use: 'Use', replicas: 'Replicas', leaders: 'Leaders' },
+    server => server.state === 'silent');
+  setTimeout(askPartitions, 2000);
+}
+
 function show(data) {
   const state = data.leader ? `${data.leader} leads` : data.wasRemoved ? `${data.server} was removed` : 'no leader';
   document.title = `${data.group ?? 'Raft'}: ${state}`;
@@ -188,6 +215,10 @@ function show(data) {
   // A button must stay in place while somebody presses it.
   if (!find('members').matches(':active')) {
     find('members').replaceChildren(...(data.members ?? []).map(member => memberRow(member, data)));
+  }
+  if (data.isPartitioned && find('partitioned').hidden) {
+    find('partitioned').hidden = false;
+    askPartitions();
   }
   showMoments(data);
   showServer(data);

@@ -1,0 +1,64 @@
+using System.CommandLine;
+using System.Text.Json;
+using Raft.AspNetCore.Endpoints;
+using Spectre.Console;
+
+namespace Raft.Host.CommandLine;
+
+/// <summary><c>partitions</c>: an application's partitioned state.</summary>
+internal static class PartitionCommands
+{
+    public static Command Create(ServerOptions options)
+    {
+        var id = new Argument<int>("id") { Description = "A partition's id, such as 7" };
+        var target = new Argument<int>("into") { Description = "The partition that takes its slots" };
+        var server = new Argument<string>("server") { Description = "A server's id, such as n2" };
+        var use = new Argument<string>("use") { Description = "The work that it may have" };
+        use.AcceptOnlyFromAmong(PartitionEndpoints.Uses);
+        var command = new Command("partitions", "Show and change an application's partitions")
+        {
+            options.Requesting(new("split", "Order half of a partition's slots to a new one") { id }, parsed =>
+                (HttpMethod.Post, $"partitions/{parsed.GetValue(id)}/split")),
+            options.Requesting(new("merge", "Order all of a partition's slots to another one") { id, target }, parsed =>
+                (HttpMethod.Post, $"partitions/{parsed.GetValue(id)}/merge?into={parsed.GetValue(target)}")),
+            options.Requesting(new("cancel", "End a split or a merge; the slots that have moved stay"), static _ =>
+                (HttpMethod.Post, "partitions/cancel")),
+            options.Requesting(new("use", "Empty a server of leaders or of replicas, or fill it") { server, use }, parsed =>
+                (HttpMethod.Put, $"partitions/servers/{parsed.Escaped(server)}?use={parsed.Escaped(use)}")),
+        };
+        command.SetAction(async (parsed, cancellation) =>
+        {
+            using var servers = options.ServersOf(parsed);
+            Action<JsonElement>? show = parsed.GetValue(options.AsJson) ? null : status => Show(parsed, status);
+            return await servers.ShowAsync(parsed, HttpMethod.Get, "partitions", show, cancellation: cancellation);
+        });
+        return command;
+    }
+
+    private static void Show(ParseResult parsed, JsonElement status)
+    {
+        var console = StatusCommand.ConsoleOf(parsed);
+        console.Write(TableOf(
+            status.GetProperty("partitions"),
+            ["partition", "slots", "leader", "entries/s", "replicas", "behind", "plans"],
+            ["id", "slots", "leader", "entriesPerSecond", "replicas", "behind", "plans"]));
+        console.Write(TableOf(
+            status.GetProperty("servers"),
+            ["server", "state", "zone", "use", "replicas", "leaders"],
+            ["id", "state", "zone", "use", "replicas", "leaders"]));
+    }
+
+    private static Table TableOf(JsonElement rows, string[] titles, string[] properties)
+    {
+        var table = new Table().Border(TableBorder.Simple).AddColumns(titles);
+        foreach (var row in rows.EnumerateArray())
+        {
+            table.AddRow(Array.ConvertAll(properties, name => row.TryGetProperty(name, out var value) ? TextOf(value) : "?"));
+        }
+
+        return table;
+    }
+
+    private static string TextOf(JsonElement value) =>
+        Markup.Escape(value.ValueKind == JsonValueKind.Array ? string.Join(", ", value.EnumerateArray()) : value.ToString());
+}

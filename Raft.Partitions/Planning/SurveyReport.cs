@@ -1,0 +1,56 @@
+using Raft.Actors.Settings;
+using Raft.Partitions.Model;
+
+namespace Raft.Partitions.Planning;
+
+/// <summary>Words a survey for operators, with the steps that the planner's rules draw from it.</summary>
+internal static class SurveyReport
+{
+    public static PartitionReport Of(PartitionMap map, Survey survey)
+    {
+        var plans = PlansOf(map, survey).ToLookup(static plan => plan.Partition, static plan => plan.Text);
+        var partitions = map.Partitions.Select(partition => new PartitionStatus(
+            partition.Id,
+            survey.LeaderOf(partition.Id)?.Server,
+            survey.LeaderOf(partition.Id)?.Load,
+            partition.Replicas.RemoveAll(server => survey.CouldLead(partition.Id, server)),
+            [.. plans[partition.Id]]));
+        return new(map, [.. partitions], [.. map.Servers.Select(static server => server.Id).Where(id => !survey.IsUp(id))]);
+    }
+
+    private static IEnumerable<(int Partition, string Text)> PlansOf(PartitionMap map, Survey survey)
+    {
+        foreach (var partition in map.Partitions)
+        {
+            if (map.IsUnused(partition.Id) || !partition.IsFounded)
+            {
+                yield return (partition.Id, map.IsUnused(partition.Id) ? "retire" : "begin");
+            }
+            else if (partition.Replicas.RemoveRange(partition.Wanted) is [_, ..] spare)
+            {
+                yield return (partition.Id, $"leave {string.Join(", ", spare)}");
+            }
+        }
+
+        if (map.Reshaping is { } rest)
+        {
+            yield return (rest.From, $"give {rest.Slots.Length} slots to {rest.To}");
+        }
+
+        if (map.Move is { } move)
+        {
+            yield return (move.To, $"take {move.Slots.Length} slots from {move.From} now");
+        }
+
+        // A client knows neither the servers' settings nor the age of a leadership, so it also shows steps that have to wait.
+        if (new ReplicaPlan(map, survey, new PartitionSettings()).Next() is { } placement)
+        {
+            yield return (placement.Partition.Id, $"move to {string.Join(", ", placement.Servers)}: {placement.Reason}");
+        }
+
+        foreach (var step in LeaderPlan.Of(map, survey, minLeadership: TimeSpan.Zero))
+        {
+            yield return (step.Partition, $"hand over to {step.To}: {step.Reason}");
+        }
+    }
+}

@@ -1,0 +1,35 @@
+using Raft.Actors.StateMachine;
+
+namespace Raft.Tests.Partitions;
+
+/// <summary>Keeps every command in its order, and answers with its place. So a loss and a second copy both show.</summary>
+/// <param name="beforeChange">Runs before each command and each restore.</param>
+internal sealed class Notebook(Action? beforeChange = null) : IStateMachine
+{
+    public static readonly Type[] Types = [typeof(Note), typeof(ReadNotes), typeof(Notes)];
+
+    private List<string> _keys = [];
+
+    public object? Apply(in Command command)
+    {
+        beforeChange?.Invoke();
+        _keys.Add(((Note)command.Value!).Key);
+        return _keys.Count - 1;
+    }
+
+    public object? Query(object query) => new Notes([.. _keys]);
+
+    public IStateMachineSnapshot TakeSnapshot() => JsonSnapshot.Of(_keys);
+
+    public IStateMachineRestore BeginRestore()
+    {
+        beforeChange?.Invoke();
+        return JsonSnapshot.Restore<List<string>>(keys => _keys = keys);
+    }
+}
+
+public sealed record Note(string Key);
+
+public sealed record ReadNotes;
+
+public sealed record Notes(ImmutableArray<string> Keys);

@@ -1,0 +1,139 @@
+using System.Net;
+using System.Text.Json.Nodes;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
+using PuppeteerSharp;
+using Raft.AspNetCore;
+using Raft.Partitions.Hosting;
+using Raft.Tests.Infrastructure;
+using Raft.Tests.Processes;
+
+namespace Raft.Tests.Partitions;
+
+/// <summary>An application with one server of two partitions, as its operators see it.</summary>
+[Collection(ProcessGroup.OperatingLane)]
+[Trait("Category", ProcessGroup.Category)]
+public sealed class PartitionOperatorTests(ITestOutputHelper output) : IAsyncLifetime, IDisposable
+{
+    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
+
+    private readonly TemporaryDirectory _directory = new();
+    private readonly int[] _ports = HostGroup.FreePorts(2);
+    private readonly HttpClient _http = new();
+    private WebApplication _application = null!;
+
+    private string Url => $"http://127.0.0.1:{_ports[1]}";
+
+    [BrowserFact]
+    public async Task The_tool_gives_orders_and_the_dashboard_shows_their_effect()
+    {
+        var ids = await AwaitSlotsAsync(512, 512);
+        string[][] orders = [["split", ids[0]], ["merge", ids[0], ids[1]], ["cancel"], ["use", "n1", "none"]];
+        foreach (var order in orders)
+        {
+            Assert.Contains("nobody may do this", await RunAsync("readers", 1, order));
+        }
+
+        Assert.Contains("nobody may do this", await RunAsync("closed", 1));
+        Assert.Contains("no partition 99", await RunAsync("raft", 1, "split", "99"));
+        using var misspelt = await _http.PutAsync($"{Url}/raft/partitions/servers/n1?use=no", null);
+        Assert.Equal(HttpStatusCode.BadRequest, misspelt.StatusCode);
+
+        await RunAsync("raft", 0, "split", ids[0]);
+        await AwaitSlotsAsync(256, 512, 256);
+        await RunAsync("raft/groups/notes", 0, "merge", ids[0], ids[1]);
+        await AwaitSlotsAsync(0, 768, 256);
+
+        // No server takes the new partition, so this split waits.
+        await RunAsync("raft", 0, "use", "n1", "none");
+        Assert.Contains("\"slots\": 384", await RunAsync("raft", 0, "split", ids[1]));
+        await RunAsync("raft", 0, "cancel");
+        await AwaitSlotsAsync(0, 768, 256, 0);
+        Assert.Matches(@"(?s)retire.* 768 .* none +3 ", await RunAsync("readers", 0));
+
+        var patience = (int)Patience.TotalMilliseconds;
+        await using var browser = await Puppeteer.LaunchAsync(new LaunchOptions
+        {
+            ExecutablePath = BrowserFactAttribute.Browser,
+            Args = ["--no-sandbox", "--disable-gpu"],
+            Timeout = patience,
+        });
+        await using var page = await browser.NewPageAsync();
+        page.DefaultTimeout = patience;
+        await page.GoToAsync($"{Url}/readers");
+        await page.WaitForFunctionAsync(
+            @"() => /retire.*768\s+n1.*n1\s+up\s+none/s.test(document.body.innerText)",
+            new WaitForFunctionOptions { Timeout = patience, PollingInterval = 100 });
+    }
+
+    public async Task InitializeAsync()
+    {
+        var builder = WebApplication.CreateSlimBuilder();
+        builder.Logging.ClearProviders();
+        builder.Configuration.AddInMemoryCollection(new Dictionary<string, string?>
+        {
+            ["Raft:ServerId"] = "n1",
+            ["Raft:Servers"] = $"n1@127.0.0.1:{_ports[0]}",
+            ["Raft:Storage:Directory"] = _directory.Path,
+            ["Raft:Partitions:Interval"] = "200ms",
+            ["Raft:Partitions:SlotsPerMove"] = "256",
+            ["Raft:Partitions:RetireAfter"] = "1h",
+        });
+        builder.Services.AddRaftPartitions("notes", 2, static () => new Notebook(), Notebook.Types);
+        builder.Services.AddAuthorizationBuilder().AddPolicy("all", static policy => policy.RequireAssertion(static _ => true));
+        _application = builder.Build();
+        _application.Urls.Add(Url);
+        _application.MapRaft(operate: "all");
+        _application.MapRaft("/readers", read: "all");
+        _application.MapRaft("/closed");
+        await _application.StartAsync();
+    }
+
+    public async Task DisposeAsync()
+    {
+        await _application.StopAsync();
+        await _application.DisposeAsync();
+    }
+
+    public void Dispose()
+    {
+        _http.Dispose();
+        _directory.Dispose();
+    }
+
+    private async Task<string> RunAsync(string path, int exitCode, params string[] arguments)
+    {
+        var (code, text, error) = await HostCommands.RunAsync(["partitions", .. arguments, "--url", $"{Url}/{path}"]);
+        output.WriteLine(text + error);
+        Assert.Equal(exitCode, code);
+        return text + error;
+    }
+
+    /// <summary>Waits until the partitions rest with so many slots each, and returns their ids.</summary>
+    private async Task<string[]> AwaitSlotsAsync(params int[] slots)
+    {
+        var status = await AwaitAsync("readers/partitions", answer => (bool?)answer["isReshaping"] == false
+            && !answer.ToJsonString().Contains("\"begin\"", StringComparison.Ordinal)
+            && answer["partitions"]!.AsArray().Select(static one => (int)one!["slots"]!).SequenceEqual(slots));
+        return [.. status["partitions"]!.AsArray().Select(static one => one!["id"]!.ToString())];
+    }
+
+    private async Task<JsonNode> AwaitAsync(string path, Func<JsonNode, bool> holds)
+    {
+        using var patience = new CancellationTokenSource(Patience);
+        while (true)
+        {
+            using var response = await _http.GetAsync($"{Url}/{path}");
+            var answer = JsonNode.Parse(await response.Content.ReadAsStringAsync())!;
+            if (holds(answer))
+            {
+                return answer;
+            }
+
+            Assert.False(patience.IsCancellationRequested, answer.ToJsonString());
+            await Task.Delay(100);
+        }
+    }
+}

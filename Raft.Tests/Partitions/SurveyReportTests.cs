@@ -1,0 +1,45 @@
+using Raft.Partitions.Model;
+using Raft.Partitions.Planning;
+
+namespace Raft.Tests.Partitions;
+
+public sealed class SurveyReportTests
+{
+    [Fact]
+    public void It_has_leaders_load_silent_servers_and_a_hand_over_that_still_waits()
+    {
+        ImmutableArray<string> servers = ["n1", "n2", "n3"];
+        var partition = new Partition(1) { Replicas = servers, Wanted = servers, IsFounded = true };
+        var map = new PartitionMap
+        {
+            Servers = [.. servers.Select(static id => new PartitionServer(id, id) { Zone = string.Empty })],
+            Partitions = [partition, partition with { Id = 2 }, new Partition(3)],
+            Owners = [1, 2, 2, 2],
+            Reshaping = new Reshaping(2, 3, [2, 3]),
+        };
+        var members = new Configuration([.. servers.Select(static id => new Server(new ServerId(id), $"akka.tcp://r@{id}:1"))]);
+        var (survey, leader) = (new Survey(TimeSpan.Zero), new ServerId("n1"));
+        for (var second = 1; second <= 2; second++)
+        {
+            for (var id = Partition.OfMap; id <= 2; id++)
+            {
+                var index = 100 * id * second;
+                var status = new RaftStatus(
+                    "any", leader, RaftRole.Leader, 5, leader, leader, null, index, index, 1, index, 5, index, members, 0, null,
+                    []);
+                survey.Note(id, status);
+                survey.Note(id, status with { ServerId = new ServerId("n2"), Role = RaftRole.Follower });
+            }
+
+            survey.EndRound(map, TimeSpan.FromSeconds(second));
+        }
+
+        var report = SurveyReport.Of(map, survey);
+
+        Assert.Equal("n3", Assert.Single(report.SilentServers));
+        Assert.Equal(
+            ["n1|100|n3|hand over to n2: the counts of leaders are uneven", "n1|200|n3|give 2 slots to 3", "|||begin"],
+            report.Partitions.Select(
+                static one => $"{one.Leader}|{one.EntriesPerSecond:0}|{string.Join(',', one.Behind)}|{one.Plans.Single()}"));
+    }
+}
