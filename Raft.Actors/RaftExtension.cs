@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Akka.Event;
 using Raft.Actors.Dispatch;
 using Raft.Actors.Membership.Discovery;
@@ -36,6 +37,9 @@ public sealed class RaftExtension : IExtension
 
     /// <summary>The servers that were started here, in their order.</summary>
     internal ImmutableList<StartedServer> Servers => Volatile.Read(ref _servers);
+
+    /// <summary>By group: says within a time why its server is not ready although its node is; null if it is.</summary>
+    internal ConcurrentDictionary<string, Func<TimeSpan, CancellationToken, Task<string?>>> FurtherReadiness { get; } = new();
 
     /// <summary>The extension of an actor system; made at the first call, which registers the library's serializer.</summary>
     /// <exception cref="RaftConfigurationException">

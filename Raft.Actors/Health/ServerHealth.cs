@@ -31,9 +31,10 @@ internal sealed class ServerHealth(ActorSystem system, string group, HealthLimit
         {
             var server = (await system.ActorSelection($"/user/{RaftSupervisor.NameOf(group)}")
                 .Ask<ActorIdentity>(new Identify(null), patience, cancellation)).Subject;
-            return server is null
+            var reason = server is null
                 ? "the node was shut down, and does not start again in this process"
                 : WhyNot(question, await server.Ask<object>(new GetStatus(), patience, cancellation));
+            return reason ?? (question == HealthQuestion.Ready ? await WhyElseNotReadyAsync(patience, cancellation) : null);
         }
         catch (AskTimeoutException)
         {
@@ -41,6 +42,12 @@ internal sealed class ServerHealth(ActorSystem system, string group, HealthLimit
             return question == HealthQuestion.Ready ? $"the node does not answer within {patience.TotalSeconds:0} s" : null;
         }
     }
+
+    /// <summary>Why a server is not ready although its node is, such as for the replicas of partitions; null if it is.</summary>
+    public async Task<string?> WhyElseNotReadyAsync(TimeSpan patience, CancellationToken cancellation) =>
+        system.HasExtension<RaftExtension>() && RaftExtension.Get(system).FurtherReadiness.TryGetValue(group, out var check)
+            ? await check(patience, cancellation)
+            : null;
 
     /// <summary>The room on the disk of the server's data, in bytes; null if they are in a database elsewhere.</summary>
     public (long Free, long Total)? DiskRoom()

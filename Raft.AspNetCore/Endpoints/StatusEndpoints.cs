@@ -86,7 +86,9 @@ internal sealed class StatusEndpoints(RaftGateway gateway, ServerHealth health, 
     private async Task ReadyAsync(HttpContext context)
     {
         var (status, silence) = await AskAsync(context);
-        var reason = await ShownAsync(status is null ? silence : HealthRules.WhyNotReady(status), context);
+        var reason = status is null ? silence : HealthRules.WhyNotReady(status);
+        reason ??= await health.WhyElseNotReadyAsync(Patience, context.RequestAborted);
+        reason = await ShownAsync(reason, context);
         await JsonAnswer.WriteAsync(
             context,
             reason is null ? StatusCodes.Status200OK : StatusCodes.Status503ServiceUnavailable,

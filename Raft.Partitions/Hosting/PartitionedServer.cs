@@ -1,4 +1,5 @@
 using Akka.Configuration;
+using Raft.Actors;
 using Raft.Actors.Client;
 using Raft.Actors.Serialization;
 using Raft.Actors.Settings;
@@ -43,6 +44,7 @@ internal sealed class PartitionedServer
     public void Start(ActorSystem system)
     {
         var (name, codec) = (_settings.Group, RaftSerialization.CodecOf(system));
+        RaftExtension.Get(system).FurtherReadiness[name] = new ReplicaReadiness(system, _settings).WhyNotAsync;
         var client = new RaftClientSettings { Group = name, Contacts = ListeningAddress.ContactsOf(system, _settings) };
         var environment = new ServerEnvironment(
             _settings.ServerId.Value,

@@ -3,9 +3,11 @@ using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Logging;
 using PuppeteerSharp;
 using Raft.AspNetCore;
+using Raft.Partitions;
 using Raft.Partitions.Hosting;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Processes;
@@ -22,6 +24,7 @@ public sealed class PartitionOperatorTests(ITestOutputHelper output) : IAsyncLif
     private readonly TemporaryDirectory _directory = new();
     private readonly int[] _ports = HostGroup.FreePorts(2);
     private readonly HttpClient _http = new();
+    private readonly ManualResetEventSlim _mayChange = new(initialState: true);
     private WebApplication _application = null!;
 
     private string Url => $"http://127.0.0.1:{_ports[1]}";
@@ -68,6 +71,26 @@ public sealed class PartitionOperatorTests(ITestOutputHelper output) : IAsyncLif
             new WaitForFunctionOptions { Timeout = patience, PollingInterval = 100 });
     }
 
+    [Fact]
+    public async Task A_server_that_starts_is_not_ready_until_its_replicas_have_caught_up()
+    {
+        var client = _application.Services.GetRequiredService<PartitionClient>();
+        await client.ForSlot(0).ApplyAsync(new Note("any"), Patience);
+        var held = (await client.GetMapAsync()).Owners[0];
+        await DisposeAsync();
+        _mayChange.Reset();
+        await InitializeAsync();
+
+        var first = await AwaitAsync("raft/health/ready", answer =>
+            (bool?)answer["ready"] == true || $"{answer["reason"]}".EndsWith($"caught up yet: {held}", StringComparison.Ordinal));
+        Assert.False((bool)first["ready"]!);
+        var checks = await _application.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync();
+        Assert.Equal(HealthStatus.Unhealthy, checks.Entries["raft-notes-ready"].Status);
+
+        _mayChange.Set();
+        await AwaitAsync("raft/health/ready", static answer => (bool?)answer["ready"] == true);
+    }
+
     public async Task InitializeAsync()
     {
         var builder = WebApplication.CreateSlimBuilder();
@@ -81,7 +104,7 @@ public sealed class PartitionOperatorTests(ITestOutputHelper output) : IAsyncLif
             ["Raft:Partitions:SlotsPerMove"] = "256",
             ["Raft:Partitions:RetireAfter"] = "1h",
         });
-        builder.Services.AddRaftPartitions("notes", 2, static () => new Notebook(), Notebook.Types);
+        builder.Services.AddRaftPartitions("notes", 2, () => new Notebook(_mayChange.Wait), Notebook.Types);
         builder.Services.AddAuthorizationBuilder().AddPolicy("all", static policy => policy.RequireAssertion(static _ => true));
         _application = builder.Build();
         _application.Urls.Add(Url);
@@ -93,12 +116,14 @@ public sealed class PartitionOperatorTests(ITestOutputHelper output) : IAsyncLif
 
     public async Task DisposeAsync()
     {
+        _mayChange.Set();
         await _application.StopAsync();
         await _application.DisposeAsync();
     }
 
     public void Dispose()
     {
+        _mayChange.Dispose();
         _http.Dispose();
         _directory.Dispose();
     }
