@@ -49,6 +49,11 @@ public sealed class ChildProcess : IDisposable
             return Processes.BankTests.RunBranch(branch);
         }
 
+        if (arguments is ["notes", ..])
+        {
+            return Partitions.PartitionKillTests.RunServer();
+        }
+
         if (arguments is not ["hold-storage", var provider, var place, var group, var server])
         {
             Console.Error.WriteLine("This is a test assembly; run it with: dotnet test");

@@ -1,0 +1,212 @@
+using System.Collections.Concurrent;
+using System.Globalization;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
+using Raft.Actors.Client;
+using Raft.AspNetCore;
+using Raft.Hosting;
+using Raft.Partitions;
+using Raft.Partitions.Hosting;
+using Raft.Partitions.Model;
+using Raft.Tests.Processes;
+
+namespace Raft.Tests.Partitions;
+
+/// <summary>Sixteen partitions in five processes. <c>RAFT_TEST_PARTITION_ROUNDS</c> repeats the faults.</summary>
+[Collection(ProcessGroup.Name)]
+[Trait("Category", ProcessGroup.Category)]
+public sealed class PartitionKillTests(ITestOutputHelper output) : IDisposable
+{
+    private const string Name = "notes";
+    private const int Writers = 8;
+
+    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(3);
+
+    private readonly HostGroup _group = new(
+        output,
+        static options => options with { Program = AppContext.BaseDirectory, Assembly = "Raft.Tests.dll", Command = Name },
+        size: 5);
+
+    // Each key is written once. An acknowledged one has its place among the notes of its slot.
+    private readonly ConcurrentDictionary<string, int> _acknowledged = new();
+    private readonly ConcurrentDictionary<string, Outcome> _failed = new();
+    private PartitionClient _client = null!;
+
+    // Half of the writers aim at the slots that are moving, or move next.
+    private volatile int[] _hotSlots = [];
+    private volatile bool _isOver;
+
+    private string Servers => string.Join(',', _group.Hosts.Select(host => $"{host.Id}@{_group.AddressOf(host)}"));
+
+    [Fact]
+    public async Task Each_acknowledged_write_is_in_its_place_once_after_splits_merges_moves_and_kills()
+    {
+        StartServers();
+        var builder = Microsoft.Extensions.Hosting.Host.CreateEmptyApplicationBuilder(null);
+        builder.Configuration.AddCommandLine(["Raft:ClientOnly=true", "Raft:Address=127.0.0.1:0", $"Raft:Servers={Servers}"]);
+        AddNotes(builder.Services);
+        using var application = builder.Build();
+        await application.StartAsync();
+        try
+        {
+            var (system, settings) = application.Services.GetRequiredService<OwnSystemServer>().Running.Clients[Name].Origin!.Value;
+            _client = PartitionClient.Start(system, settings with { Timeout = Patience });
+            await AwaitAsync("begun", static map => map.Partitions.Count(static one => one.IsFounded) == 16);
+            var writers = Task.WhenAll(Enumerable.Range(0, Writers).Select(writer => Task.Run(() => WriteAsync(writer))));
+            var rounds = Environment.GetEnvironmentVariable("RAFT_TEST_PARTITION_ROUNDS") ?? "1";
+            for (var round = int.Parse(rounds, CultureInfo.InvariantCulture); round > 0; round--)
+            {
+                await ReshapeAndKillAsync();
+            }
+
+            _isOver = true;
+            await writers;
+            await CheckAsync();
+        }
+        finally
+        {
+            _isOver = true;
+            await application.StopAsync();
+        }
+    }
+
+    public void Dispose() => _group.Dispose();
+
+    /// <summary>The program of each process.</summary>
+    internal static int RunServer()
+    {
+        var builder = WebApplication.CreateSlimBuilder();
+        builder.Logging.AddFilter("Microsoft", LogLevel.Warning);
+        AddNotes(builder.Services);
+        var application = builder.Build();
+        application.MapRaft();
+        application.Run();
+        return 0;
+    }
+
+    private static void AddNotes(IServiceCollection services) =>
+        services.AddRaftPartitions(Name, 16, static () => new Notebook(), Notebook.Types);
+
+    private void StartServers()
+    {
+        foreach (var host in _group.Hosts)
+        {
+            host.Configure(host.Options.Environment.SetItems(new Dictionary<string, string>
+            {
+                ["ASPNETCORE_URLS"] = host.Options.Http.ToString(),
+                ["Raft__ServerId"] = host.Id,
+                ["Raft__Servers"] = Servers,
+                ["Raft__Storage__Directory"] = host.Options.DataDirectory,
+                ["Raft__Partitions__Interval"] = "500ms",
+                ["Raft__Partitions__SlotsPerMove"] = "4",
+
+                // So replicas also start from snapshots, and are filled by them.
+                ["Raft__Snapshots__ThresholdBytes"] = "8KiB",
+                ["Raft__Snapshots__TrailingEntries"] = "8",
+            }));
+            host.Start();
+        }
+    }
+
+    private async Task ReshapeAndKillAsync()
+    {
+        var before = await _client.GetMapAsync();
+        var bySize = before.Owners.Distinct().OrderByDescending(id => before.SlotsOf(id).Length).ToArray();
+        var (source, target) = (bySize[0], bySize[^1]);
+        var emptied = before.Find(source)!.Wanted[0];
+        var replicas = before.Partitions.Where(one => one.Replicas.Contains(emptied) && before.Owners.Contains(one.Id)).ToList();
+        await _client.SetUseAsync(emptied, ServerUse.None);
+
+        // The mover and the planner die with the map's leader. If none is known just now, another server will do.
+        var mover = (await _client.MapGroup.RequestAsync<RaftStatus>(new GetStatus())).LeaderId;
+        var split = await KillDuringAsync(await _client.SplitAsync(source), mover.IsNone ? emptied : mover.Value);
+        Assert.Equal(17, split.Owners.Distinct().Count());
+
+        string? leader = null;
+        await _group.EventuallyAsync(
+            async () => Assert.NotNull(leader = (await _client.GetStatusAsync()).Partitions.Single(IsTarget).Leader), Patience);
+        var merged = await KillDuringAsync(await _client.MergeAsync(source, target), leader!);
+        Assert.Empty(merged.SlotsOf(source));
+
+        await AwaitAsync(
+            $"replicas have left {emptied}",
+            map => replicas.Count(one => map.Find(one.Id)?.Replicas.Contains(emptied) != true) >= Math.Min(2, replicas.Count));
+        await _client.SetUseAsync(emptied, ServerUse.Full);
+        using var http = new HttpClient();
+        await _group.EventuallyAsync(
+            () => Task.WhenAll(_group.Hosts.Select(host => http.GetStringAsync($"{host.Options.Http}raft/health/ready"))),
+            Patience);
+
+        bool IsTarget(PartitionStatus partition) => partition.Id == target;
+    }
+
+    /// <summary>Kills a server once the first slots of an order have moved, starts it, and waits for the rest.</summary>
+    private async Task<PartitionMap> KillDuringAsync(PartitionMap ordered, string server)
+    {
+        var slots = ordered.Reshaping!.Slots;
+        await AwaitAsync($"{server} is killed", map => (map.Reshaping?.Slots.Length ?? 0) < slots.Length);
+        _group[server].Kill();
+        _group[server].Start();
+        var done = await AwaitAsync("all slots have moved", static map => map is { Reshaping: null, Move: null });
+
+        // However slow the machine is, some writes reach the slots in their new partition.
+        await Task.WhenAll(slots.Select(slot => NoteAsync(KeyOf([slot]))));
+        return done;
+    }
+
+    private async Task<PartitionMap> AwaitAsync(string what, Func<PartitionMap, bool> holds)
+    {
+        var map = new PartitionMap();
+        await _group.EventuallyAsync(
+            async () =>
+            {
+                map = await _client.GetMapAsync();
+                _hotSlots = [.. (map.Reshaping?.Slots ?? []).Take(12)];
+                Assert.True(holds(map), $"not yet: {what}");
+            },
+            Patience);
+        _group.Log($"{what}; {map.Reshaping?.Slots.Length ?? 0} slots have yet to move, {_acknowledged.Count} writes are done");
+        return map;
+    }
+
+    /// <summary>A new key of one of these slots; without any, of any slot.</summary>
+    private static string KeyOf(int[] slots) => Enumerable.Range(0, int.MaxValue)
+        .Select(static _ => $"{Random.Shared.NextInt64():x}").First(key => slots is [] || slots.Contains(Slots.Of(key)));
+
+    private async Task WriteAsync(int writer)
+    {
+        while (!_isOver)
+        {
+            // The pause leaves processor time to the tests beside this one.
+            await Task.WhenAll(NoteAsync(KeyOf(writer % 2 == 0 ? _hotSlots : [])), Task.Delay(40));
+        }
+    }
+
+    private async Task NoteAsync(string key)
+    {
+        try
+        {
+            _acknowledged[key] = (int)(await _client.For(key).ApplyAsync(new Note(key))).Result!;
+        }
+        catch (RaftRequestException failure)
+        {
+            _failed[key] = failure.Outcome;
+        }
+    }
+
+    private async Task CheckAsync()
+    {
+        var notes = await Task.WhenAll(Enumerable.Range(0, Slots.Count).Select(
+            async slot => ((Notes)(await _client.ForSlot(slot).ReadAsync(new ReadNotes())).Result!).Keys));
+        var found = notes.SelectMany(static keys => keys).ToList();
+        _group.Log($"{_acknowledged.Count} acknowledged, {_failed.Count} failed, {found.Count} found");
+
+        Assert.All(_acknowledged, write => Assert.Equal(write.Key, notes[Slots.Of(write.Key)].ElementAtOrDefault(write.Value)));
+        Assert.Distinct(found);
+        Assert.All(found.Except(_acknowledged.Keys), key => Assert.NotEqual(Outcome.NotDone, _failed[key]));
+        Assert.True(_acknowledged.Count > 10 * _failed.Count, "too many writes have failed");
+        Assert.All(_group.Hosts, static host => Assert.True(host.IsRunning));
+    }
+}
