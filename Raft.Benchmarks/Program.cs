@@ -6,12 +6,13 @@ using Raft.Benchmarks.Flood;
 using Raft.Benchmarks.Hops;
 using Raft.Benchmarks.Load;
 using Raft.Benchmarks.Micro;
+using Raft.Benchmarks.Partitioned;
 using Raft.Benchmarks.Peers;
 using Raft.Benchmarks.Processes;
 using Raft.Benchmarks.Snapshots;
 
 // The servers that this process started end with it, however it ends.
-using var end = args is ["node" or "dotnext-node" or "kommander-node" or "entity-node" or "hog", ..]
+using var end = args is ["node" or "dotnext-node" or "kommander-node" or "entity-node" or "partition-node" or "hog", ..]
     ? null
     : ProcessGroup.EndWithThisProcess();
 try
@@ -35,6 +36,8 @@ try
         ["snapshot", .. var options] => await SnapshotCommand.RunAsync(options),
         ["entities", .. var options] => await EntitiesCommand.RunAsync(options),
         ["millions", .. var options] => await MillionsCommand.RunAsync(options),
+        ["partitions", .. var options] => await PartitionsCommand.RunAsync(options),
+        ["partition-node", .. var settings] => await PartitionNode.RunAsync(settings),
         ["entity-node", var hocon] => await EntityNode.RunAsync(hocon),
         ["node", .. var options] => await BenchmarkNode.RunAsync(options),
         ["hog", .. var options] => await SteadyCommand.HogAsync(options),
@@ -84,6 +87,9 @@ static int Usage()
                     [--beside leader|follower] [--hocon TEXT]
           millions  ten million events of a million entities: disk, memory, the start after a kill, filling an empty server;
                     takes 14 GB of disk [--entities N] [--events EACH] [--hocon TEXT]
+          partitions  beside Kommander's, beside one group on a fast and a slow disk (takes cc), and their leaders after a kill
+                    [--only kommander,fast-disk,slow-disk,kill] [--clients N] [--seconds S] [--warm-up S] [--rounds N]
+                    [--hocon TEXT]
         """);
     return 2;
 }

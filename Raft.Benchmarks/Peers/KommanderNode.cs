@@ -43,14 +43,14 @@ internal sealed class KommanderNode
         };
     }
 
-    /// <summary>Arguments: the directory, the server's number, and the ports of all.</summary>
+    /// <summary>Arguments: the directory, the server's number, the partitions, whether to coalesce, and all ports.</summary>
     public static async Task<int> RunAsync(string[] options)
     {
-        var ports = options[2..].Select(Parse).ToArray();
+        var ports = options[4..].Select(Parse).ToArray();
         var port = ports[Parse(options[1])];
         var logger = NullLogger<IRaft>.Instance;
         using var raft = new RaftManager(
-            Settings(port),
+            Settings(port, Parse(options[2]), bool.Parse(options[3])),
             new StaticDiscovery([.. ports.Where(other => other != port).Select(AddressOf)]),
             new RocksDbWAL(options[0], "log", logger, syncWrites: true),
             new GrpcCommunication(),
@@ -72,11 +72,13 @@ internal sealed class KommanderNode
     /// Its defaults, but for no TLS and for what many outstanding commands need. By default a server syncs entries
     /// before it counts as having them, and does not sync again for the mark that they are committed.
     /// </summary>
-    private static RaftConfiguration Settings(int port) => new()
+    private static RaftConfiguration Settings(int port, int partitions, bool coalesces) => new()
     {
         NodeId = port,
         Host = IPAddress.Loopback.ToString(),
         Port = port,
+        InitialPartitions = partitions,
+        GrpcEnableAppendLogsCoalescing = coalesces,
         GrpcScheme = "http://",
         TransportSecurity = new RaftTransportSecurityOptions { RequireTls = false },
         MaxQueuedClientProposalsPerPartition = MostOutstanding,
@@ -107,6 +109,9 @@ internal sealed class KommanderNode
     private async Task<string> AnswerAsync(string[] command) => command switch
     {
         ["status"] => (await StatusAsync()).Encode(),
+        ["leads"] => string.Join(' ', await LedAsync()),
+        ["write", .. var words] =>
+            await PartitionClients.RunAsync(words, (partition, write) => TryAsync(WriteAsync(partition, write))),
         ["mixed", var clients, var bytes, var reads, var warmUp, var seconds] =>
             (await AwaitingClients.RunAsync(
                 Parse(clients),
@@ -115,7 +120,7 @@ internal sealed class KommanderNode
                 Parse(warmUp),
                 Parse(seconds),
                 () => TryAsync(ReadAsync()),
-                write => TryAsync(WriteAsync(write)))).Encode(),
+                write => TryAsync(WriteAsync(Partition, write)))).Encode(),
         _ => $"unknown command {command[0]}",
     };
 
@@ -128,6 +133,20 @@ internal sealed class KommanderNode
         Volatile.Read(ref _count),
         0,
         0);
+
+    private async Task<List<int>> LedAsync()
+    {
+        var led = new List<int>();
+        foreach (var partition in Enumerable.Range(Partition, _raft.Configuration.InitialPartitions))
+        {
+            if (await _raft.AmILeaderQuick(partition))
+            {
+                led.Add(partition);
+            }
+        }
+
+        return led;
+    }
 
     private static async Task<bool> TryAsync(Task<bool> request)
     {
@@ -149,6 +168,6 @@ internal sealed class KommanderNode
         return isConfirmed;
     }
 
-    private async Task<bool> WriteAsync(byte[] command) =>
-        (await _raft.ReplicateLogs(Partition, "benchmark", command)).Success;
+    private async Task<bool> WriteAsync(int partition, byte[] command) =>
+        (await _raft.ReplicateLogs(partition, "benchmark", command)).Success;
 }

@@ -1,0 +1,95 @@
+using Akka.Actor;
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection;
+using Raft.Actors.Client;
+using Raft.Actors.Node;
+using Raft.Actors.Protocol;
+using Raft.Benchmarks.Load;
+using Raft.Benchmarks.Processes;
+using Raft.Hosting;
+using Raft.Partitions;
+using Raft.Partitions.Hosting;
+using Raft.Partitions.Model;
+
+namespace Raft.Benchmarks.Partitioned;
+
+/// <summary>An application with a server of a partitioned state, or of one ordinary group. It answers lines of input.</summary>
+internal sealed class PartitionNode(RaftClient group, PartitionClient? client, PartitionMap? map)
+{
+    private const string Name = "bench";
+
+    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
+    private static readonly string[] Keys = [.. Enumerable.Range(0, 8192).Select(static number => $"key-{number}")];
+
+    // An ordinary group has the name, and so the id, that the map's group would have.
+    private readonly Dictionary<int, string[]> _keys = Keys.GroupBy(key => map?.Owners[Slots.Of(key)] ?? Partition.OfMap)
+        .ToDictionary(static keys => keys.Key, static keys => keys.ToArray());
+
+    public static async Task<int> RunAsync(string[] settings)
+    {
+        SlowSync.HeedPreloading();
+        var builder = Microsoft.Extensions.Hosting.Host.CreateEmptyApplicationBuilder(null);
+        builder.Configuration.AddCommandLine(settings);
+        _ = builder.Configuration.GetValue<int>("Partitions") is > 0 and var partitions
+            ? builder.Services.AddRaftPartitions(Name, partitions, static () => new CountingStateMachine())
+            : builder.Services.AddRaftGroup(Name, static () => new CountingStateMachine());
+        using var host = builder.Build();
+        await host.StartAsync();
+        var client = host.Services.GetService<PartitionClient>();
+        var map = client is null ? null : await AwaitBeginningAsync(client);
+        var node = new PartitionNode(client?.MapGroup ?? host.Services.GetRequiredService<RaftClient>(), client, map);
+        while (await Console.In.ReadLineAsync() is { } line && line != "quit")
+        {
+            Console.WriteLine(line.Split(' ') switch
+            {
+                ["leads"] => string.Join(' ', await node.LedAsync()),
+                ["write", .. var words] => await PartitionClients.RunAsync(words, node.WriteAsync),
+                _ => $"unknown command {line}",
+            });
+        }
+
+        await host.StopAsync();
+        return 0;
+    }
+
+    private static async Task<PartitionMap> AwaitBeginningAsync(PartitionClient client)
+    {
+        for (var slot = 0; slot < Slots.Count; slot += Slots.Count / 16)
+        {
+            await client.ForSlot(slot).ReadAsync(ReadOnlyMemory<byte>.Empty, timeout: Patience);
+        }
+
+        return await client.GetMapAsync();
+    }
+
+    private async Task<List<int>> LedAsync()
+    {
+        var led = new List<int>();
+        var system = ((ActorRefWithCell)group.Actor).Underlying.System;
+        foreach (var id in _keys.Keys)
+        {
+            var path = system.ActorSelection($"/user/{RaftSupervisor.NameOf(Partition.GroupOf(Name, id))}");
+            if ((await path.Ask<ActorIdentity>(new Identify(null), Patience)).Subject is { } replica
+                && await replica.Ask<object>(new GetStatus(), Patience) is RaftStatus { Role: RaftRole.Leader })
+            {
+                led.Add(id);
+            }
+        }
+
+        return led;
+    }
+
+    private async Task<bool> WriteAsync(int partition, byte[] command)
+    {
+        var keys = partition == PartitionClients.AnyPartition ? Keys : _keys[partition];
+        try
+        {
+            await (client?.For(keys[Random.Shared.Next(keys.Length)]) ?? group).ApplyAsync(command);
+            return true;
+        }
+        catch (RaftRequestException)
+        {
+            return false;
+        }
+    }
+}

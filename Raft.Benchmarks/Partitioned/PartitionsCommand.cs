@@ -1,0 +1,181 @@
+using System.Diagnostics;
+using Raft.Benchmarks.Compare;
+using Raft.Benchmarks.Load;
+using Raft.Benchmarks.Peers;
+using Raft.Benchmarks.Processes;
+
+namespace Raft.Benchmarks.Partitioned;
+
+/// <summary>Partitions beside Kommander's, beside one ordinary group, and after a kill (docs/performance.md).</summary>
+internal sealed class PartitionsCommand(CommandOptions line)
+{
+    private const int Servers = 3;
+
+    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(5);
+
+    private readonly string _directory = line.Directory("partitions");
+    private readonly string _hocon = line.Text("hocon", string.Empty);
+    private readonly long _rounds = line.Number("rounds", 1);
+    private readonly long _seconds = line.Number("seconds", 6);
+    private readonly long _warmUp = line.Number("warm-up", 12);
+    private readonly long _clients = line.Number("clients", 64) is var clients && clients % 8 == 0
+        ? clients
+        : throw new UsageException($"--clients {clients}: use a multiple of 8");
+
+    public static async Task<int> RunAsync(string[] options)
+    {
+        var line = new CommandOptions(
+            "partitions", options, "only", "clients", "seconds", "warm-up", "rounds", "hocon", "directory");
+        var command = new PartitionsCommand(line);
+        foreach (var part in line.Text("only", "kommander,fast-disk,slow-disk,kill").Split(','))
+        {
+            using var disk = part == "slow-disk" ? new SlowSync() : null;
+            await (part switch
+            {
+                "kommander" => command.AgainstKommanderAsync(),
+                "fast-disk" or "slow-disk" => command.AgainstOneGroupAsync(disk),
+                "kill" => command.KillAsync(),
+                _ => throw new UsageException($"--only {part}: use kommander, fast-disk, slow-disk or kill"),
+            });
+        }
+
+        return 0;
+    }
+
+    /// <summary>Waits until each partition has one leader, and returns the partitions that each running server leads.</summary>
+    private static async Task<string[][]> LeadersAsync(ProcessGroup group, int partitions, bool mustBeEven = false)
+    {
+        for (var clock = Stopwatch.StartNew(); clock.Elapsed < Patience; await Task.Delay(mustBeEven ? 200 : 20))
+        {
+            var led = await Task.WhenAll(group.Running.Select(
+                static async node => (await node.AskAsync("leads", Patience)).Split(' ', StringSplitOptions.RemoveEmptyEntries)));
+            var counts = Array.ConvertAll(led, static ids => ids.Length);
+            if (counts.Sum() == partitions && led.SelectMany(static ids => ids).Distinct().Count() == partitions
+                && (!mustBeEven || counts.Max() - counts.Min() <= 1))
+            {
+                return led;
+            }
+        }
+
+        throw new TimeoutException($"the leaders are not {(mustBeEven ? "even" : "elected")} after {Patience}");
+    }
+
+    private static string Counts(string[][] led) => string.Join('+', led.Select(static ids => ids.Length));
+
+    private async Task AgainstKommanderAsync()
+    {
+        foreach (var partitions in (int[])[1, 8])
+        {
+            await CompareAsync(
+                $"Partitions: {partitions}",
+                [Place.AtLeaders],
+                new("ours", partitions, () => new PartitionProcesses(_directory, Servers, partitions, _hocon)),
+                new("Kommander", partitions, () => new KommanderGroup(_directory, Servers, partitions)),
+                new("Kommander, coalescing", partitions, () => new KommanderGroup(_directory, Servers, partitions, true)));
+        }
+    }
+
+    private async Task AgainstOneGroupAsync(SlowSync? disk)
+    {
+        var runs = await CompareAsync(
+            disk is null ? "The disk as it is" : $"{SlowSync.Milliseconds} ms for a sync",
+            [Place.AtLeaders, Place.Anywhere],
+            new("8 partitions", 8, () => new PartitionProcesses(_directory, Servers, 8, _hocon, disk)),
+            new("one group", 1, () => new PartitionProcesses(_directory, Servers, 0, _hocon, disk)));
+        if (disk is not null && runs.Exists(static run => run.Median < SlowSync.Milliseconds))
+        {
+            throw new InvalidOperationException("commands were faster than a sync, so the preloaded library had no effect");
+        }
+    }
+
+    private async Task<List<Measurement>> CompareAsync(string title, Place[] places, params Contender[] sides)
+    {
+        Console.WriteLine($"\n{title}; {Servers} processes, {_clients} clients, {PartitionClients.Bytes} B, {_seconds} s each");
+        Console.WriteLine($"{"side",-23}{"clients",-11}{"leaders",-8}{"ops/s",8}{"cpu us",8}{"p50 ms",8}{"failed",8}");
+        var runs = new List<Measurement>();
+        for (var round = 0; round < _rounds; round++)
+        {
+            foreach (var side in round % 2 == 0 ? sides : Enumerable.Reverse(sides))
+            {
+                using var group = side.Create();
+                group.StartAll();
+                await LeadersAsync(group, side.Partitions, mustBeEven: group is PartitionProcesses);
+                foreach (var place in places)
+                {
+                    await MeasureAsync(group, side, place, place == places[0] ? _warmUp : (_warmUp + 1) / 2);
+                    var run = await MeasureAsync(group, side, place, _seconds);
+                    runs.Add(run);
+                    Console.WriteLine(
+                        $"{side.Name,-23}{place,-11}{run.Leaders,-8}{run.PerSecond,8:0}{run.Microseconds,8:0}"
+                        + $"{run.Median,8:0.0}{run.Failures,8}");
+                }
+            }
+        }
+
+        foreach (var theirs in runs.Where(run => run.Side != sides[0]).GroupBy(static run => (run.Side.Name, run.Place)))
+        {
+            var ours = runs.FindAll(run => run.Side == sides[0] && run.Place == theirs.Key.Place);
+            var throughput = Comparison.Median(ours.Zip(theirs, static (one, other) => one.PerSecond / other.PerSecond));
+            var time = Comparison.Median(ours.Zip(theirs, static (one, other) => one.Microseconds / other.Microseconds));
+            Console.WriteLine(
+                $"{sides[0].Name} / {theirs.Key.Name}, {theirs.Key.Place}: {throughput:0.00} in ops/s, {time:0.00} in cpu us");
+        }
+
+        return runs;
+    }
+
+    private async Task<Measurement> MeasureAsync(ProcessGroup group, Contender side, Place place, long seconds)
+    {
+        var led = await LeadersAsync(group, side.Partitions);
+        var before = group.ProcessorTime;
+        var answers = await Task.WhenAll(group.Running.Select((node, index) => node.AskAsync(place == Place.Anywhere
+            ? $"write {seconds} {(_clients + index) / Servers} {PartitionClients.AnyPartition}"
+            : $"write {seconds} {_clients / side.Partitions} {string.Join(' ', led[index])}".TrimEnd())));
+        var taken = group.ProcessorTime - before;
+        var results = answers.SelectMany(static answer => answer.Split('|', StringSplitOptions.RemoveEmptyEntries))
+            .Select(WorkloadResult.Decode).ToList();
+        return new Measurement(
+            side,
+            place,
+            Counts(led),
+            results.Sum(static result => result.OperationsPerSecond),
+            taken.TotalMicroseconds / results.Sum(static result => result.Operations),
+            Comparison.Median(results.Select(static result => result.P50)),
+            results.Sum(static result => result.Failures));
+    }
+
+    private async Task KillAsync()
+    {
+        const int Count = 16;
+        using var group = new PartitionProcesses(_directory, servers: 5, Count, _hocon);
+        Console.WriteLine($"\nkill -9 of the server with the most leaders; {Count} partitions at rest, {group.Count} processes");
+        group.StartAll();
+        var led = await LeadersAsync(group, Count, mustBeEven: true);
+        for (var round = 0; round < _rounds; round++)
+        {
+            var victim = led.Index().MaxBy(static server => server.Item.Length).Index;
+            var clock = Stopwatch.StartNew();
+            group.Kill(victim);
+            var rest = await LeadersAsync(group, Count);
+            Console.WriteLine($"{Counts(led)}: taken over {clock.Elapsed.TotalSeconds:0.00} s after the kill of n{victim + 1}");
+            clock.Restart();
+            group.Start(victim);
+            led = await LeadersAsync(group, Count, mustBeEven: true);
+            Console.WriteLine($"{Counts(rest)}: even {clock.Elapsed.TotalSeconds:0.0} s after its start, as {Counts(led)}");
+        }
+    }
+
+    private enum Place
+    {
+        /// <summary>Each client writes to one partition, in the process of its leader.</summary>
+        AtLeaders,
+
+        /// <summary>The clients are spread over the processes, and write to any key.</summary>
+        Anywhere,
+    }
+
+    private sealed record Contender(string Name, int Partitions, Func<ProcessGroup> Create);
+
+    private sealed record Measurement(
+        Contender Side, Place Place, string Leaders, double PerSecond, double Microseconds, double Median, long Failures);
+}

@@ -1,0 +1,53 @@
+using System.Diagnostics;
+using System.Runtime.InteropServices;
+using Raft.Actors;
+
+namespace Raft.Benchmarks.Partitioned;
+
+/// <summary>A preloaded library that makes each sync take 5 ms. Syncs overlap, as on a network's disk. For Linux.</summary>
+internal sealed class SlowSync : IDisposable
+{
+    public const int Milliseconds = 5;
+
+    private const string Source = """
+        #include <errno.h>
+        #include <sys/syscall.h>
+        #include <time.h>
+        #include <unistd.h>
+
+        static int slowly(long call, int file) {
+            struct timespec end;
+            clock_gettime(CLOCK_MONOTONIC, &end);
+            end.tv_nsec += MILLISECONDS * 1000000L;
+            end.tv_sec += end.tv_nsec / 1000000000L;
+            end.tv_nsec %= 1000000000L;
+            int result = syscall(call, file);
+            while (clock_nanosleep(CLOCK_MONOTONIC, TIMER_ABSTIME, &end, NULL) == EINTR) {}
+            return result;
+        }
+
+        int fsync(int file) { return slowly(SYS_fsync, file); }
+        int fdatasync(int file) { return slowly(SYS_fdatasync, file); }
+        """;
+
+    public SlowSync()
+    {
+        string[] arguments = ["-shared", "-fPIC", $"-DMILLISECONDS={Milliseconds}", "-o", Library, "-x", "c", "-"];
+        using var compiler = Process.Start(new ProcessStartInfo("cc", arguments) { RedirectStandardInput = true })!;
+        compiler.StandardInput.WriteLine(Source);
+        compiler.StandardInput.Close();
+        compiler.WaitForExit();
+        if (compiler.ExitCode != 0)
+        {
+            throw new InvalidOperationException("cc cannot build the library that slows syncs down; see its error output");
+        }
+    }
+
+    public string Library { get; } = Path.GetTempFileName();
+
+    /// <summary>A server calls this first. .NET looks for an imported function in libc itself, past what is preloaded.</summary>
+    public static void HeedPreloading() => NativeLibrary.SetDllImportResolver(
+        typeof(RaftExtension).Assembly, static (name, _, _) => name == "libc" ? NativeLibrary.GetMainProgramHandle() : 0);
+
+    public void Dispose() => File.Delete(Library);
+}
