@@ -37,6 +37,7 @@ public sealed class PartitionKillTests(ITestOutputHelper output) : IDisposable
     // Half of the writers aim at the slots that are moving, or move next.
     private volatile int[] _hotSlots = [];
     private volatile bool _isOver;
+    private long _lastKey;
 
     private string Servers => string.Join(',', _group.Hosts.Select(host => $"{host.Id}@{_group.AddressOf(host)}"));
 
@@ -51,7 +52,8 @@ public sealed class PartitionKillTests(ITestOutputHelper output) : IDisposable
         await application.StartAsync();
         try
         {
-            var (system, settings) = application.Services.GetRequiredService<OwnSystemServer>().Running.Clients[Name].Origin!.Value;
+            var running = application.Services.GetRequiredService<OwnSystemServer>().Running;
+            var (system, settings) = running.Clients[Name].Origin!.Value;
             _client = PartitionClient.Start(system, settings with { Timeout = Patience });
             await AwaitAsync("begun", static map => map.Partitions.Count(static one => one.IsFounded) == 16);
             var writers = Task.WhenAll(Enumerable.Range(0, Writers).Select(writer => Task.Run(() => WriteAsync(writer))));
@@ -172,14 +174,14 @@ public sealed class PartitionKillTests(ITestOutputHelper output) : IDisposable
     }
 
     /// <summary>A new key of one of these slots; without any, of any slot.</summary>
-    private static string KeyOf(int[] slots) => Enumerable.Range(0, int.MaxValue)
-        .Select(static _ => $"{Random.Shared.NextInt64():x}").First(key => slots is [] || slots.Contains(Slots.Of(key)));
+    private string KeyOf(int[] slots) => Enumerable.Range(0, int.MaxValue)
+        .Select(_ => $"{Interlocked.Increment(ref _lastKey)}").First(key => slots is [] || slots.Contains(Slots.Of(key)));
 
     private async Task WriteAsync(int writer)
     {
         while (!_isOver)
         {
-            // The pause leaves processor time to the tests beside this one.
+            // The pause leaves processor time to five servers on few cores.
             await Task.WhenAll(NoteAsync(KeyOf(writer % 2 == 0 ? _hotSlots : [])), Task.Delay(40));
         }
     }
