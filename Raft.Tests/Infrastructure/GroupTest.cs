@@ -18,7 +18,7 @@ namespace Raft.Tests.Infrastructure;
 /// </summary>
 public abstract class GroupTest : IDisposable
 {
-    private volatile ImmutableSortedDictionary<string, TestServer> _servers =
+    private ImmutableSortedDictionary<string, TestServer> _servers =
         ImmutableSortedDictionary.Create<string, TestServer>(StringComparer.Ordinal);
     private readonly ITestTime _time;
     private int _markers;
@@ -47,7 +47,7 @@ public abstract class GroupTest : IDisposable
 
     protected TestNetwork Network { get; }
 
-    protected ImmutableArray<TestServer> Servers => [.. _servers.Values];
+    protected ImmutableArray<TestServer> Servers => [.. Volatile.Read(ref _servers).Values];
 
     protected TestServer this[int number] => _servers[Id(number).Value];
 
@@ -131,7 +131,9 @@ public abstract class GroupTest : IDisposable
         {
             Snapshots = TestSnapshotStore.Control.Of(Sys, settings.ServerId.Value),
         };
-        _servers = _servers.SetItem(settings.ServerId.Value, server);
+
+        // Tests in real time start servers side by side.
+        ImmutableInterlocked.Update(ref _servers, servers => servers.SetItem(settings.ServerId.Value, server));
         return server;
     }
 
@@ -201,7 +203,7 @@ public abstract class GroupTest : IDisposable
     protected async Task GoneAsync(TestServer server)
     {
         await EndOf(server.Supervisor);
-        _servers = _servers.Remove(server.Id.Value);
+        ImmutableInterlocked.Update(ref _servers, servers => servers.Remove(server.Id.Value));
         server.SetGone();
     }
 
