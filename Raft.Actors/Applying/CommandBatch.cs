@@ -6,11 +6,11 @@ namespace Raft.Actors.Applying;
 /// Commands that the state machine is given at once, or one after the other if it has no ApplyBatch of its own; and their
 /// results.
 /// </summary>
-/// <param name="maxSize">How many commands it holds at most.</param>
-internal sealed class CommandBatch(int maxSize)
+internal sealed class CommandBatch
 {
-    private readonly Command[] _commands = new Command[maxSize];
-    private readonly object?[] _results = new object?[maxSize];
+    // They grow with the batches: a process may have a thousand quiet groups.
+    private Command[] _commands = new Command[4];
+    private object?[] _results = new object?[4];
     private int _count;
     private bool? _isTakenAtOnce;
 
@@ -18,7 +18,16 @@ internal sealed class CommandBatch(int maxSize)
     public ReadOnlySpan<object?> Results => _results.AsSpan(0, _count);
 
     /// <summary>Adds a command.</summary>
-    public void Add(in Command command) => _commands[_count++] = command;
+    public void Add(in Command command)
+    {
+        if (_count == _commands.Length)
+        {
+            Array.Resize(ref _commands, 2 * _count);
+            Array.Resize(ref _results, 2 * _count);
+        }
+
+        _commands[_count++] = command;
+    }
 
     /// <summary>Forgets the commands and their results.</summary>
     public void Clear()

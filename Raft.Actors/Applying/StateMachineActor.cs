@@ -27,7 +27,7 @@ internal sealed partial class StateMachineActor(
     : UntypedActor, IWithTimers
 {
     private readonly PayloadReading _reading = new(codec);
-    private readonly CommandBatch _batch = new(settings.StateMachineMaxBatchSize);
+    private readonly CommandBatch _batch = new();
     private readonly IRaftReply?[] _answers = new IRaftReply?[settings.StateMachineMaxBatchSize];
     private IStateMachine _stateMachine = factory();
     private SessionTable _sessions = new(codec);

@@ -54,7 +54,7 @@ public sealed class CommandBatchTests
     {
         var machine = new AtOnce();
 
-        Assert.Null(new CommandBatch(4).ApplyTo(machine));
+        Assert.Null(new CommandBatch().ApplyTo(machine));
 
         Assert.Empty(machine.Lengths);
     }
@@ -77,7 +77,7 @@ public sealed class CommandBatchTests
 
     private static CommandBatch BatchOf(params long[] indexes)
     {
-        var batch = new CommandBatch(4);
+        var batch = new CommandBatch();
         foreach (var index in indexes)
         {
             batch.Add(CommandAt(index));

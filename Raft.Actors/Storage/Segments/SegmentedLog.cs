@@ -20,7 +20,7 @@ internal sealed class SegmentedLog : IDisposable
     private readonly string _persistenceId;
     private readonly long _segmentSize;
     private readonly List<Segment> _segments = [];
-    private readonly ArrayBufferWriter<byte> _buffer = new(64 * 1024);
+    private readonly ArrayBufferWriter<byte> _buffer = new();
     private readonly List<SegmentMark> _offsets = [];
     private bool _isReadOnly;
     private bool _mustRoll;
