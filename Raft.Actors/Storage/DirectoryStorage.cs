@@ -228,10 +228,10 @@ internal sealed class DirectoryStorage : GroupStorage
     }
 
     /// <inheritdoc />
-    protected override string SetUpJournal(string pluginId) => _journal.SetUp(pluginId);
+    protected override string SetUpJournal(string pluginId, bool sharesThreads) => _journal.SetUp(pluginId, sharesThreads);
 
     /// <inheritdoc />
-    protected override string SetUpSnapshots(string pluginId) => _snapshots.SetUp(pluginId);
+    protected override string SetUpSnapshots(string pluginId, bool sharesThreads) => _snapshots.SetUp(pluginId, sharesThreads);
 
     private IJournalFiles JournalIn(string directory, JournalKind kind, bool isReadOnly) => kind == JournalKind.Segments
         ? new SegmentFiles(directory, PersistenceId, _settings.SegmentSize)

@@ -1,4 +1,3 @@
-using Akka.Configuration;
 using Raft.Actors.Settings;
 using Raft.Actors.Storage.Files;
 
@@ -28,19 +27,20 @@ internal abstract class GroupStorage(string group, ServerId server) : IDisposabl
     /// <summary>
     /// Sets the two plugins up, <see cref="RaftStorage.JournalPlugin"/> and <see cref="RaftStorage.SnapshotPlugin"/>.
     /// </summary>
-    /// <returns>Their settings.</returns>
-    public Config SetUpPlugins()
+    /// <param name="sharesThreads">Whether plugins on the library's own files run on the threads of all groups.</param>
+    /// <returns>Their settings, as HOCON.</returns>
+    public string SetUpPlugins(bool sharesThreads)
     {
         var (journal, snapshots) = (RaftStorage.JournalPlugin(group), RaftStorage.SnapshotPlugin(group));
-        return ConfigurationFactory.ParseString($$"""
+        return $$"""
             {{RaftStorage.PluginId(group, StateRootKey)}} = "{{PluginText.Quoted(StateRoot)}}"
             {{journal}} {
-            {{SetUpJournal(journal)}}
+            {{SetUpJournal(journal, sharesThreads)}}
             }
             {{snapshots}} {
-            {{SetUpSnapshots(snapshots)}}
+            {{SetUpSnapshots(snapshots, sharesThreads)}}
             }
-            """);
+            """;
     }
 
     /// <summary>The journal's rows in their order, read one by one and only read.</summary>
@@ -72,8 +72,8 @@ internal abstract class GroupStorage(string group, ServerId server) : IDisposabl
     public abstract void Dispose();
 
     /// <summary>Sets the journal plugin up, and returns what stands in its section.</summary>
-    protected abstract string SetUpJournal(string pluginId);
+    protected abstract string SetUpJournal(string pluginId, bool sharesThreads);
 
     /// <summary>The same of the snapshot store plugin.</summary>
-    protected abstract string SetUpSnapshots(string pluginId);
+    protected abstract string SetUpSnapshots(string pluginId, bool sharesThreads);
 }

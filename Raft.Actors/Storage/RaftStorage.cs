@@ -18,13 +18,17 @@ public sealed class RaftStorage : IDisposable
 {
     private const string Postgres = "raft.storage.provider = 'postgres'";
 
+    // With its own two threads a group never waits for another's disk. A thousand groups cannot have that.
+    private const int MostGroupsWithOwnThreads = 16;
+
     private readonly IReadOnlyList<GroupStorage> _groups;
     private readonly Databases _databases;
 
     private RaftStorage(IReadOnlyList<GroupStorage> groups, Databases databases)
     {
         (_groups, _databases) = (groups, databases);
-        Config = groups.Select(static group => group.SetUpPlugins()).Aggregate((all, next) => all.WithFallback(next));
+        var sharesThreads = groups.Count > MostGroupsWithOwnThreads;
+        Config = ConfigurationFactory.ParseString(string.Join('\n', groups.Select(group => group.SetUpPlugins(sharesThreads))));
         Setup = databases.Setup;
     }
 

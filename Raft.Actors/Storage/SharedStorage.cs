@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Akka.Configuration;
 using Akka.Persistence;
 using Raft.Actors.Snapshots;
 using Raft.Actors.Storage.Chunks;
@@ -25,7 +26,7 @@ internal sealed class SharedStorage(ExtendedActorSystem system) : IExtension
     /// <summary>Starts the actors of a group whose directory is open, with segments and chunks in it.</summary>
     public void Add(GroupStorage storage)
     {
-        var plugins = storage.SetUpPlugins();
+        var plugins = ConfigurationFactory.ParseString(storage.SetUpPlugins(sharesThreads: true));
         var journal = Props.Create<SegmentJournal>(plugins.GetConfig(RaftStorage.JournalPlugin(storage.Group)));
         var snapshots = Props.Create<ChunkStore>(plugins.GetConfig(RaftStorage.SnapshotPlugin(storage.Group)));
         _stores[storage.PersistenceId] = Start(journal, "journal");

@@ -107,10 +107,11 @@ internal sealed class PostgresGroupStorage : GroupStorage
     }
 
     /// <inheritdoc />
-    protected override string SetUpJournal(string pluginId) => _plugins.Journal(pluginId, ProviderName.PostgreSQL15, _database);
+    protected override string SetUpJournal(string pluginId, bool sharesThreads) =>
+        _plugins.Journal(pluginId, ProviderName.PostgreSQL15, _database);
 
     /// <inheritdoc />
-    protected override string SetUpSnapshots(string pluginId) =>
+    protected override string SetUpSnapshots(string pluginId, bool sharesThreads) =>
         _plugins.Snapshots(pluginId, ProviderName.PostgreSQL15, _database);
 
     /// <summary>An open connection that cannot write.</summary>

@@ -31,7 +31,8 @@ internal sealed class SqliteJournal : IJournalFiles
     private SqliteReadOnlyFile ReadOnlyFile => _readOnlyFile ??= SqliteReadOnlyFile.Open(Place);
 
     /// <inheritdoc />
-    public string SetUp(string pluginId) => _plugins.Journal(pluginId, ProviderName.SQLiteMS, _database.Options);
+    public string SetUp(string pluginId, bool sharesThreads) =>
+        _plugins.Journal(pluginId, ProviderName.SQLiteMS, _database.Options);
 
     /// <inheritdoc />
     public string? Damage()

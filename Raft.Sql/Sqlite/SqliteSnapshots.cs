@@ -12,7 +12,8 @@ internal sealed class SqliteSnapshots(string file, bool isReadOnly, SqlPlugins p
     private readonly SqliteDatabase _database = new(file, Schema.SqliteSnapshots);
 
     /// <inheritdoc />
-    public string SetUp(string pluginId) => plugins.Snapshots(pluginId, ProviderName.SQLiteMS, _database.Options);
+    public string SetUp(string pluginId, bool sharesThreads) =>
+        plugins.Snapshots(pluginId, ProviderName.SQLiteMS, _database.Options);
 
     /// <inheritdoc />
     public void Check() => _database.CheckReadable(isReadOnly);

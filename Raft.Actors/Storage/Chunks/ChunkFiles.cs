@@ -1,4 +1,3 @@
-using Raft.Actors.Dispatch;
 using Raft.Actors.Snapshots;
 using Raft.Actors.Storage.Files;
 
@@ -17,14 +16,9 @@ internal sealed class ChunkFiles(string directory, string persistenceId) : ISnap
     public static bool AreIn(string directory) => Directory.Exists(Path.Combine(directory, Folder));
 
     /// <inheritdoc />
-    public string SetUp(string pluginId) => $$"""
+    public string SetUp(string pluginId, bool sharesThreads) => $$"""
         class = "{{PluginText.NameOf(typeof(ChunkStore))}}"
-        plugin-dispatcher = "{{pluginId}}.dispatcher"
-        dispatcher {
-          type = Dispatcher
-          executor = "{{PluginText.NameOf(typeof(DedicatedThreadsExecutor))}}"
-          throughput = 1
-        }
+        {{(sharesThreads ? PluginText.SharedThreads("snapshot") : PluginText.OwnThread(pluginId, "chained = off"))}}
         directory = "{{PluginText.Quoted(_folder)}}"
         persistence-id = "{{SnapshotKeys.PersistenceIdOf(persistenceId)}}"
         """;

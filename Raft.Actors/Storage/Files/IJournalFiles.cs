@@ -8,8 +8,9 @@ internal interface IJournalFiles : IDisposable
 
     /// <summary>Prepares a plugin of Akka.Persistence for it.</summary>
     /// <param name="pluginId">The path of the plugin's section.</param>
+    /// <param name="sharesThreads">Whether the process has too many groups for threads of their own.</param>
     /// <returns>The section's settings.</returns>
-    string SetUp(string pluginId);
+    string SetUp(string pluginId, bool sharesThreads);
 
     /// <summary>The problem of the journal as a whole; null if nothing was found.</summary>
     string? Damage();

@@ -6,7 +6,7 @@ namespace Raft.Actors.Storage.Files;
 internal interface ISnapshotFiles : IDisposable
 {
     /// <inheritdoc cref="IJournalFiles.SetUp"/>
-    string SetUp(string pluginId);
+    string SetUp(string pluginId, bool sharesThreads);
 
     /// <summary>Makes sure that they can be read, if there are any. Nothing is made.</summary>
     /// <exception cref="RaftConfigurationException">They cannot.</exception>

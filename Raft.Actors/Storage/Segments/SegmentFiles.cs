@@ -1,4 +1,3 @@
-using Raft.Actors.Dispatch;
 using Raft.Actors.Storage.Files;
 
 namespace Raft.Actors.Storage.Segments;
@@ -11,21 +10,16 @@ internal sealed class SegmentFiles(string directory, string persistenceId, long 
 {
     private const int BytesPerWrite = 4 * 1024 * 1024;
 
+    // The node hears of a write on the thread that has done it, before the next one begins.
+    private const string Chained = "chained = on, borrow-below = 1ms";
+
     /// <inheritdoc />
     public string Place => directory;
 
     /// <inheritdoc />
-    public string SetUp(string pluginId) => $$"""
+    public string SetUp(string pluginId, bool sharesThreads) => $$"""
         class = "{{PluginText.NameOf(typeof(SegmentJournal))}}"
-        plugin-dispatcher = "{{pluginId}}.dispatcher"
-        dispatcher {
-          type = Dispatcher
-          executor = "{{PluginText.NameOf(typeof(DedicatedThreadsExecutor))}}"
-          # The node hears of a write on the thread that has done it, before the next one begins.
-          dedicated-threads.chained = on
-          dedicated-threads.borrow-below = 1ms
-          throughput = 1
-        }
+        {{(sharesThreads ? PluginText.SharedThreads("journal") : PluginText.OwnThread(pluginId, Chained))}}
         directory = "{{PluginText.Quoted(directory)}}"
         persistence-id = "{{persistenceId}}"
         segment-size = {{segmentSize}}B
