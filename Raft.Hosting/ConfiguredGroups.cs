@@ -175,11 +175,13 @@ internal sealed class ConfiguredGroups
     private Config Complete(Config config)
     {
         var types = config.GetStringList("raft.types", []).Concat(_types.Select(static type => type.AssemblyQualifiedName!));
-        return _groups.Keys.Aggregate(
-            LastingActorSystem.Settings
-                .WithFallback($"raft.types = [{string.Join(", ", types.Select(RaftOptions.Quoted))}]")
-                .WithFallback(config)
-                .WithFallback(Quiet),
-            static (all, group) => all.WithFallback(new RaftOptions().ToConfig(group)));
+
+        // One text for all groups: each reading of a section merges every fallback anew.
+        var sections = string.Join('\n', _groups.Keys.Select(static group => $"{RaftOptions.Quoted(group)} {{}}"));
+        return LastingActorSystem.Settings
+            .WithFallback($"raft.types = [{string.Join(", ", types.Select(RaftOptions.Quoted))}]")
+            .WithFallback(config)
+            .WithFallback(Quiet)
+            .WithFallback($"{GroupSections.Path} {{\n{sections}\n}}");
     }
 }

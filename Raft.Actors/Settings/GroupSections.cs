@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using System.Text.RegularExpressions;
 using Akka.Configuration;
 using Akka.Configuration.Hocon;
@@ -12,6 +13,9 @@ internal static partial class GroupSections
 {
     /// <summary>The section's path.</summary>
     public const string Path = "raft.groups";
+
+    // Each of a thousand groups asks the same configuration, several times.
+    private static readonly ConditionalWeakTable<Config, ImmutableDictionary<string, HoconValue>> Known = [];
 
     /// <summary>
     /// The names of a process's groups: those of the sections, <c>raft.group</c> first if it is among them; or that one alone if
@@ -67,7 +71,9 @@ internal static partial class GroupSections
     }
 
     /// <summary>The sections by the names of their groups.</summary>
-    public static ImmutableDictionary<string, HoconValue> Sections(Config config)
+    public static ImmutableDictionary<string, HoconValue> Sections(Config config) => Known.GetValue(config, ReadSections);
+
+    private static ImmutableDictionary<string, HoconValue> ReadSections(Config config)
     {
         if (!config.HasPath(Path))
         {
