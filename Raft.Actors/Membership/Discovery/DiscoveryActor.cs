@@ -141,7 +141,7 @@ internal sealed class DiscoveryActor : UntypedActor, IWithTimers
         _environment.Resolver.Update(seen, _configuration?.Configuration ?? Configuration.Empty);
         if (IsStatusFresh && _status is { } status)
         {
-            if (status.LeaderId.IsNone && LostMajority.Remedy(status.Configuration, seen) is { } remedy)
+            if (LostMajority.Remedy(status, seen) is { } remedy)
             {
                 Say(remedy, isWarning: true);
             }

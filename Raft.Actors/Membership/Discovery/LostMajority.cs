@@ -9,10 +9,17 @@ internal static class LostMajority
     /// <summary>
     /// The steps that an operator must take, as commands of <c>Raft.Host</c>; null where that is not so, or not known.
     /// </summary>
-    /// <param name="configuration">The configuration in force.</param>
+    /// <param name="status">This server's status.</param>
     /// <param name="seen">The servers that are seen, in any order.</param>
-    public static string? Remedy(Configuration configuration, ImmutableArray<SeenServer> seen)
+    public static string? Remedy(RaftStatus status, ImmutableArray<SeenServer> seen)
     {
+        // Before the first election the others may have said a moment ago that they are empty, and have begun since.
+        if (!status.LeaderId.IsNone || status.Term <= 1)
+        {
+            return null;
+        }
+
+        var configuration = status.Configuration;
         var voters = seen.Where(server => configuration.IsVoter(server.Id))
             .ToLookup(static server => server.Configuration.IsEmpty);
         var (empty, whole) = (voters[true].ToArray(), voters[false].ToArray());
