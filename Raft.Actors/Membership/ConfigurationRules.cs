@@ -54,6 +54,9 @@ internal static class ConfigurationRules
             ? current.With(server with { Suffrage = Suffrage.Nonvoter, Journal = default, RegainsVote = true })
             : null;
 
+    /// <summary>The beginning of the refusal to demote or remove a server that is no member. Tools look for it.</summary>
+    public static string NoMember(string id) => $"server {id} is not a member";
+
     private static ConfigurationStep Place(Configuration current, ServerId id, string address, bool isToVote)
     {
         if (!Address.TryParse(address, out var parsed) || parsed.Host is null || parsed.Port is null)
@@ -79,7 +82,7 @@ internal static class ConfigurationRules
 
     private static ConfigurationStep Demote(Configuration current, ServerId id) => current.Find(id) switch
     {
-        null => ConfigurationStep.Refuse($"server {id} is not a member ({current})"),
+        null => ConfigurationStep.Refuse($"{NoMember(id.Value)} ({current})"),
         { RegainsVote: true } server => new ConfigurationStep(current.With(server with { RegainsVote = false }), false, null),
         { Suffrage: Suffrage.Nonvoter } => new ConfigurationStep(null, false, null),
         _ when current.Voters.Length == 1 => ConfigurationStep.Refuse($"{id} is the last voter"),
@@ -88,7 +91,7 @@ internal static class ConfigurationRules
     };
 
     private static ConfigurationStep Remove(Configuration current, ServerId id) =>
-        !current.Contains(id) ? ConfigurationStep.Refuse($"server {id} is not a member ({current})")
+        !current.Contains(id) ? ConfigurationStep.Refuse($"{NoMember(id.Value)} ({current})")
         : current.IsVoter(id) && current.Voters.Length == 1 ? ConfigurationStep.Refuse($"{id} is the last voter")
         : new ConfigurationStep(current.Without(id), false, null);
 }

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Raft.Actors.Membership;
 
 namespace Raft.Host.CommandLine;
 
@@ -15,24 +16,52 @@ internal static class MemberCommands
         var id = new Argument<string>("id") { Description = "A server's id, such as n4" };
         var address = new Argument<string>("address") { Description = "Where the others reach it, HOST:PORT" };
         var isNonvoter = new Option<bool>("--nonvoter") { Description = "Without a vote" };
+        var inAllGroups = new Option<bool>("--all-groups") { Description = "In each group of the process; you may repeat it" };
         var member = new Command("member", "Show and change the members")
         {
             options.Requesting(new("list", "Show the members"), List),
-            options.Requesting(new("add", "Add a server that runs") { id, address, isNonvoter, previous, force }, parsed => (
+            Changing(new("add", "Add a server that runs") { id, address, isNonvoter, previous, force }, parsed => (
                 HttpMethod.Put,
                 $"members/{parsed.Escaped(id)}?address={parsed.Escaped(address)}"
                     + (parsed.GetValue(isNonvoter) ? "&suffrage=nonvoter" : string.Empty) + Conditions(parsed))),
-            options.Requesting(new("remove", "Remove a server") { id, previous, force }, parsed =>
+            Changing(new("remove", "Remove a server") { id, previous, force }, parsed =>
                 (HttpMethod.Delete, $"members/{parsed.Escaped(id)}?{Conditions(parsed)}")),
-            options.Requesting(new("promote", "Give a server a vote") { id, previous }, parsed =>
+            Changing(new("promote", "Give a server a vote") { id, previous }, parsed =>
                 (HttpMethod.Post, $"members/{parsed.Escaped(id)}/promote?{Conditions(parsed)}")),
-            options.Requesting(new("demote", "Take a server's vote") { id, previous, force }, parsed =>
+            Changing(new("demote", "Take a server's vote") { id, previous, force }, parsed =>
                 (HttpMethod.Post, $"members/{parsed.Escaped(id)}/demote?{Conditions(parsed)}")),
             Transfer(options),
         };
         return [options.Requesting(member, List), Transfer(options)];
 
         static (HttpMethod, string) List(ParseResult parsed) => (HttpMethod.Get, "members");
+
+        Command Changing(Command command, Func<ParseResult, (HttpMethod Method, string Path)> request)
+        {
+            command.Add(inAllGroups);
+            command.SetAction(async (parsed, cancellation) =>
+            {
+                if (!parsed.GetValue(inAllGroups))
+                {
+                    return await options.RequestAsync(parsed, request(parsed), patience: null, cancellation);
+                }
+
+                if (parsed.GetValue(previous) is not null)
+                {
+                    throw new UsageException("--previous names an entry of one group; leave it or --all-groups out");
+                }
+
+                var (change, gone) = (request(parsed), ConfigurationRules.NoMember(parsed.GetRequiredValue(id)));
+                using var groups = new AllGroups(options.UrlsOf(parsed), ServerOptions.ChangeTime);
+                return await groups.ChangeAsync(
+                    parsed,
+                    change,
+                    refusal => change.Method == HttpMethod.Delete && refusal.Contains(gone, StringComparison.Ordinal),
+                    parsed.GetValue(options.AsJson),
+                    cancellation);
+            });
+            return command;
+        }
 
         string Conditions(ParseResult parsed) =>
             (parsed.GetValue(previous) is { } index ? $"&previous={index}" : string.Empty)

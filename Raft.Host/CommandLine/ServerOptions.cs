@@ -14,6 +14,9 @@ internal sealed class ServerOptions(IReadOnlyDictionary<string, string> environm
     // A server that gives up says why, so the command waits a little longer than the server.
     private static readonly TimeSpan Margin = TimeSpan.FromSeconds(5);
 
+    /// <summary>How long a command waits for a change of members.</summary>
+    public static TimeSpan ChangeTime => MemberEndpoints.Patience + Margin;
+
     public Option<string[]> Urls { get; } = new("--url", "-u")
     {
         Description = "A server, or a group of it: http://10.0.0.1:8080/groups/locks. Give several, and the next one is asked if "
@@ -59,12 +62,15 @@ internal sealed class ServerOptions(IReadOnlyDictionary<string, string> environm
     public Command Requesting(
         Command command, Func<ParseResult, (HttpMethod Method, string Path)> request, TimeSpan? patience = null)
     {
-        command.SetAction(async (parsed, cancellation) =>
-        {
-            using var servers = new Servers(UrlsOf(parsed), (patience ?? MemberEndpoints.Patience) + Margin);
-            var (method, path) = request(parsed);
-            return await servers.ShowAsync(parsed, method, path, cancellation: cancellation);
-        });
+        command.SetAction((parsed, cancellation) => RequestAsync(parsed, request(parsed), patience, cancellation));
         return command;
+    }
+
+    /// <summary>Sends the one request of a command, and prints the answer.</summary>
+    public async Task<int> RequestAsync(
+        ParseResult parsed, (HttpMethod Method, string Path) request, TimeSpan? patience, CancellationToken cancellation)
+    {
+        using var servers = new Servers(UrlsOf(parsed), patience + Margin ?? ChangeTime);
+        return await servers.ShowAsync(parsed, request.Method, request.Path, cancellation: cancellation);
     }
 }

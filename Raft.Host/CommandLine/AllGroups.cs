@@ -1,0 +1,91 @@
+using System.Collections.Immutable;
+using System.CommandLine;
+using System.Text.Json.Nodes;
+
+namespace Raft.Host.CommandLine;
+
+/// <summary>
+/// <c>--all-groups</c>: makes one change of members in each group of a process. A group that refuses holds up no other, and one
+/// that has the change already counts as done. So the command may be repeated until it succeeds.
+/// </summary>
+/// <param name="urls">Servers of the groups.</param>
+/// <param name="patience">How long one group may take.</param>
+internal sealed class AllGroups(ImmutableArray<Uri> urls, TimeSpan patience) : IDisposable
+{
+    // A new server is filled up by so many groups at a time.
+    private const int SideBySide = 4;
+
+    private readonly Servers _servers = new(urls, patience);
+
+    /// <summary>Sends a request to each group, and prints a line for each.</summary>
+    /// <param name="parsed">Has the writers.</param>
+    /// <param name="request">The request, with a path below that of a group.</param>
+    /// <param name="isDoneBefore">Whether a leader's refusal says that the group has the change already.</param>
+    /// <param name="asJson">Whether to print one JSON object in the end, and no lines.</param>
+    /// <param name="cancellation">Ends the waiting.</param>
+    public async Task<int> ChangeAsync(
+        ParseResult parsed, (HttpMethod Method, string Path) request, Func<string, bool> isDoneBefore, bool asJson,
+        CancellationToken cancellation)
+    {
+        var groups = await GroupsAsync(cancellation);
+        var outcomes = new JsonObject();
+        foreach (var some in groups.Chunk(SideBySide))
+        {
+            var results = await Task.WhenAll(some.Select(ChangeOneAsync));
+            foreach (var (group, (outcome, error)) in some.Zip(results))
+            {
+                outcomes[group] = new JsonObject { ["outcome"] = outcome, ["error"] = error };
+                if (!asJson)
+                {
+                    await parsed.Output().WriteLineAsync(error is null ? $"{group}: done" : $"{group}: {outcome}: {error}");
+                }
+            }
+        }
+
+        if (asJson)
+        {
+            await parsed.Output().WriteLineAsync(outcomes.ToString());
+        }
+
+        var open = outcomes.Count(static group => group.Value!["error"] is not null);
+        if (open > 0)
+        {
+            await parsed.Error().WriteLineAsync($"{open} of {groups.Length} groups are not done; repeat the command");
+        }
+
+        return open > 0 ? ExitCode.Failure : ExitCode.Success;
+
+        async Task<(string Outcome, string? Error)> ChangeOneAsync(string group)
+        {
+            try
+            {
+                var (isSuccess, body) = await AskAsync(request.Method, $"/groups/{group}/{request.Path}", cancellation);
+                var error = (string?)body["error"] ?? body.ToJsonString();
+                return isSuccess || isDoneBefore(error) ? ("done", null) : ((string?)body["outcome"] ?? "unknown", error);
+            }
+            catch (HttpRequestException failure)
+            {
+                return ("unknown", failure.Message);
+            }
+        }
+    }
+
+    public void Dispose() => _servers.Dispose();
+
+    private async Task<string[]> GroupsAsync(CancellationToken cancellation)
+    {
+        var (isSuccess, status) = await AskAsync(HttpMethod.Get, "status", cancellation);
+        return !isSuccess ? throw new HttpRequestException($"the server does not name its groups: {status["error"]}")
+            : status["groups"] is JsonArray several ? [.. several.GetValues<string>()]
+            : [(string)status["group"]!];
+    }
+
+    private async Task<(bool IsSuccess, JsonNode Body)> AskAsync(HttpMethod method, string path, CancellationToken cancellation)
+    {
+        using var answer = await _servers.SendAsync(method, path, cancellation: cancellation);
+        var text = await answer.Content.ReadAsStringAsync(cancellation);
+        return answer.Content.Headers.ContentType?.MediaType == "application/json" && JsonNode.Parse(text) is JsonObject body
+            ? (answer.IsSuccessStatusCode, body)
+            : throw new HttpRequestException($"{answer.RequestMessage?.RequestUri} gives {(int)answer.StatusCode}: {text}");
+    }
+}
