@@ -70,7 +70,7 @@ internal sealed class RaftSupervisor : UntypedActor, IWithTimers
     {
         _environment.Metrics.Begin(Context.System.Scheduler, _environment.HasGauges);
         IntakeQueue.Measure(Context, _environment.Metrics, isNode: false);
-        Context.System.EventStream.Subscribe(Self, typeof(DeadLetter));
+        DeadLetterRouter.Of(Context.System).Add(Self);
         WatchJournal();
         StartNode();
         StartChanges();
@@ -80,7 +80,7 @@ internal sealed class RaftSupervisor : UntypedActor, IWithTimers
     protected override void PostStop()
     {
         _environment.Metrics.End();
-        Context.System.EventStream.Unsubscribe(Self);
+        DeadLetterRouter.Of(Context.System).Remove(Self);
     }
 
     private void StartChanges()

@@ -9,7 +9,6 @@ namespace Raft.TestKit.Servers;
 internal sealed class SimulatedServer(ServerId id, double clockRate)
 {
     private readonly List<SimulatedDisk> _disks = [];
-    private IActorRef _supervisor = ActorRefs.Nobody;
 
     public ServerId Id => id;
 
@@ -71,7 +70,7 @@ internal sealed class SimulatedServer(ServerId id, double clockRate)
         JournalDisks.Of(world.System).Attach(life, Disk);
         world.Note(life, "starts");
         var identities = SeededRandom.Stream(world.Seed, $"{life.Name} identities");
-        _supervisor = world.System.ActorOf(
+        var supervisor = world.System.ActorOf(
             RaftSupervisor.Props(environment with
             {
                 Observer = node => life.Node = node,
@@ -79,16 +78,13 @@ internal sealed class SimulatedServer(ServerId id, double clockRate)
                 NewIdentity = () => new UInt128(identities.NextBits(), identities.NextBits()),
             }),
             life.Name);
-        world.Paths.Add(life, _supervisor.Path);
+        world.Paths.Add(life, supervisor.Path);
     }
 
     /// <summary>Its process dies.</summary>
     public void End(SimulatedWorld world)
     {
         world.End(Life!);
-
-        // It would be sent the system's dead letters for ever.
-        world.System.EventStream.Unsubscribe(_supervisor);
         Disk.OnCrash();
     }
 
