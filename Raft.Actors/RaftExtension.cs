@@ -1,11 +1,13 @@
 using System.Collections.Concurrent;
 using Akka.Event;
 using Raft.Actors.Dispatch;
+using Raft.Actors.Elections;
 using Raft.Actors.Membership.Discovery;
 using Raft.Actors.Node;
 using Raft.Actors.Remoting;
 using Raft.Actors.Remoting.Identity;
 using Raft.Actors.Remoting.Shortcut;
+using Raft.Actors.Resting;
 using Raft.Actors.Serialization;
 using Raft.Actors.Settings;
 using Raft.Actors.StateMachine;
@@ -19,7 +21,10 @@ public sealed class RaftExtension : IExtension
 {
     private readonly ExtendedActorSystem _system;
     private readonly PayloadCodec _codec;
+    private readonly Lock _pulseGate = new();
     private ImmutableList<StartedServer> _servers = [];
+    private (IActorRef Actor, string Dispatcher)? _pulse;
+    private bool? _arePeersProven;
     private int _hasLookedAtRemoting;
 
     internal RaftExtension(ExtendedActorSystem system)
@@ -37,6 +42,9 @@ public sealed class RaftExtension : IExtension
 
     /// <summary>The servers that were started here, in their order.</summary>
     internal ImmutableList<StartedServer> Servers => Volatile.Read(ref _servers);
+
+    /// <summary>The pace of elections that this system's groups share.</summary>
+    internal ElectionPace Elections { get; } = new();
 
     /// <summary>By group: says within a time why its server is not ready although its node is; null if it is.</summary>
     internal ConcurrentDictionary<string, Func<TimeSpan, CancellationToken, Task<string?>>> FurtherReadiness { get; } = new();
@@ -77,6 +85,8 @@ public sealed class RaftExtension : IExtension
         var environment = new RaftEnvironment(settings, resolver, Make, _codec, NewSeed())
         {
             Changes = changes,
+            Pulse = PulseFor(settings),
+            Elections = Elections,
             StateDirectory = () => RaftStorage.CreateStateDirectory(_system.Settings.Config, settings.Group, settings.ServerId),
             ArePeersProven = ArePeersProven(),
             HasGauges = true,
@@ -107,7 +117,24 @@ public sealed class RaftExtension : IExtension
     }
 
     internal IPeerResolver PeersOf(string group) =>
-        new ShortcutResolver(new RemotePeerResolver(_system, group), Shortcuts.Of(_system), _codec);
+        new ShortcutResolver(new RemotePeerResolver(_system, group), Shortcuts.Of(_system, group), _codec);
+
+    /// <summary>
+    /// The process's pulse, which runs where the first group's node does. A group on another dispatcher never rests: it may have
+    /// that one because the first is starved at times.
+    /// </summary>
+    internal IActorRef? PulseFor(RaftSettings settings)
+    {
+        lock (_pulseGate)
+        {
+            var (actor, dispatcher) = _pulse ??=
+                (_system.SystemActorOf(PulseActor.Props(PulseAt, settings.Dispatcher), PulseActor.Name), settings.Dispatcher);
+            return dispatcher == settings.Dispatcher ? actor : null;
+        }
+
+        IActorRef PulseAt(Address process) => new ShortcutRef(
+            _system.Provider.ResolveActorRef($"{process}/system/{PulseActor.Name}"), Shortcuts.Of(_system), _codec);
+    }
 
     /// <summary>Stops a node in good order; its supervisor stays. Bounded: a node that hangs must not hold its process.</summary>
     internal static Task ShutDownAsync(IActorRef supervisor, RaftSettings settings) => supervisor.Ask<object>(
@@ -146,7 +173,7 @@ public sealed class RaftExtension : IExtension
     /// <summary>
     /// Whether each message is held against its sender's certificate: only then it proves that a server of the group sent it.
     /// </summary>
-    internal bool ArePeersProven() =>
+    internal bool ArePeersProven() => _arePeersProven ??=
         _system.Provider is Akka.Remote.IRemoteActorRefProvider
         && IdentitySettings.Create(_system.Settings.Config).Mode == IdentityMode.On;
 

@@ -54,6 +54,13 @@ internal sealed class Campaign(NodeState state, Outbox outbox)
     /// <summary>The wait begins anew: a leader was heard, or another server has the vote (3.4).</summary>
     public void ExtendTimer() => _timer.Extend(state.Now);
 
+    /// <summary>The wait goes on after a rest, from when the leader was last known to live.</summary>
+    public void ResumeTimer(TimeSpan heardAt)
+    {
+        _timer.Extend(heardAt);
+        StartTimer(_timer.Remaining(state.Now) is { Ticks: > 0 } remaining ? remaining : TimeSpan.Zero);
+    }
+
     /// <summary>
     /// The timer fired. Contact with a leader moves the deadline and leaves the timer alone, so that it may fire early
     /// and is set again for the rest.

@@ -21,6 +21,9 @@ internal readonly record struct NodeObservation(
 {
     /// <summary>The finding that keeps it out of its group; null where it takes part.</summary>
     public string? BrokenSafety { get; init; }
+
+    /// <summary>Whether it sends no heartbeats, or expects none.</summary>
+    public bool IsResting { get; init; }
 }
 
 /// <summary>How much a node holds that others made it hold.</summary>

@@ -29,7 +29,7 @@ internal sealed class NodeReports(
         state.Journal.DurableIndex,
         state.Configuration,
         proposals.InFlight,
-        leader is null && state.Leader.HeardAt is { } contact ? state.Now - contact : null,
+        leader is null ? state.Leader.SilenceAt(state.Now) : null,
         leader is null ? [] : [.. leader.Reports.Statuses()])
     {
         Snapshot = kept.Newest?.Content is { } snapshot
@@ -42,6 +42,7 @@ internal sealed class NodeReports(
         Software = Own.Software,
         Failure = machine.StoppedAt?.AsFailure,
         CommandTimes = leader is null ? null : proposals.Passages.Times,
+        IsResting = leader?.Rest.IsResting ?? state.Leader.IsResting,
     };
 
     /// <summary>The group's configuration, and what this server knows of the members.</summary>

@@ -77,7 +77,8 @@ internal sealed class PeerGate(string group, ServerId self)
         }
 
         var bringsLog = message is not (
-            IPeerAnswer or Heartbeat or TimeoutNow or ForwardedRequest or RequestReadIndex or BeginGroup or RequestFounding);
+            IPeerAnswer or Heartbeat or Rest or Pulse or TimeoutNow or ForwardedRequest or RequestReadIndex or BeginGroup
+            or RequestFounding);
         return bringsLog && !hasLiveLeader
             ? null
             : new(PeerRefusalKind.Member, $"server {header.From} is not a member ({configuration})");

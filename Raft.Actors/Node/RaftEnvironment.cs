@@ -27,6 +27,12 @@ internal sealed record RaftEnvironment(
     /// <summary>The state machine's changes, for those who watch; null where it does not tell.</summary>
     public Watching.ChangeFeed? Changes { get; init; }
 
+    /// <summary>The process's <see cref="Resting.PulseActor"/>; null: the group never rests.</summary>
+    public IActorRef? Pulse { get; init; }
+
+    /// <summary>The pace that the process's groups share; null: this one never waits for others.</summary>
+    public Elections.ElectionPace? Elections { get; init; }
+
     /// <summary>Makes the directory of a state on disk, and returns its path. Only such a state machine needs one.</summary>
     public Func<string> StateDirectory { get; init; } =
         static () => throw new InvalidOperationException("this server has no directory for a state on disk");

@@ -4,6 +4,7 @@ using Raft.Actors.Durable;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.State;
 using Raft.Actors.Replication;
+using Raft.Actors.Resting;
 using Raft.Actors.Snapshots;
 
 namespace Raft.Actors.Node;
@@ -91,6 +92,12 @@ internal sealed partial class RaftNode
                 return true;
             case Heartbeat heartbeat:
                 OnHeartbeat(heartbeat);
+                return true;
+            case Rest rest:
+                OnRest(rest);
+                return true;
+            case RestEnded ended:
+                _rest.OnEnded(ended);
                 return true;
             case TimeoutNow timeout:
                 OnTimeoutNow(timeout);

@@ -60,7 +60,8 @@ internal sealed partial class RaftNode
     /// <summary>No leader is heard: a voter calls for an election.</summary>
     private void OnLeaderSilent()
     {
-        if (!_state.Leader.Id.IsNone)
+        var hadLeader = !_state.Leader.Id.IsNone;
+        if (hadLeader)
         {
             _logger.Info("{0} hears nothing from leader {1}", PersistenceId, _state.Leader.Id);
             _state.Leader.Change(default);
@@ -72,7 +73,8 @@ internal sealed partial class RaftNode
         }
         else if (!_state.Configurations.MayCampaign(_state.Self, _state.Identity.Journal)
             || !IsFitToLead
-            || _faults.LeavesElectionToOthers())
+            || _faults.LeavesElectionToOthers()
+            || (!hadLeader && MustWaitForTurn()))
         {
             // A campaign that was begun before is over too, whoever still answers it.
             BecomeFollower(default);
@@ -86,6 +88,13 @@ internal sealed partial class RaftNode
             BecomeCandidate(leadershipTransfer: false);
         }
     }
+
+    /// <summary>
+    /// The process's groups take turns at their start and at further attempts. The first attempt after the loss of a leader never
+    /// waits, and the only voter costs no other process anything.
+    /// </summary>
+    private bool MustWaitForTurn() =>
+        _state.Configuration.Voters.Length > 1 && _environment.Elections?.TryBegin(_state.Now) == false;
 
     private void OnAppendEntries(AppendEntries append)
     {
@@ -120,7 +129,25 @@ internal sealed partial class RaftNode
             return;
         }
 
+        _rest.Wake();
         _receiver.OnHeartbeat(heartbeat);
+    }
+
+    private void OnRest(Rest rest)
+    {
+        if (TryFollow(rest.Header))
+        {
+            _rest.Begin(rest.Token);
+        }
+    }
+
+    /// <summary>Once a rest is over, the election timer counts again.</summary>
+    private void ResumeTimerIfWoken()
+    {
+        if (_rest.TryEnd() && _state.Role == RaftRole.Follower && TakesPart && !_state.Leader.Id.IsNone)
+        {
+            _campaign.ResumeTimer(_state.Leader.HeardAt!.Value);
+        }
     }
 
     /// <summary>

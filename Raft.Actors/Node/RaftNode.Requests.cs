@@ -97,6 +97,7 @@ internal sealed partial class RaftNode
     private void RefuseWaiting(RaftFailure reason)
     {
         _leader?.Reads.RefuseAll(reason);
+        _leader?.Rest.RefuseHeld(reason);
         _reading.Refuse(reason);
         _restores.RefuseAll(reason);
         foreach (var client in _proposals.TakeWaiting())

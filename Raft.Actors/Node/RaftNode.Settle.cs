@@ -67,7 +67,11 @@ internal sealed partial class RaftNode
             _faults.RebuildIfSkipped();
         }
 
-        // 7. Write, send, or stop.
+        // 7. The end of a rest. Any step before may have brought work.
+        _leader?.Rest.WakeIfNeeded();
+        ResumeTimerIfWoken();
+
+        // 8. Write, send, or stop.
         _passedOn.FollowLeader();
         RequestFlushIfDue();
         StopIfQuiet();

@@ -81,7 +81,8 @@ internal sealed partial class RaftNode
 
     private void OnElectionTick()
     {
-        if (_campaign.IsTimerDue())
+        // A rest lets the timer run out, and sets it again at its end.
+        if (!_state.Leader.IsResting && _campaign.IsTimerDue())
         {
             OnLeaderSilent();
         }

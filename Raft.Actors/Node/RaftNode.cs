@@ -1,4 +1,3 @@
-using System.Globalization;
 using Akka.Event;
 using Akka.Persistence;
 using Raft.Actors.Applying;
@@ -48,6 +47,7 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
     private readonly RestoreRequests _restores;
     private readonly FollowerReading _reading;
     private readonly PassedOnRequests _passedOn;
+    private readonly FollowerRest _rest;
     private readonly LogReceiver _receiver;
     private readonly GroupFounding _founding;
     private readonly Campaign _campaign;
@@ -90,7 +90,8 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
         var serving = new Serving(state, _founding, _machine);
         var firstSequence = (long)((ulong)environment.NewIdentity() >> 2);
         _reading = new FollowerReading(state, outbox, _machine, serving, firstSequence);
-        _receiver = new LogReceiver(state, outbox, _machine, serving, _kept, _snapshots);
+        _rest = new FollowerRest(state, outbox, serving, _snapshots);
+        _receiver = new LogReceiver(state, outbox, _machine, serving, _kept, _snapshots, _rest);
         _campaign = new Campaign(state, outbox);
         _recovery = new JournalRecovery(state, outbox, _kept, _compaction);
         _door = new PeerDoor(state, outbox);
@@ -157,6 +158,7 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
             _proposals.WaitingCount, (_leader?.Reads.Count ?? 0) + _reading.Count, _state.Journal.Size, _state.Log.Bytes))
     {
         BrokenSafety = _state.Safety.Broken ?? _state.Safety.Contradiction,
+        IsResting = _leader?.Rest.IsResting ?? _state.Leader.IsResting,
     };
 
     /// <summary>Other settings, which the supervisor has checked and gives to the node's next lives too.</summary>
@@ -171,6 +173,7 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
         }
         else
         {
+            _rest.Wake();
             _campaign.BeginTimer(_state.Role == RaftRole.Follower ? settings.HeartbeatTimeout : settings.ElectionTimeout);
         }
     }
@@ -183,14 +186,15 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
 
         public override IActorRef Supervisor => context.Parent;
 
+        public override IActorRef? Pulse => node._state.Settings.RestAfter > TimeSpan.Zero ? node._environment.Pulse : null;
+
         public override ILoggingAdapter Logger => node._logger;
 
         public override ITimerScheduler Timers => node.Timers;
 
         public override IActorRef Resolve(Server server) => node._environment.Peers.Resolve(server);
 
-        public override string NewSecret() =>
-            ((ulong)node._environment.NewIdentity()).ToString("x16", CultureInfo.InvariantCulture);
+        public override ulong NewToken() => (ulong)node._environment.NewIdentity();
 
         public override IActorRef Spawn(Props props, string name) => context.ActorOf(props, name);
 

@@ -258,6 +258,12 @@ public sealed record RaftStatus(
 
     /// <summary>On a leader: how long its latest commands took; null if there were none.</summary>
     public CommandTimes? CommandTimes { get; init; }
+
+    /// <summary>
+    /// Whether the group is quiet and has no heartbeats of its own (<c>raft.rest-after</c>). The time since the last contact is
+    /// then zero for each server whose process vouches for it.
+    /// </summary>
+    public bool IsResting { get; init; }
 }
 
 /// <summary>How long the latest hundred commands took from the leader's log until its state machine had applied them.</summary>

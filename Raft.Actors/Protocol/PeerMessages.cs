@@ -185,6 +185,9 @@ internal sealed record HeartbeatResponse(PeerHeader Header, long Sequence) : IPe
     /// <summary>How far the follower's state machine is; null if it does not say.</summary>
     public StateReport? State { get; init; }
 
+    /// <summary>Whether the follower would take a <see cref="Rest"/> now.</summary>
+    public bool MayRest { get; init; }
+
     /// <inheritdoc />
     public IPeerMessage With(PeerHeader header) => this with { Header = header };
 }

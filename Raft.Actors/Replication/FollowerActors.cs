@@ -50,6 +50,15 @@ internal sealed class FollowerActors(Server server, IActorRef replicator, IActor
     /// <summary>When it last answered a heartbeat, with whatever journal; null before it did.</summary>
     public TimeSpan? HeardAt { get; private set; }
 
+    /// <summary>Whether it would rest, by its last answer to a heartbeat.</summary>
+    public bool MayRest { get; private set; }
+
+    /// <summary>The token of its rest; null while it gets heartbeats.</summary>
+    public ulong? RestToken { get; set; }
+
+    /// <summary>Until when its process vouched for its last rest; null if it has not rested in this term.</summary>
+    public TimeSpan? RestedUntil { get; set; }
+
     /// <summary>The replicator's last report.</summary>
     public FollowerProgress? Progress { get; set; }
 
@@ -61,6 +70,7 @@ internal sealed class FollowerActors(Server server, IActorRef replicator, IActor
     {
         (Journal, HeardAt, AnsweredSentAt) = (acknowledged.Header.Journal, now, acknowledged.SentAt);
         (Abilities, NotServing, State) = (acknowledged.Abilities, acknowledged.NotServing, acknowledged.State);
+        MayRest = acknowledged.MayRest;
     }
 
     /// <summary>Of a server that was removed: the index of the configuration without it.</summary>

@@ -25,12 +25,7 @@ internal sealed class HeartbeatActor(FollowerLink link, TimeSpan interval, TimeS
 
     private static TimeSpan Now => Context.System.Scheduler.HighResMonotonicClock;
 
-    protected override void PreStart()
-    {
-        _lastAnswer = Now;
-        Timers.StartPeriodicTimer(Tick.Interval, Tick.Interval, interval);
-        Send();
-    }
+    protected override void PreStart() => Begin();
 
     protected override void OnReceive(object message)
     {
@@ -48,6 +43,13 @@ internal sealed class HeartbeatActor(FollowerLink link, TimeSpan interval, TimeS
                 Timers.StartPeriodicTimer(Tick.Interval, Tick.Interval, interval);
                 Send();
                 break;
+            case Pause pause:
+                Timers.Cancel(Tick.Interval);
+                link.Peer.Tell(new Rest(link.Header, pause.Token), Self);
+                break;
+            case Resume:
+                Begin();
+                break;
             case HeartbeatResponse response when link.IsAnswer(response.Header):
                 OnResponse(response);
                 break;
@@ -55,6 +57,13 @@ internal sealed class HeartbeatActor(FollowerLink link, TimeSpan interval, TimeS
                 Unhandled(message);
                 break;
         }
+    }
+
+    private void Begin()
+    {
+        _lastAnswer = Now;
+        Timers.StartPeriodicTimer(Tick.Interval, Tick.Interval, interval);
+        Send();
     }
 
     private void Send()
@@ -87,8 +96,11 @@ internal sealed class HeartbeatActor(FollowerLink link, TimeSpan interval, TimeS
 
         _lastAnswer = now;
         Note(response);
-        Context.Parent.Tell(new HeartbeatAcknowledged(
-            response.Header, link.Term, sent.Round, sent.SentAt, _abilities, _notServing, _state));
+        Context.Parent.Tell(
+            new HeartbeatAcknowledged(response.Header, link.Term, sent.Round, sent.SentAt, _abilities, _notServing, _state)
+            {
+                MayRest = response.MayRest,
+            });
     }
 
     /// <summary>

@@ -34,6 +34,17 @@ internal sealed record BeginRound(long Round);
 internal sealed record HeartbeatPace(TimeSpan Interval, TimeSpan Silence);
 
 /// <summary>
+/// From the node to a follower's two actors: the group rests. The heartbeat says so, and both send nothing more by themselves.
+/// </summary>
+internal sealed record Pause(ulong Token);
+
+/// <summary>From the node to a follower's two actors: the rest is over.</summary>
+internal sealed record Resume
+{
+    public static readonly Resume Instance = new();
+}
+
+/// <summary>
 /// From a heartbeat to its node: the follower answered a heartbeat that was sent at that time, in that round.
 /// </summary>
 /// <param name="Header">The answer's header, which says with which journal it answers.</param>
@@ -45,7 +56,11 @@ internal sealed record HeartbeatPace(TimeSpan Interval, TimeSpan Silence);
 /// <param name="State">How far its state machine is; null if it does not say.</param>
 internal sealed record HeartbeatAcknowledged(
     PeerHeader Header, long Term, long Round, TimeSpan SentAt, Abilities? Abilities, string? NotServing, StateReport? State)
-    : IFollowerReport;
+    : IFollowerReport
+{
+    /// <summary>Whether the follower would rest.</summary>
+    public bool MayRest { get; init; }
+}
 
 /// <summary>From a heartbeat to its node, and on to the replicator: a follower that was silent answers again.</summary>
 internal sealed record FollowerReturned(ServerId Follower, long Term, TimeSpan SilentFor) : IFollowerReport;

@@ -87,6 +87,13 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
                 _probeIsDue = true;
                 SendWhatIsDue();
                 break;
+            case Pause:
+                Timers.Cancel(Tick.Idle);
+                break;
+            case Resume:
+                // Soon, because the rest may have ended by the follower's restart.
+                Timers.StartPeriodicTimer(Tick.Idle, Tick.Idle, _commitTimeout, _settings.ResponseTimeout);
+                break;
             case Tick.ResponseDeadline:
                 OnResponseDeadline();
                 break;

@@ -1,12 +1,8 @@
-using System.Runtime.InteropServices;
-
 namespace Raft.Actors.Serialization;
 
 /// <summary>The servers' announcements, after the identities of heartbeats and their answers.</summary>
 internal static class AbilitiesFormat
 {
-    private const int HashSize = 8;
-
     public static void Write(ref WireWriter writer, Heartbeat message)
     {
         if (message.KnownAbilities is { } known)
@@ -31,11 +27,7 @@ internal static class AbilitiesFormat
         {
             writer.Text(abilities.Software);
             writer.Byte(abilities.HighestEntryKind);
-            writer.Index(abilities.Types.Length);
-            foreach (var type in abilities.Types)
-            {
-                writer.Hash(type);
-            }
+            writer.Hashes(abilities.Types);
         }
 
         // The message ends where there is no more to say.
@@ -49,6 +41,10 @@ internal static class AbilitiesFormat
         {
             writer.Index(state.LastApplied);
             writer.Index(state.StoppedAt);
+            if (message.MayRest)
+            {
+                writer.Bool(true);
+            }
         }
     }
 
@@ -67,24 +63,13 @@ internal static class AbilitiesFormat
             Abilities = version > 0 ? abilities?.With(version) : abilities,
             NotServing = reader.OptionalText(),
             State = reader.Remaining > 0 ? new StateReport(reader.Index(), reader.Index()) : null,
+            MayRest = reader.Remaining > 0 && reader.Bool(),
         };
     }
 
     private static Abilities Read(ref WireReader reader)
     {
         var (software, highest) = (reader.Text(), reader.Byte());
-        var count = reader.Count(HashSize);
-        if (count > Abilities.MaxTypes)
-        {
-            throw new MalformedMessageException($"{count} types are announced; the limit is {Abilities.MaxTypes}");
-        }
-
-        var types = new ulong[count];
-        for (var i = 0; i < types.Length; i++)
-        {
-            types[i] = reader.Hash();
-        }
-
-        return new Abilities(software, highest, ImmutableCollectionsMarshal.AsImmutableArray(types));
+        return new Abilities(software, highest, reader.Hashes(Abilities.MaxTypes, "types"));
     }
 }

@@ -56,6 +56,8 @@ internal static class MessageTable
             "p.hb", PeerFormat.Write, PeerFormat.ReadHeartbeat, AbilitiesFormat.Write, AbilitiesFormat.ReadAsked),
         PeerWithOptionalFields<HeartbeatResponse>(
             "p.hbr", PeerFormat.Write, PeerFormat.ReadHeartbeatResponse, AbilitiesFormat.Write, AbilitiesFormat.ReadAnnounced),
+        Peer<Rest>("p.r", PeerFormat.Write, PeerFormat.ReadRest),
+        Peer<Pulse>("p.p", PeerFormat.Write, PeerFormat.ReadPulse),
         Peer<TimeoutNow>("p.tn", static (ref _, _) => { }, static (ref _, header) => new TimeoutNow(header)),
         PeerWithPayload<ForwardedRequest>("p.fw", WriteForwarded, ReadForwarded),
         Peer<InstallSnapshot>(

@@ -122,10 +122,15 @@ internal static class ReplyFormat
         }
 
         writer.EndBlock(details);
-        if (message.CommandTimes is { } times)
+        if (message.CommandTimes is not null || message.IsResting)
         {
-            writer.Duration(times.Median);
-            writer.Duration(times.Slowest);
+            writer.Duration(message.CommandTimes?.Median);
+            writer.Duration(message.CommandTimes?.Slowest);
+        }
+
+        if (message.IsResting)
+        {
+            writer.Bool(true);
         }
     }
 
@@ -133,9 +138,12 @@ internal static class ReplyFormat
     {
         var status = ReadBasics(ref reader);
         status = ReadDetails(status, ref reader);
-        return reader.Remaining > 0 && reader.Duration() is { } median && reader.Duration() is { } slowest
-            ? status with { CommandTimes = new CommandTimes(median, slowest) }
-            : status;
+        if (reader.Remaining > 0 && (reader.Duration(), reader.Duration()) is ({ } median, { } slowest))
+        {
+            status = status with { CommandTimes = new CommandTimes(median, slowest) };
+        }
+
+        return reader.Remaining > 0 ? status with { IsResting = reader.Bool() } : status;
     }
 
     private static RaftStatus ReadDetails(RaftStatus status, ref WireReader reader)

@@ -172,6 +172,21 @@ internal ref struct WireReader
     /// <summary>A hash; 8 bytes.</summary>
     public ulong Hash() => Fixed();
 
+    /// <summary>A list of at most so many hashes. An error calls them by their name.</summary>
+    public ImmutableArray<ulong> Hashes(int most, string name)
+    {
+        var count = Count(sizeof(ulong));
+        var hashes = count <= most
+            ? ImmutableArray.CreateBuilder<ulong>(count)
+            : throw new MalformedMessageException($"{count} {name} are announced; the limit is {most}");
+        while (hashes.Count < count)
+        {
+            hashes.Add(Hash());
+        }
+
+        return hashes.MoveToImmutable();
+    }
+
     /// <summary>Reads a number if it is the given one, and otherwise leaves it unread.</summary>
     public bool Takes(long number)
     {

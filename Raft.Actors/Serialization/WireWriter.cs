@@ -138,6 +138,15 @@ internal ref struct WireWriter
     /// <summary>A hash; 8 bytes.</summary>
     public void Hash(ulong value) => Fixed(value);
 
+    public void Hashes(ImmutableArray<ulong> hashes)
+    {
+        Index(hashes.Length);
+        foreach (var hash in hashes)
+        {
+            Hash(hash);
+        }
+    }
+
     /// <summary>A server's id; none is the empty text.</summary>
     public void Server(ServerId id) => Text(id.Value);
 

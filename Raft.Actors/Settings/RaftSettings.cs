@@ -16,6 +16,9 @@ public enum ApplyOnFollower : byte
 /// <summary>The settings of one server of one group. The library's reference.conf has the same settings as HOCON.</summary>
 public sealed record RaftSettings
 {
+    private static readonly Lazy<Config> Reference =
+        new(static () => ConfigurationFactory.FromResource("Raft.Actors.reference.conf", typeof(RaftSettings).Assembly));
+
     /// <summary>
     /// <c>raft.group</c>: the group's name. 1 to 64 characters out of A-Z a-z 0-9 . _ - ; <c>default</c> by default. It is the
     /// same on every server and in every client. Actor paths, persistence ids and messages carry it, so it can never change.
@@ -61,6 +64,13 @@ public sealed record RaftSettings
     /// by default. Longer: followers apply later. Shorter: more messages.
     /// </summary>
     public TimeSpan CommitTimeout { get; init; } = TimeSpan.FromMilliseconds(50);
+
+    /// <summary>
+    /// <c>raft.rest-after</c>: a group without commands and reads for this long stops its heartbeats. One message between each
+    /// two processes then stands for all their quiet groups. 2 s by default; zero: never. The first lease read after a rest
+    /// takes a round of heartbeats.
+    /// </summary>
+    public TimeSpan RestAfter { get; init; } = TimeSpan.FromSeconds(2);
 
     /// <summary>
     /// <c>raft.pre-vote</c>: whether a server asks if it could win before it begins an election (dissertation 9.6). True by
@@ -175,8 +185,7 @@ public sealed record RaftSettings
     public string PersistenceId => $"raft/{Group}/{ServerId}";
 
     /// <summary>The library's reference.conf.</summary>
-    public static Config DefaultConfig() =>
-        ConfigurationFactory.FromResource("Raft.Actors.reference.conf", typeof(RaftSettings).Assembly);
+    public static Config DefaultConfig() => Reference.Value;
 
     /// <summary>
     /// Reads the section <c>raft</c> of a configuration, with reference.conf as its fallback, and checks it. Of several groups
@@ -239,6 +248,7 @@ public sealed record RaftSettings
         Check(
             LeaderLeaseTimeout >= HeartbeatInterval * 2, "raft.leader-lease-timeout", LeaderLeaseTimeout,
             $"must be at least two heartbeats ({Text(HeartbeatInterval * 2)}), or a healthy leader would step down");
+        Check(RestAfter >= TimeSpan.Zero, "raft.rest-after", RestAfter, "must not be negative");
         Positive(MaxObservers, "raft.max-observers");
         Membership.Validate();
         Discovery.Validate();

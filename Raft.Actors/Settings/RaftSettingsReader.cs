@@ -30,6 +30,7 @@ internal static class RaftSettingsReader
             ElectionTimeout = Duration(raft, "election-timeout"),
             LeaderLeaseTimeout = Duration(raft, "leader-lease-timeout"),
             CommitTimeout = Duration(raft, "commit-timeout"),
+            RestAfter = Duration(raft, "rest-after"),
             PreVote = Flag(raft, "pre-vote"),
             ApplyOnFollower = Text(raft, "apply-on-follower") switch
             {

@@ -279,8 +279,8 @@ internal sealed class ServerMetrics(string group, ServerId server)
 /// <summary>How far a follower is, as its leader knew when it last looked.</summary>
 /// <param name="Id">The follower.</param>
 /// <param name="Lag">How many of the leader's entries it does not hold durably yet.</param>
-/// <param name="LastContact">When the latest heartbeat was sent that it has answered.</param>
-internal readonly record struct FollowerSeen(ServerId Id, long Lag, TimeSpan LastContact);
+/// <param name="LastContact">When the latest heartbeat was sent that it has answered; null while it rests.</param>
+internal readonly record struct FollowerSeen(ServerId Id, long Lag, TimeSpan? LastContact);
 
 /// <summary>A server's newest snapshot.</summary>
 /// <param name="Bytes">Its size.</param>

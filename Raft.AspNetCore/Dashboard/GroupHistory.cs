@@ -41,8 +41,8 @@ internal sealed record GroupHistory(
             ? (leader.CommitIndex, leader.Term)
             : (Own?.CommitIndex ?? 0, Own?.Term ?? 0);
         var hasMoved = !Moments.IsEmpty && commitIndex > Moments[^1].CommitIndex;
-        var moment = new Moment(
-            now, commitIndex, term, Leader?.ServerId.Value, hasMoved ? Leader?.CommandTimes : null);
+        var leaderId = Leader?.ServerId.Value ?? (Own is { IsResting: true } ? Own.LeaderId.Value : null);
+        var moment = new Moment(now, commitIndex, term, leaderId, hasMoved ? Leader?.CommandTimes : null);
         return this with { Moments = (Moments.Count < MostMoments ? Moments : Moments.RemoveAt(0)).Add(moment) };
     }
 

@@ -82,7 +82,9 @@ internal sealed class HistoryActor : ReceiveActor, IWithTimers
         if (status.ServerId == _self)
         {
             _history = _history with { Own = status };
-            if (status is { Role: not RaftRole.Leader, LeaderAddress: { } leader })
+
+            // A resting leader has no news, and a process may have a thousand groups.
+            if (status is { Role: not RaftRole.Leader, LeaderAddress: { } leader } && (!status.IsResting || _waiting.Count > 0))
             {
                 Context.ActorSelection($"{leader}/user/raft-{_group}").Tell(new GetStatus());
                 return;

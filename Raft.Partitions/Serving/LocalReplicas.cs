@@ -64,6 +64,8 @@ internal sealed class LocalReplicas : IReplicas
                 RaftSerialization.CodecOf(_system),
                 RaftExtension.NewSeed())
             {
+                Pulse = RaftExtension.Get(_system).PulseFor(_settings),
+                Elections = RaftExtension.Get(_system).Elections,
                 ArePeersProven = _arePeersProven,
                 HasGauges = true,
             };

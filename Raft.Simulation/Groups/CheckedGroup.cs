@@ -36,7 +36,11 @@ internal sealed class CheckedGroup
         Network = new SimulatedNetwork(world)
         {
             Faults = swarm.Network,
-            Said = (server, message, asker) => Rules!.CheckSaid(server, message, asker),
+            Said = (server, message, asker) =>
+            {
+                Rests += message is Rest ? 1 : 0;
+                Rules!.CheckSaid(server, message, asker);
+            },
             Crash = Crash,
         };
         for (var number = 1; number <= swarm.AllServers; number++)
@@ -87,6 +91,9 @@ internal sealed class CheckedGroup
     public int Crashes { get; private set; }
 
     public int Starts { get; private set; }
+
+    /// <summary>How often a leader has had a follower rest.</summary>
+    public int Rests { get; private set; }
 
     /// <summary>
     /// No server that dies by itself stays down for longer: a write that was begun before the faults end may still kill it
@@ -140,6 +147,7 @@ internal sealed class CheckedGroup
             _codec,
             SeededRandom.Stream(_world.Seed, life.Name).Next(int.MaxValue))
         {
+            Pulse = _swarm.Settings.RestAfter > TimeSpan.Zero ? Network.StartPulse(server, life) : null,
             ArePeersProven = _arePeersProven,
             StateDirectory = static () => "simulated",
         });

@@ -66,7 +66,31 @@ internal sealed record Swarm
     /// <summary>A world without faults, in which everything must go well.</summary>
     public static Swarm Calm(int servers) => new() { Servers = servers };
 
-    public static Swarm Draw(ulong seed) => seed < FirstDurableSeed ? DrawInMemory(seed) : DrawDurable(seed);
+    public static Swarm Draw(ulong seed) =>
+        WithRests(seed < FirstDurableSeed ? DrawInMemory(seed) : DrawDurable(seed), SeededRandom.Stream(seed, "rests"));
+
+    /// <summary>
+    /// In half of the seeds a group may rest, mostly at once. In half of these a few slow clients leave it time for that.
+    /// </summary>
+    private static Swarm WithRests(Swarm swarm, SeededRandom random)
+    {
+        var after = random.Chance(0.5) ? TimeSpan.Zero : Milliseconds(random.Pick(1, 1, 100, 2000));
+        var resting = swarm with { Settings = swarm.Settings with { RestAfter = after } };
+        return after == TimeSpan.Zero || random.Chance(0.5) ? resting : resting with
+        {
+            // Their sessions must outlast their pauses (seed 26122600119).
+            Settings = resting.Settings with { Sessions = swarm.Settings.Sessions with { Timeout = TimeSpan.FromMinutes(10) } },
+            HasLeaseReader = false,
+            Load = swarm.Load with
+            {
+                Clients = random.Pick(1, 2),
+                ThinkTime = TimeSpan.FromSeconds(random.Pick(1, 3)),
+                SessionClients = Math.Min(swarm.Load.SessionClients, 1),
+                Restores = false,
+                LockClients = 0,
+            },
+        };
+    }
 
     /// <summary>A state on disk is not restored by hand, and has little to show without snapshots.</summary>
     private static Swarm DrawDurable(ulong seed)

@@ -106,7 +106,7 @@ internal sealed partial class RaftRules
 
                 CheckConfirmed(server, response.Header.To, response.MatchIndex, term);
                 break;
-            case AppendEntries or Heartbeat when _leaders.GetValueOrDefault(term).Server != server.Id:
+            case AppendEntries or Heartbeat or Rest when _leaders.GetValueOrDefault(term).Server != server.Id:
                 Report($"{server.Id} speaks as the leader of term {term}, which {_leaders.GetValueOrDefault(term).Server} leads");
                 break;
             case HeartbeatResponse when durable.Term < term && asker?.EndsWith($"-{term}", StringComparison.Ordinal) == true:

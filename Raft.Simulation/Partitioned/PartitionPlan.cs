@@ -17,6 +17,8 @@ internal sealed record PartitionPlan(int Servers, int Partitions)
 
     public PartitionSettings Settings { get; init; } = new();
 
+    public TimeSpan RestAfter { get; init; } = TimeSpan.FromSeconds(2);
+
     public NetworkFaults Network { get; init; } = new();
 
     /// <summary>How often a request of a keeper, planner or mover is on its way for seconds.</summary>
@@ -55,6 +57,7 @@ internal sealed record PartitionPlan(int Servers, int Partitions)
                 ThresholdEntries = random.Pick(10, 40, 8192),
                 TrailingEntries = random.Pick(0, 20),
             },
+            RestAfter = TimeSpan.FromMilliseconds(random.Pick(0, 1, 1, 2000)),
         };
     }
 }

@@ -1,4 +1,5 @@
 using Raft.Actors.Node;
+using Raft.Actors.Resting;
 using Raft.Actors.Serialization;
 using Raft.Actors.Settings;
 using Raft.Actors.StateMachine;
@@ -14,6 +15,7 @@ namespace Raft.Simulation.Partitioned;
 internal sealed class SimulatedProcess(PartitionedState state, ServerId id, string zone) : IReplicas
 {
     private readonly List<Life> _own = [];
+    private IActorRef? _pulse;
 
     public ServerId Id => id;
 
@@ -73,6 +75,9 @@ internal sealed class SimulatedProcess(PartitionedState state, ServerId id, stri
         var server = state.ServerOf(partition, id);
         if (server.IsUp)
         {
+            // A real node is stopped, and the pulse hears of that. Here its actors merely never run again.
+            var node = ((ExtendedActorSystem)state.World.System).Provider.ResolveActorRef(state.World.Paths.Node(server.Life!));
+            _pulse!.Tell(EndRests.Instance, node);
             server.End(state.World);
         }
 
@@ -95,13 +100,22 @@ internal sealed class SimulatedProcess(PartitionedState state, ServerId id, stri
             InitialConfiguration = founders,
             Membership = new() { CatchUpBytesPerSecond = state.Plan.Settings.MaxBytesPerSecond },
             Snapshots = state.Plan.Snapshots,
+            RestAfter = state.Plan.RestAfter,
         };
+        if (partition == Partition.OfMap)
+        {
+            _pulse = state.NetworkOf(partition).StartPulse(server, life);
+        }
+
         state.Watch(life, partition, server);
         server.Begin(state.World, life, new RaftEnvironment(
             settings,
             state.NetworkOf(partition).ResolverOf(server, life),
             () => server.StateMachine = factory(),
             RaftSerialization.CodecOf(state.World.System),
-            SeededRandom.Stream(state.World.Seed, life.Name).Next(int.MaxValue)));
+            SeededRandom.Stream(state.World.Seed, life.Name).Next(int.MaxValue))
+        {
+            Pulse = _pulse,
+        });
     }
 }

@@ -26,6 +26,13 @@ internal sealed record ScenarioFact(string Usage, Func<ScenarioWorld, ScenarioWo
         new(
             "term SERVER = TERM",
             NumberFact(static (_, server) => CheckedGroup.Observe(server)?.Term ?? server.Disk.Durable.Term)),
+        new("resting SERVER = yes | no", static (world, words) =>
+        {
+            var server = world.Server(words.TakeServer(), words.Line);
+            words.Expect("=");
+            var wanted = words.Take("yes or no");
+            return () => Is(wanted, CheckedGroup.Observe(server) is { IsResting: true } ? "yes" : "no");
+        }),
         new("committed SERVER = INDEX", NumberFact(static (_, server) => CheckedGroup.Observe(server)?.CommitIndex)),
         new("applied SERVER = INDEX", NumberFact(static (_, server) => CheckedGroup.Observe(server)?.LastApplied)),
         new("stopped SERVER = INDEX", NumberFact(static (_, server) => CheckedGroup.Observe(server)?.StoppedAt)),

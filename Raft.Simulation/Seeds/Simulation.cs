@@ -176,7 +176,8 @@ internal static class Simulation
         return new SimulationResult(
             seed, trace.Hash, rules.Violations, world.Elapsed, world.Steps, group.Network.Delivered, rules.Elections,
             group.Crashes,
-            nemesis.Partitions, nemesis.Struck, rules.Committed, history.Operations.Count, history.Done, trace.Text);
+            nemesis.Partitions, new Dictionary<string, int>(nemesis.Struck) { ["rest"] = group.Rests }, rules.Committed,
+            history.Operations.Count, history.Done, trace.Text);
     }
 
     /// <summary>Liveness: once faults end, every client's last write is done, and all servers come to the same state.</summary>

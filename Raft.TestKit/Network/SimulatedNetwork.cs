@@ -1,5 +1,6 @@
 using Akka.Serialization;
 using Raft.Actors.Node;
+using Raft.Actors.Resting;
 using Raft.TestKit.Servers;
 using Raft.TestKit.World;
 
@@ -65,6 +66,14 @@ internal sealed class SimulatedNetwork(SimulatedWorld world)
     public void Add(SimulatedServer server) => _servers.Add(server.Id, server);
 
     public IPeerResolver ResolverOf(SimulatedServer server, Life life) => new Resolver(this, server, life);
+
+    /// <summary>Starts the pulse of a server's process, whose messages travel over this network.</summary>
+    public IActorRef StartPulse(SimulatedServer server, Life life) => life.Pulse = world.Spawn(
+        life,
+        PulseActor.Props(
+            process => new Link(this, server, life, _servers[new ServerId(process.Host!)], null, process.ToString()),
+            dispatcher: string.Empty),
+        "pulse");
 
     public void Cut(ServerId from, ServerId to) => _cuts[(from, to)] = _cuts.GetValueOrDefault((from, to)) + 1;
 
@@ -200,7 +209,7 @@ internal sealed class SimulatedNetwork(SimulatedWorld world)
         var answerTo = sender.IsNobody() || sender is ClientRef
             ? sender
             : new Link(this, to, life, from, new Target(sender, sendingLife));
-        var receiver = target?.Actor ?? NodeOf(life);
+        var receiver = message is Pulse ? life.Pulse! : target?.Actor ?? NodeOf(life);
         receiver.Tell(message, answerTo);
     }
 

@@ -48,5 +48,8 @@ internal sealed class Life
     /// <summary>Its present node: another one whenever the supervisor has started it anew.</summary>
     public RaftNode? Node { get; set; }
 
+    /// <summary>The pulse of its process; null where its groups never rest.</summary>
+    public IActorRef? Pulse { get; set; }
+
     public override string ToString() => Name;
 }

@@ -119,6 +119,13 @@ internal sealed class SimulatedWorld
 
     public void Begin(Life life) => _lives[life.Name] = life;
 
+    /// <summary>Starts a further top-level actor of a life.</summary>
+    public IActorRef Spawn(Life life, Props props, string name)
+    {
+        _lives[$"{life.Name}-{name}"] = life;
+        return System.ActorOf(props, $"{life.Name}-{name}");
+    }
+
     /// <summary>A life ends between two messages, or in the middle of a handler whose further doings nobody sees.</summary>
     public void End(Life life)
     {

@@ -32,6 +32,15 @@ public sealed class GroupHistoryTests : Akka.TestKit.Xunit2.TestKit
     }
 
     [Fact]
+    public void A_resting_follower_knows_the_leader_without_asking_it()
+    {
+        var resting = HttpFrontFixture.Status with { Role = RaftRole.Follower, LeaderId = new ServerId("n2"), IsResting = true };
+
+        Assert.Equal("n2", (GroupHistory.Empty with { Own = resting }).Remember(Begin).Moments[0].Leader);
+        Assert.Null((GroupHistory.Empty with { Own = resting with { IsResting = false } }).Remember(Begin).Moments[0].Leader);
+    }
+
+    [Fact]
     public void It_knows_its_own_server_the_leader_and_what_happened()
     {
         var (raft, leader) = (CreateTestProbe("own"), CreateTestProbe("raft-kv"));

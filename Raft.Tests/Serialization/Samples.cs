@@ -119,6 +119,8 @@ internal static class Samples
         ("GetLeader", new GetLeader()),
         ("GetStatus", new GetStatus()),
         ("Shutdown", new Shutdown()),
+        ("Rest", new Rest(Header, 0x1122334455667788)),
+        ("Pulse", new Pulse(Header, 12, [5, 7])),
         ("TimeoutNow", new TimeoutNow(Header)),
         ("TransferLeadership", new TransferLeadership(new ServerId("n2"))),
         ("TransferLeadership/any", new TransferLeadership()),
@@ -311,6 +313,14 @@ internal static class Samples
         }),
         ("HeartbeatResponse/not-serving",
             new HeartbeatResponse(Identified, 300) { AbilitiesDigest = 0x1122_3344_5566_7788, NotServing = "why" }),
+        ("HeartbeatResponse/may-rest",
+            new HeartbeatResponse(Identified, 300) { AbilitiesDigest = 7, State = new StateReport(131, 0), MayRest = true }),
+        ("RaftStatus/resting", new RaftStatus(
+            "bank", new ServerId("n2"), RaftRole.Follower, 300, default, new ServerId("n1"), null,
+            131, 131, 1, 131, 300, 131, Servers, 0, TimeSpan.Zero, [])
+        {
+            IsResting = true,
+        }),
         ("Apply/traced", new Apply(new ReadOnlyMemory<byte>(Bytes("set x"))) { TraceParent = Cause }),
         ("AppendEntries/traced", new AppendEntries(Identified, 17, 126, 4, Entries, 125) { TraceParent = Cause }),
         ("Apply/minimum-version", new Apply(new ReadOnlyMemory<byte>(Bytes("set x"))) { MinimumVersion = 300 }),

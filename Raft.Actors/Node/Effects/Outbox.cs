@@ -1,6 +1,8 @@
+using System.Globalization;
 using Akka.Event;
 using Raft.Actors.LogLines;
 using Raft.Actors.Node.State;
+using Raft.Actors.Resting;
 
 namespace Raft.Actors.Node.Effects;
 
@@ -21,6 +23,9 @@ internal abstract class Outbox(NodeState state)
     /// <summary>The node's supervisor.</summary>
     public abstract IActorRef Supervisor { get; }
 
+    /// <summary>The pulse of the node's process; null: the group never rests.</summary>
+    public abstract IActorRef? Pulse { get; }
+
     /// <summary>The node's log.</summary>
     public abstract ILoggingAdapter Logger { get; }
 
@@ -30,8 +35,11 @@ internal abstract class Outbox(NodeState state)
     /// <summary>The actor that carries messages to another server's node.</summary>
     public abstract IActorRef Resolve(Server server);
 
-    /// <summary>Draws a part of an actor's name that nobody can guess: 64 random bits.</summary>
-    public abstract string NewSecret();
+    /// <summary>Draws 64 random bits that nobody can guess.</summary>
+    public abstract ulong NewToken();
+
+    /// <summary>The same as a part of an actor's name.</summary>
+    public string NewSecret() => NewToken().ToString("x16", CultureInfo.InvariantCulture);
 
     /// <summary>Starts a child of the node.</summary>
     public abstract IActorRef Spawn(Props props, string name);
@@ -47,6 +55,14 @@ internal abstract class Outbox(NodeState state)
 
     /// <summary>Tells another server something in the node's name.</summary>
     public void Tell(Server receiver, IPeerMessage message) => Tell(Resolve(receiver), message);
+
+    /// <summary>Has the pulse vouch for a rest with another server, until that server's process is silent for a time.</summary>
+    public void BeginRest(ulong token, Server other, TimeSpan patience) => Tell(
+        Pulse!,
+        new BeginRest(token, Resolve(other).Path.Address, state.HeaderTo(other.Id), state.Settings.HeartbeatInterval, patience));
+
+    /// <summary>Ends all rests of the node.</summary>
+    public void EndRests() => Tell(Pulse!, Resting.EndRests.Instance);
 
     /// <summary>Answers the message that is being handled.</summary>
     public void Reply(object answer) => Tell(Sender, answer);

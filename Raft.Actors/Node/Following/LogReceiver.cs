@@ -12,7 +12,8 @@ namespace Raft.Actors.Node.Following;
 /// that wait for the same write share one answer: a disk that hangs would otherwise pile answers up.
 /// </summary>
 internal sealed class LogReceiver(
-    NodeState state, Outbox outbox, MachineState machine, Serving serving, KeptSnapshots kept, LocalSnapshots snapshots)
+    NodeState state, Outbox outbox, MachineState machine, Serving serving, KeptSnapshots kept, LocalSnapshots snapshots,
+    FollowerRest rest)
 {
     private HeldConfirmation? _latest;
     private (IActorRef Leader, Heartbeat Heartbeat)? _heldHeartbeat;
@@ -207,6 +208,7 @@ internal sealed class LogReceiver(
                 Abilities = known == abilities.Digest ? null : abilities,
                 NotServing = serving.WhyNot,
                 State = new StateReport(machine.LastApplied, machine.StoppedAt?.Index ?? 0),
+                MayRest = rest.IsPossible,
             });
     }
 }

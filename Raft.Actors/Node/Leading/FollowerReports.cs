@@ -24,7 +24,7 @@ internal sealed class FollowerReports(
         foreach (var follower in followers.Present)
         {
             var id = follower.Server.Id;
-            switch (_silence.Look(id, leadership.Lease.LastContact(id), now, state.Settings.HeartbeatTimeout))
+            switch (_silence.Look(id, ContactWith(follower), now, state.Settings.HeartbeatTimeout))
             {
                 case { } silentFor when silentFor > TimeSpan.Zero:
                     observing.Tell(new HeartbeatFailed(group, self, id, silentFor));
@@ -44,24 +44,33 @@ internal sealed class FollowerReports(
 
         if (ServerMetrics.AreFollowersWatched)
         {
-            state.Metrics.Show(leadership.Term, [.. followers.Present.Select(SeenOf)]);
+            ShowInMetrics();
         }
     }
+
+    /// <summary>Gives the gauges how far the followers are.</summary>
+    public void ShowInMetrics() => state.Metrics.Show(leadership.Term, [.. followers.Present.Select(SeenOf)]);
 
     /// <summary>How far each follower is.</summary>
     public IEnumerable<FollowerStatus> Statuses() => followers.Present.Select(StatusOf);
 
+    /// <summary>A rest counts as contact here. It never does for the lease.</summary>
+    private TimeSpan? ContactWith(FollowerActors follower) =>
+        leadership.Lease.LastContact(follower.Server.Id) is var contact && follower.RestedUntil > contact
+            ? follower.RestedUntil
+            : contact;
+
     private FollowerSeen SeenOf(FollowerActors follower) => new(
         follower.Server.Id,
         Math.Max(0, state.Log.LastIndex - (follower.Progress?.MatchIndex ?? 0)),
-        leadership.Lease.LastContact(follower.Server.Id) ?? _since);
+        follower.RestToken is null ? ContactWith(follower) ?? _since : null);
 
     private FollowerStatus StatusOf(FollowerActors follower) => new(
         follower.Server.Id,
         follower.Progress?.State ?? ProgressState.Probe,
         follower.Progress?.MatchIndex ?? 0,
         follower.Progress?.NextIndex ?? leadership.Commitment.StartIndex,
-        leadership.Lease.LastContact(follower.Server.Id) is { } contact ? state.Now - contact : null)
+        follower.RestToken is null ? state.Now - ContactWith(follower) : TimeSpan.Zero)
     {
         Transfer = follower.Transfer?.Progress,
         Software = follower.Abilities?.Software,

@@ -20,6 +20,9 @@ internal sealed class Followers(NodeState state, Outbox outbox, Leadership leade
     /// <summary>The members' actors.</summary>
     public ImmutableArray<FollowerActors> Present { get; private set; } = [];
 
+    /// <summary>Whether a server that was removed must still learn of it.</summary>
+    public bool AreSomeLeaving => _leaving.Count > 0;
+
     /// <summary>Whether the log or the commit index has changed since the replicators were shown them.</summary>
     public bool HasNews => _published?.CommitIndex != state.CommitIndex || !ReferenceEquals(_published.Log, state.Log.View);
 
@@ -214,12 +217,15 @@ internal sealed class Followers(NodeState state, Outbox outbox, Leadership leade
     /// <summary>Heartbeats go on at another pace.</summary>
     public void SetPace()
     {
-        var pace = new HeartbeatPace(state.Settings.HeartbeatInterval, state.Settings.HeartbeatTimeout);
         foreach (var follower in Present.Concat(_leaving))
         {
-            outbox.Tell(follower.Heartbeat, pace);
+            SetPace(follower, state.Settings.HeartbeatInterval);
         }
     }
+
+    /// <summary>One follower's heartbeats go on at another interval.</summary>
+    public void SetPace(FollowerActors follower, TimeSpan interval) =>
+        outbox.Tell(follower.Heartbeat, new HeartbeatPace(interval, state.Settings.HeartbeatTimeout));
 
     private void Stop(FollowerActors follower)
     {

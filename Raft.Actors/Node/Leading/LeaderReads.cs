@@ -17,6 +17,9 @@ internal sealed class LeaderReads(
     /// <summary>The reads that wait for this leader to be confirmed.</summary>
     public int Count => _waiting.Count;
 
+    /// <summary>Rises with each read that comes, whether it waits or not.</summary>
+    public long Asked { get; private set; }
+
     /// <summary>
     /// Whether no other server can have been elected: a quorum was heard so shortly ago that none of it gives its vote
     /// yet, and no server was told to ask for votes all the same. It counts from when the heartbeats were sent: the
@@ -48,6 +51,7 @@ internal sealed class LeaderReads(
     /// <summary>A client reads.</summary>
     public void Answer(Read read, PendingRead pending)
     {
+        Asked++;
         if (read.Consistency == ReadConsistency.Lease && HasLease)
         {
             machine.Answer(read.Query, outbox.Sender);
@@ -73,6 +77,7 @@ internal sealed class LeaderReads(
     /// <summary>Answers a read once a quorum has confirmed that this server still leads.</summary>
     public void Confirm(PendingRead read)
     {
+        Asked++;
         if (_waiting.Count >= state.Settings.Intake.MaxReadsWaiting)
         {
             outbox.Tell(read.Client, new Overloaded(_waiting.Count, PendingRead.RetryAfter));

@@ -6,6 +6,7 @@ using Raft.Actors.Node.Machine;
 using Raft.Actors.Node.Snapshotting;
 using Raft.Actors.Node.State;
 using Raft.Actors.Replication;
+using Raft.Actors.Resting;
 using Raft.Actors.Snapshots;
 
 namespace Raft.Actors.Node.Leading;
@@ -50,6 +51,7 @@ internal sealed class LeaderRole
             state, outbox, machine, _leadership, handOver, Intake, Reads, restores, skips, Changes, Succession);
         Transfers = new SnapshotTransfers(state, outbox, _leadership, Followers, kept, snapshots, compaction, observing);
         Reports = new FollowerReports(state, machine, _leadership, Followers, observing);
+        Rest = new LeaderRest(state, outbox, machine, _leadership, Followers, handOver, Changes, Reads, Reports);
     }
 
     /// <summary>Its followers.</summary>
@@ -73,6 +75,9 @@ internal sealed class LeaderRole
     /// <summary>Its reports on the followers.</summary>
     public FollowerReports Reports { get; }
 
+    /// <summary>Its rest while the group is quiet.</summary>
+    public LeaderRest Rest { get; }
+
     /// <summary>The term in which this server is to be a follower after this message; null while it goes on leading.</summary>
     public long? ResignsInto { get; private set; }
 
@@ -90,7 +95,7 @@ internal sealed class LeaderRole
         WaitForOwnLog(_state.Journal.DurableIndex);
         Followers.Start();
         Reads.TakeOver(readsTakenBefore);
-        StartTimer();
+        _leadership.StartTimer(_outbox.Timers);
     }
 
     /// <summary>The leader's behaviour.</summary>
@@ -118,7 +123,9 @@ internal sealed class LeaderRole
             case ForwardedRequest forwarded:
                 return Handle(forwarded.Request);
             case IRaftRequest request:
-                return _requests.Handle(request);
+                return Rest.TryHold(request) || _requests.Handle(request);
+            case RestEnded ended:
+                return Rest.OnEnded(ended);
             case RequestReadIndex asked:
                 Reads.OnRequestReadIndex(asked);
                 return true;
@@ -158,7 +165,8 @@ internal sealed class LeaderRole
     /// <summary>The pace of heartbeats has changed.</summary>
     public void OnSettingsChanged()
     {
-        StartTimer();
+        Rest.Wake();
+        _leadership.StartTimer(_outbox.Timers);
         Followers.SetPace();
     }
 
@@ -172,6 +180,7 @@ internal sealed class LeaderRole
         _outbox.Timers.Cancel(NodeTick.Leadership);
         _outbox.Timers.Cancel(NodeTick.EnqueueDeadline);
         Followers.StopAll();
+        Rest.End();
         foreach (var pending in _proposals.TakeUncommitted())
         {
             _outbox.Tell(pending.Client, new LeadershipLost(pending.Index, term));
@@ -196,9 +205,6 @@ internal sealed class LeaderRole
             _leadership.Commitment.LimitTo(durableIndex);
         }
     }
-
-    private void StartTimer() =>
-        _outbox.Timers.StartPeriodicTimer(NodeTick.Leadership, NodeTick.Leadership, _state.Settings.HeartbeatInterval);
 
     /// <summary>A report of the leader's own actors.</summary>
     private void OnReport(IFollowerReport report)
@@ -283,7 +289,7 @@ internal sealed class LeaderRole
                 _state.Name, _state.Settings.Journal.StallTimeout);
             ResignsInto = _state.Term;
         }
-        else if (!_hasExcusedTick && _leadership.QuorumSilence > _state.Settings.LeaderLeaseTimeout)
+        else if (!_hasExcusedTick && !Rest.IsWaking && _leadership.QuorumSilence > _state.Settings.LeaderLeaseTimeout)
         {
             _outbox.Logger.Warning(
                 "{0} steps down from term {1}: no quorum has answered for {2}",
@@ -296,6 +302,7 @@ internal sealed class LeaderRole
             LookAfterMembers();
             Succession.OnTick();
             Reports.OnTick();
+            Rest.BeginIfQuiet();
         }
     }
 

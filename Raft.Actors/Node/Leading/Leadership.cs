@@ -1,4 +1,5 @@
 using Raft.Actors.Log;
+using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.State;
 using Raft.Actors.Replication;
 
@@ -54,6 +55,10 @@ internal sealed class Leadership
 
     /// <summary>The stamp of an entry that is appended now.</summary>
     public long Stamp => _clock.Stamp(_state.Now);
+
+    /// <summary>Has the leader look at its lease, its disk and its members at the pace of its heartbeats.</summary>
+    public void StartTimer(ITimerScheduler timers) =>
+        timers.StartPeriodicTimer(NodeTick.Leadership, NodeTick.Leadership, _state.Settings.HeartbeatInterval);
 
     /// <summary>Another server is told to call for an election.</summary>
     public void TellSuccessor() => HasToldSuccessor = true;

@@ -17,16 +17,22 @@ internal sealed class LeaderSeen(TimeSpan startedAt)
     /// <summary>When a leader was last heard; null where none was in this life.</summary>
     public TimeSpan? HeardAt { get; private set; }
 
+    /// <summary>Whether the leader sends no heartbeats, and its process vouches for it instead.</summary>
+    public bool IsResting { get; set; }
+
     /// <summary>Another server leads, or none that is known.</summary>
     /// <param name="leader">The leader; none where none is known.</param>
     /// <param name="heardFrom">Where it was heard from; null where that is not known.</param>
-    public void Change(ServerId leader, string? heardFrom = null) => (Id, HeardFrom) = (leader, heardFrom);
+    public void Change(ServerId leader, string? heardFrom = null) => (Id, HeardFrom, IsResting) = (leader, heardFrom, false);
 
     /// <summary>A leader is heard.</summary>
     public void Hear(TimeSpan now) => HeardAt = now;
 
+    /// <summary>The time since a leader was heard or vouched for; null where none was in this life.</summary>
+    public TimeSpan? SilenceAt(TimeSpan now) => IsResting ? TimeSpan.Zero : now - HeardAt;
+
     /// <summary>Whether a leader is known and was heard within a time.</summary>
-    public bool IsLive(TimeSpan now, TimeSpan within) => !Id.IsNone && HeardAt is { } heardAt && now - heardAt < within;
+    public bool IsLive(TimeSpan now, TimeSpan within) => !Id.IsNone && SilenceAt(now) < within;
 
     /// <summary>
     /// Whether a leader may have been heard within a time, but in an earlier life: what it was promised then is forgotten.

@@ -5,9 +5,11 @@ namespace Raft.Actors.Remoting.Shortcut;
 /// new ones empties it.
 /// </summary>
 /// <param name="resolve">Finds the actor of a path.</param>
-internal sealed class ActorCache(Func<string, IActorRef> resolve)
+/// <param name="groups">How many groups the process has. Each has some actors that another process talks to.</param>
+internal sealed class ActorCache(Func<string, IActorRef> resolve, Func<int> groups)
 {
-    private const int Most = 1000;
+    private const int Least = 1000;
+    private const int PerGroup = 4;
 
     private readonly Dictionary<byte[], IActorRef> _actors = new(BytesComparer.Instance);
 
@@ -20,7 +22,7 @@ internal sealed class ActorCache(Func<string, IActorRef> resolve)
             return known;
         }
 
-        if (_actors.Count >= Most)
+        if (_actors.Count >= Least + (PerGroup * groups()))
         {
             _actors.Clear();
         }

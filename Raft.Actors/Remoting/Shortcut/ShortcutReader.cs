@@ -18,8 +18,10 @@ internal sealed class ShortcutReader
     public ShortcutReader(ExtendedActorSystem system, Shortcuts shortcuts)
     {
         _system = system;
-        _recipients = new ActorCache(system.Provider.ResolveActorRef);
-        _senders = new ActorCache(path => new ShortcutRef(system.Provider.ResolveActorRef(path), shortcuts, _serializer!.Codec));
+        _recipients = new ActorCache(system.Provider.ResolveActorRef, () => shortcuts.Groups);
+        _senders = new ActorCache(
+            path => new ShortcutRef(system.Provider.ResolveActorRef(path), shortcuts, _serializer!.Codec),
+            () => shortcuts.Groups);
     }
 
     /// <summary>Gives a frame's message to its actor; false: it holds something else, which Akka.Remote must read.</summary>

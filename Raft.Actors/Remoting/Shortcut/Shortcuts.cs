@@ -10,9 +10,21 @@ namespace Raft.Actors.Remoting.Shortcut;
 internal sealed class Shortcuts : IExtension
 {
     private readonly ConcurrentDictionary<Address, IShortcut> _open = new();
+    private readonly ConcurrentDictionary<string, bool> _groups = new(StringComparer.Ordinal);
+
+    /// <summary>How many groups have used them.</summary>
+    public int Groups => _groups.Count;
 
     /// <summary>Those of an actor system.</summary>
     public static Shortcuts Of(ActorSystem system) => system.WithExtension<Shortcuts, Provider>();
+
+    /// <summary>The same, for a group that is about to use them.</summary>
+    public static Shortcuts Of(ActorSystem system, string group)
+    {
+        var shortcuts = Of(system);
+        shortcuts._groups[group] = true;
+        return shortcuts;
+    }
 
     /// <summary>The open connection to another system; null: there is none.</summary>
     /// <param name="system">The address of its actors.</param>

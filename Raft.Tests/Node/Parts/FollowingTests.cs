@@ -15,7 +15,8 @@ public sealed class FollowingTests
     public FollowingTests()
     {
         State.Leader.Change(Server2);
-        _receiver = new LogReceiver(State, Outbox, _bench.Machine, _bench.Serving, _bench.Kept, _bench.Snapshots);
+        var rest = new FollowerRest(State, Outbox, _bench.Serving, _bench.Snapshots);
+        _receiver = new LogReceiver(State, Outbox, _bench.Machine, _bench.Serving, _bench.Kept, _bench.Snapshots, rest);
         _reading = new FollowerReading(State, Outbox, _bench.Machine, _bench.Serving, firstSequence: 100);
     }
 

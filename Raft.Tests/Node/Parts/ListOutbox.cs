@@ -30,6 +30,8 @@ internal sealed class ListOutbox(NodeState state) : Outbox(state), ITimerSchedul
 
     public override IActorRef Supervisor => Address("supervisor");
 
+    public override IActorRef? Pulse => Address("pulse");
+
     public override ILoggingAdapter Logger => _log;
 
     public override ITimerScheduler Timers => this;
@@ -53,7 +55,7 @@ internal sealed class ListOutbox(NodeState state) : Outbox(state), ITimerSchedul
 
     public override IActorRef Resolve(Server server) => Address(server.Id.Value);
 
-    public override string NewSecret() => $"{++_secrets}";
+    public override ulong NewToken() => (ulong)++_secrets;
 
     public override IActorRef Spawn(Props props, string name)
     {

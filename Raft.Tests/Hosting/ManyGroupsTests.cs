@@ -1,0 +1,112 @@
+using Microsoft.AspNetCore.Builder;
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
+using Raft.Actors.Client;
+using Raft.AspNetCore;
+using Raft.Hosting;
+using Raft.Tests.Infrastructure;
+using Raft.Tests.Partitions;
+using Raft.Tests.Processes;
+
+namespace Raft.Tests.Hosting;
+
+/// <summary>Three applications over real sockets, each with more groups than get threads of their own.</summary>
+[Collection(ProcessGroup.OperatingLane)]
+[Trait("Category", ProcessGroup.Category)]
+public sealed class ManyGroupsTests(ITestOutputHelper output) : IAsyncLifetime, IDisposable
+{
+    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
+    private static readonly string[] Groups = [.. Enumerable.Range(1, 20).Select(static number => $"g{number}")];
+
+    private readonly TemporaryDirectory _directory = new();
+    private readonly int[] _ports = HostGroup.FreePorts(6);
+    private readonly List<WebApplication> _applications = [];
+
+    [Fact]
+    public async Task Quiet_groups_rest_and_their_members_are_changed_by_one_command_that_may_be_repeated()
+    {
+        // Without pulses a rest would end within half a second, and the group stay awake for two.
+        await AwaitAllAsync(_applications, static status => status.IsResting, inARow: 15);
+
+        var client = _applications[1].Services.GetRequiredKeyedService<RaftClient>(Groups[^1]);
+        await client.ApplyAsync(new Note("wakes"), Patience);
+
+        // One group has the change already, as after a command that was interrupted.
+        await RepeatAsync($"{Url}/groups/g7", "remove", "n3");
+        var removed = await RepeatAsync(Url, "remove", "n3", "--all-groups");
+        Assert.Equal(Groups.Select(static group => $"{group}: done"), removed.Split('\n', StringSplitOptions.RemoveEmptyEntries));
+        await AwaitAllAsync(_applications[..2], static status => status.Configuration.Servers.Length == 2);
+
+        var (code, text, error) = await HostCommands.RunAsync(["member", "promote", "n3", "--all-groups", "--url", Url]);
+        Assert.Equal((1, "20 of 20 groups are not done; repeat the command"), (code, error.Trim()));
+        Assert.Contains("g20: notDone: server n3 is not a member", text, StringComparison.Ordinal);
+
+        string[] add = ["add", "n3", $"127.0.0.1:{_ports[2]}", "--all-groups", "--json"];
+        await RepeatAsync($"{Url}/groups/g3", add);
+        Assert.Contains("\"g20\"", await RepeatAsync(Url, add), StringComparison.Ordinal);
+        await AwaitAllAsync(_applications, static status => status is { Configuration.Voters.Length: 3, IsResting: true });
+    }
+
+    private string Url => $"http://127.0.0.1:{_ports[3]}/raft";
+
+    public async Task InitializeAsync()
+    {
+        for (var i = 0; i < 3; i++)
+        {
+            var builder = WebApplication.CreateSlimBuilder();
+            builder.Logging.ClearProviders();
+            builder.Configuration.AddInMemoryCollection(new Dictionary<string, string?>
+            {
+                ["Raft:ServerId"] = $"n{i + 1}",
+                ["Raft:Servers"] = string.Join(',', _ports[..3].Select(static (port, k) => $"n{k + 1}@127.0.0.1:{port}")),
+                ["Raft:Storage:Directory"] = _directory.Path,
+            });
+            Array.ForEach(Groups, group => builder.Services.AddRaftGroup(group, static () => new Notebook(), Notebook.Types));
+            builder.Services.AddAuthorizationBuilder().AddPolicy("all", static all => all.RequireAssertion(static _ => true));
+            _applications.Add(builder.Build());
+            _applications[i].Urls.Add($"http://127.0.0.1:{_ports[3 + i]}");
+            _applications[i].MapRaft(operate: "all");
+            await _applications[i].StartAsync();
+        }
+    }
+
+    public Task DisposeAsync() => Task.WhenAll(_applications.Select(static async application =>
+    {
+        await application.StopAsync();
+        await application.DisposeAsync();
+    }));
+
+    public void Dispose() => _directory.Dispose();
+
+    /// <summary>Waits until something holds for every server of every group, at some looks in a row, 100 ms apart.</summary>
+    private static async Task AwaitAllAsync(List<WebApplication> applications, Func<RaftStatus, bool> holds, int inARow = 1)
+    {
+        using var patience = new CancellationTokenSource(Patience);
+        var servers = applications.SelectMany(static application => HostedServers.Of(application.Services)).ToList();
+        for (var held = 0; held < inARow; await Task.Delay(100))
+        {
+            var all = await Task.WhenAll(servers.Select(static server => server.Actor.Ask<object>(new GetStatus(), Patience)));
+            var other = Array.Find(all, answer => answer is not RaftStatus status || !holds(status));
+            Assert.False(other is not null && patience.IsCancellationRequested, other?.ToString());
+            held = other is null ? held + 1 : 0;
+        }
+    }
+
+    /// <summary>Does what an operator does on a busy machine, where a group may be between two leaders.</summary>
+    private async Task<string> RepeatAsync(string url, params string[] arguments)
+    {
+        for (var attempt = 1; ; attempt++)
+        {
+            var (code, text, error) = await HostCommands.RunAsync(["member", .. arguments, "--url", url]);
+            output.WriteLine(text + error);
+            if (code == 0)
+            {
+                return text;
+            }
+
+            Assert.True(attempt < 10, text + error);
+            await AwaitAllAsync(_applications[..2], static status => !status.LeaderId.IsNone);
+        }
+    }
+}
