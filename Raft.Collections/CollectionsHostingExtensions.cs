@@ -11,7 +11,8 @@ namespace Raft.Collections;
 
 /// <summary>
 /// Dictionaries in a host. The first call that names a group runs this process's server of it, as the configuration's section
-/// <c>Raft</c> says; unless the services have a client of that group already (<c>AddRaftClient(group)</c>).
+/// <c>Raft</c> says; unless the services have a client of that group already (<c>AddRaftClient(group)</c>), or a
+/// partitioned state of that name (docs/partitions.md).
 /// </summary>
 public static class CollectionsHostingExtensions
 {
@@ -81,14 +82,14 @@ public static class CollectionsHostingExtensions
             throw new ArgumentException($"Group '{other.Group}' has a dictionary '{name}' too; rename one.", nameof(name));
         }
 
-        if (!services.Any(service => service.ServiceType == typeof(RaftClient) && Equals(service.ServiceKey, group)))
+        if (!services.Any(service => Equals(service.ServiceKey, group)
+            && (service.ServiceType == typeof(RaftClient) || service.ServiceType == typeof(KeyedClients))))
         {
             services.AddRaftGroup(group, static changes => new KeyValueStateMachine(changes));
         }
 
         services.AddSingleton(new Place(name, group)).AddKeyedSingleton<IReplicatedDictionary<TKey, TValue>>(
-            name,
-            (provider, _) => new ReplicatedDictionary<TKey, TValue>(provider.GetRequiredKeyedService<RaftClient>(group), format));
+            name, (provider, _) => new ReplicatedDictionary<TKey, TValue>(ClientOf(provider, name, group), format));
     }
 
     /// <summary>Adds a <see cref="DictionaryFollower"/>.</summary>
@@ -99,11 +100,15 @@ public static class CollectionsHostingExtensions
         bool holdsUpStart,
         Func<IServiceProvider, KeyValueCopy, CancellationToken, Task> changed) =>
         services.AddSingleton<IHostedService>(provider => new DictionaryFollower(
-            provider.GetRequiredKeyedService<RaftClient>(group),
+            ClientOf(provider, name, group),
             name,
             holdsUpStart,
             (copy, stopping) => changed(provider, copy, stopping),
             provider.GetRequiredService<ILogger<DictionaryFollower>>()));
+
+    /// <summary>A dictionary lives in one slot, so that it has transactions and one order of changes there too.</summary>
+    private static RaftClient ClientOf(IServiceProvider provider, string name, string group) =>
+        provider.GetKeyedService<KeyedClients>(group)?.For(name) ?? provider.GetRequiredKeyedService<RaftClient>(group);
 
     private sealed record Place(string Name, string Group);
 

@@ -33,9 +33,12 @@ public sealed partial class RaftClient
         _stopped = new(() => StoppedOf(actor));
     }
 
-    /// <summary>Makes a front whose requests reach the actor of another front by a detour.</summary>
+    /// <summary>Makes the front of a slot, whose requests reach the actor of another front by a detour.</summary>
     internal RaftClient(RaftClient other, IActorRef detour) =>
-        (Actor, _timeout, _stopped, _awaited) = (detour, other._timeout, other._stopped, other._awaited);
+        (Actor, _timeout, _stopped, _awaited, IsOfSlot) = (detour, other._timeout, other._stopped, other._awaited, true);
+
+    /// <summary>Whether it is the client of a slot of a partitioned state.</summary>
+    internal bool IsOfSlot { get; }
 
     /// <summary>The client's actor.</summary>
     public IActorRef Actor { get; }

@@ -155,6 +155,9 @@ internal sealed class RaftSupervisor : UntypedActor, IWithTimers
                 _isStopping = _isShutDown = false;
                 _environment.Metrics.Begin(Context.System.Scheduler, _environment.HasGauges);
                 StartNode();
+
+                // Its successor serves the new feed.
+                _changes?.Tell(PoisonPill.Instance);
                 break;
             case ForwardedRequest when _isStopping || _node is null || !_condition.HasRecovered:
                 Sender.Tell(NotDone(), Self);

@@ -133,7 +133,10 @@ internal sealed class KeyValueClient(RaftClient client)
         KeyValueCopy copy, ReadOnlyMemory<byte> prefix, ReadOnlyMemory<byte> after, CancellationToken cancellation)
     {
         var read = new Read(KeyValueQuery.Page(prefix, after).Encode());
-        (var page, copy.Index) = await ReadAsync<KeyValueAnswer.Page>(read, cancellation).ConfigureAwait(false);
+        var (page, index) = await ReadAsync<KeyValueAnswer.Page>(read, cancellation).ConfigureAwait(false);
+
+        // A slot counts its commands by its own indexes, and the answer has the partition's.
+        copy.Index = client.IsOfSlot ? page.LastCommand : index;
         foreach (var entry in page.Entries)
         {
             copy.Apply(new KeyChange(entry.Version, entry.Key, entry.Value));

@@ -1,6 +1,8 @@
 using System.Globalization;
 using System.Runtime.CompilerServices;
+using System.Text;
 using Raft.Actors.Client;
+using Raft.Actors.Protocol;
 using Raft.Coordination.Messages;
 
 namespace Raft.Coordination.Client;
@@ -19,14 +21,15 @@ namespace Raft.Coordination.Client;
 /// </code></example>
 public sealed class CoordinationClient : IAsyncDisposable
 {
-    private readonly ICoordinationGroup _group;
+    // Never change it or the hash: two releases would then look for one lock in two places.
+    private const int PartitionedLanes = 32;
+
+    private readonly Lane[] _lanes;
     private readonly CoordinationSettings _settings;
     private readonly TimeProvider _time;
     private readonly Func<string> _newName;
-    private readonly SemaphoreSlim _beginning = new(1);
     private readonly CancellationTokenSource _stopping = new();
     private readonly OpenReleases _releases = new();
-    private OwnerLife? _life;
     private long _lastTicket;
     private int _isStopped;
 
@@ -39,9 +42,31 @@ public sealed class CoordinationClient : IAsyncDisposable
     {
     }
 
-    internal CoordinationClient(
-        ICoordinationGroup group, CoordinationSettings settings, TimeProvider time, Func<string> newName) =>
-        (_group, _settings, _time, _newName) = (group, settings.Validate(), time, newName);
+    /// <summary>
+    /// Makes a client of a partitioned state whose state machine is a <see cref="Coordinator"/>. Names spread over 32 slots, and
+    /// this process renews itself in each that it has used. Tokens rise for each name, and say nothing across names.
+    /// </summary>
+    /// <param name="clientFor"><c>PartitionClient.For</c> of Raft.Partitions.</param>
+    /// <param name="settings">How long this process may be away and keep what it holds; null: the defaults.</param>
+    /// <exception cref="Actors.Settings.RaftConfigurationException">A setting is wrong.</exception>
+    public CoordinationClient(Func<string, RaftClient> clientFor, CoordinationSettings? settings = null)
+        : this(
+            Enumerable.Range(0, PartitionedLanes).Select(lane => new CoordinationGroup(clientFor($"lane-{lane}"))),
+            settings ?? new(),
+            TimeProvider.System,
+            NewName)
+    {
+    }
+
+    internal CoordinationClient(ICoordinationGroup group, CoordinationSettings settings, TimeProvider time, Func<string> newName)
+        : this([group], settings, time, newName)
+    {
+    }
+
+    private CoordinationClient(
+        IEnumerable<ICoordinationGroup> groups, CoordinationSettings settings, TimeProvider time, Func<string> newName) =>
+        (_lanes, _settings, _time, _newName) =
+            ([.. groups.Select(static group => new Lane(group))], settings.Validate(), time, newName);
 
     /// <summary>Takes a permit of a resource: a lock, a lease or an election has one, a semaphore several.</summary>
     /// <param name="name">The resource's name.</param>
@@ -59,7 +84,8 @@ public sealed class CoordinationClient : IAsyncDisposable
         ArgumentException.ThrowIfNullOrEmpty(name);
         await _releases.EndAsync(name).WaitAsync(cancellation).ConfigureAwait(false);
         var begun = _time.GetTimestamp();
-        var line = new WaitingLine(_group, _time, _settings.PollInterval);
+        var lane = LaneOf(name);
+        var line = new WaitingLine(lane.Group, _time, _settings.PollInterval);
         var (life, claim, isOpen) = ((OwnerLife?)null, new Claim(name, 0), true);
         try
         {
@@ -71,12 +97,12 @@ public sealed class CoordinationClient : IAsyncDisposable
                 {
                     if (life is null)
                     {
-                        life = await LifeAsync(cancellation).ConfigureAwait(false);
+                        life = await LifeAsync(lane, cancellation).ConfigureAwait(false);
                         claim = NextClaim(life);
                     }
 
                     var acquire = new Acquire(name, claim.Owner, claim.Ticket, left > TimeSpan.Zero, permits, life.Number);
-                    var answer = await _group.ApplyAsync(acquire, _settings.RequestTimeout, cancellation).ConfigureAwait(false);
+                    var answer = await ApplyAsync(name, acquire, cancellation).ConfigureAwait(false);
                     switch (answer)
                     {
                         case Granted granted:
@@ -123,7 +149,7 @@ public sealed class CoordinationClient : IAsyncDisposable
     /// <summary>A resource's holders, and the values that they have proclaimed.</summary>
     /// <exception cref="RaftRequestException">The group did not answer.</exception>
     public Task<ResourceInfo> InspectAsync(string name, CancellationToken cancellation = default) =>
-        _group.InspectAsync(name, cancellation);
+        LaneOf(name).Group.InspectAsync(name, cancellation);
 
     /// <summary>
     /// Tells who has a resource, at once and after each change, such as who leads. It looks every
@@ -150,7 +176,7 @@ public sealed class CoordinationClient : IAsyncDisposable
     /// <summary>Adds to a counter, and returns its new value. It begins with 0.</summary>
     /// <exception cref="RaftRequestException">It was not added, or that is not known.</exception>
     public async Task<long> AddAsync(string name, long delta, CancellationToken cancellation = default) =>
-        await _group.ApplyAsync(new Add(name, delta), _settings.RequestTimeout, cancellation).ConfigureAwait(false) is var answer
+        await ApplyAsync(name, new Add(name, delta), cancellation).ConfigureAwait(false) is var answer
             && answer is Counted counted
             ? counted.Value
             : throw CoordinationException.Of(answer);
@@ -168,13 +194,16 @@ public sealed class CoordinationClient : IAsyncDisposable
 
         // A call that begins a life gives up, and nobody begins another one.
         await _stopping.CancelAsync().ConfigureAwait(false);
-        await _beginning.WaitAsync().ConfigureAwait(false);
-        if (_life is { } life)
+        await Task.WhenAll(_lanes.Select(async lane =>
         {
-            await life.StopAsync(isLeaving).ConfigureAwait(false);
-        }
+            await lane.Beginning.WaitAsync().ConfigureAwait(false);
+            if (lane.Life is { } life)
+            {
+                await life.StopAsync(isLeaving).ConfigureAwait(false);
+            }
 
-        _beginning.Dispose();
+            lane.Dispose();
+        })).ConfigureAwait(false);
         _stopping.Dispose();
     }
 
@@ -188,14 +217,14 @@ public sealed class CoordinationClient : IAsyncDisposable
     {
         var least = TimeSpan.FromSeconds(1);
         var settings = _settings with { TimeToLive = time > least ? time : least, RenewalInterval = null };
-        var last = new CoordinationClient(_group, settings, _time, _newName);
+        var last = new CoordinationClient(LaneOf(name).Group, settings, _time, _newName);
         await last.AcquireAsync(name).ConfigureAwait(false);
         await last.StopAsync(isLeaving: false).ConfigureAwait(false);
     }
 
-    internal async Task SendAsync(CoordinationCommand command, CancellationToken cancellation)
+    internal async Task SendAsync(Proclaim command, CancellationToken cancellation)
     {
-        var answer = await _group.ApplyAsync(command, _settings.RequestTimeout, cancellation).ConfigureAwait(false);
+        var answer = await ApplyAsync(command.Name, command, cancellation).ConfigureAwait(false);
         if (answer is not Done)
         {
             throw CoordinationException.Of(answer);
@@ -211,7 +240,7 @@ public sealed class CoordinationClient : IAsyncDisposable
             try
             {
                 var release = new Release(name, claim.Owner, claim.Ticket);
-                await _group.ApplyAsync(release, _settings.RequestTimeout, CancellationToken.None).ConfigureAwait(false);
+                await ApplyAsync(name, release, CancellationToken.None).ConfigureAwait(false);
                 return;
             }
             catch (RaftRequestException)
@@ -225,7 +254,7 @@ public sealed class CoordinationClient : IAsyncDisposable
     {
         try
         {
-            return await _group.InspectAsync(name, cancellation).ConfigureAwait(false);
+            return await InspectAsync(name, cancellation).ConfigureAwait(false);
         }
         catch (RaftRequestException silence) when (!silence.IsPermanent)
         {
@@ -237,22 +266,30 @@ public sealed class CoordinationClient : IAsyncDisposable
     internal static string NewName() =>
         string.Create(CultureInfo.InvariantCulture, $"{Environment.MachineName}-{Environment.ProcessId}-{Guid.NewGuid():N}");
 
+    /// <summary>A name's lane: FNV-1a (64 bits) of its UTF-8 bytes, modulo the lanes.</summary>
+    private Lane LaneOf(string name) => _lanes[Abilities.Hash(Encoding.UTF8.GetBytes(name)) % (ulong)_lanes.Length];
+
+    private Task<CoordinationAnswer> ApplyAsync(string name, CoordinationCommand command, CancellationToken cancellation) =>
+        LaneOf(name).Group.ApplyAsync(command, _settings.RequestTimeout, cancellation);
+
     private Claim NextClaim(OwnerLife life) => new(life.Name, Interlocked.Increment(ref _lastTicket));
 
-    private async Task<OwnerLife> LifeAsync(CancellationToken cancellation)
+    private async Task<OwnerLife> LifeAsync(Lane lane, CancellationToken cancellation)
     {
         ObjectDisposedException.ThrowIf(Volatile.Read(ref _isStopped) == 1, this);
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancellation, _stopping.Token);
         try
         {
-            await _beginning.WaitAsync(ended.Token).ConfigureAwait(false);
+            await lane.Beginning.WaitAsync(ended.Token).ConfigureAwait(false);
             try
             {
-                return _life is { IsOver: false } known ? known : await BeginLifeAsync(ended.Token).ConfigureAwait(false);
+                return lane.Life is { IsOver: false } known
+                    ? known
+                    : await BeginLifeAsync(lane, ended.Token).ConfigureAwait(false);
             }
             finally
             {
-                _beginning.Release();
+                lane.Beginning.Release();
             }
         }
         catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
@@ -261,14 +298,15 @@ public sealed class CoordinationClient : IAsyncDisposable
         }
     }
 
-    private async Task<OwnerLife> BeginLifeAsync(CancellationToken cancellation)
+    private async Task<OwnerLife> BeginLifeAsync(Lane lane, CancellationToken cancellation)
     {
-        if (_life is { } past)
+        if (lane.Life is { } past)
         {
-            _life = null;
+            lane.Life = null;
             await past.DisposeAsync().ConfigureAwait(false);
         }
 
-        return _life = await OwnerLife.BeginAsync(_group, _settings, _time, _newName(), cancellation).ConfigureAwait(false);
+        return lane.Life =
+            await OwnerLife.BeginAsync(lane.Group, _settings, _time, _newName(), cancellation).ConfigureAwait(false);
     }
 }

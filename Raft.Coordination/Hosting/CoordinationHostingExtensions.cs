@@ -92,16 +92,15 @@ public static class CoordinationHostingExtensions
     /// have stopped, it gives back what is still held.
     /// </summary>
     /// <param name="services">The services.</param>
-    /// <param name="group">The group's name; null: the only one.</param>
+    /// <param name="group">The name of the group, or of a partitioned state; null: the only group.</param>
     /// <param name="settings">How this process holds what it acquires; null: the defaults.</param>
     public static IServiceCollection AddRaftCoordination(
         this IServiceCollection services, string? group = null, CoordinationSettings? settings = null)
     {
-        services.AddSingleton(provider => new CoordinationService(() => new CoordinationClient(
-            group is null
-                ? provider.GetRequiredService<RaftClient>()
-                : provider.GetRequiredKeyedService<RaftClient>(group),
-            settings)));
+        services.AddSingleton(provider => new CoordinationService(() =>
+            group is null ? new CoordinationClient(provider.GetRequiredService<RaftClient>(), settings)
+            : provider.GetKeyedService<KeyedClients>(group) is { } slots ? new CoordinationClient(slots.For, settings)
+            : new CoordinationClient(provider.GetRequiredKeyedService<RaftClient>(group), settings)));
         services.AddHostedService(static provider => provider.GetRequiredService<CoordinationService>());
         return services.AddSingleton(static provider => provider.GetRequiredService<CoordinationService>().Client);
     }

@@ -38,6 +38,10 @@ internal sealed class RouterActor(GroupAccess groups, PayloadCodec codec) : MapA
                 var user = Sender;
                 Ask(Partition.OfMap, request, answer => user.Tell(answer, Self));
                 break;
+            case Watch watch:
+                const string Reason = "a slot tells no actor of its changes; use WatchAsync";
+                watch.Subscriber.Tell(new WatchEnded(watch.From, WatchEnd.Refused, Reason), Self);
+                break;
             default:
                 base.OnReceive(message);
                 break;
@@ -52,11 +56,17 @@ internal sealed class RouterActor(GroupAccess groups, PayloadCodec codec) : MapA
             {
                 Apply { Session: null } apply => apply with { Extensions = SlotEnvelope.Wrap(slot, apply.Extensions.Span) },
                 Read read => read with { Query = SlotEnvelope.WrapQuery(slot, codec.Encode(read.Query)) },
-                var other => throw new PayloadException($"a key takes Read, and Apply without a session; this is {other}"),
+                ReadChanges watch => new Read(
+                    PartitionJson.Write<PartitionQuery>(new ReadSlotChanges(slot, watch.From, watch.Prefix))),
+                var other => throw new PayloadException(
+                    $"a key takes Read, ReadChanges, and Apply without a session; this is {other}"),
             };
             _open++;
             var deadline = Now + (request.Timeout ?? Groups.Client.Timeout);
-            Send(new Call(slot, request with { Request = wrapped }, Sender, Now, deadline));
+            Send(new Call(slot, request with { Request = wrapped }, Sender, Now, deadline)
+            {
+                Watch = request.Request as ReadChanges,
+            });
         }
         catch (PayloadException invalid)
         {
@@ -74,7 +84,7 @@ internal sealed class RouterActor(GroupAccess groups, PayloadCodec codec) : MapA
         }
         else if (!Map.Owners.IsEmpty && Map.Find(Map.Owners[call.Slot]) is { IsFounded: true } partition)
         {
-            Ask(partition.Id, call.Request with { Timeout = left }, answer => OnAnswer(call, answer));
+            Ask(partition.Id, call.Request with { Timeout = left }, answer => OnAnswer(call, partition.Id, answer));
         }
         else
         {
@@ -82,11 +92,17 @@ internal sealed class RouterActor(GroupAccess groups, PayloadCodec codec) : MapA
         }
     }
 
-    private void OnAnswer(Call call, object answer)
+    private void OnAnswer(Call call, int partition, object answer)
     {
         if (SlotEnvelope.IsRefusal((answer as Applied)?.Result ?? (answer as ReadResult)?.Result))
         {
             Wait(call with { Refusals = call.Refusals + 1 });
+            return;
+        }
+
+        if (call.Watch is { } watch && answer is ReadResult changes)
+        {
+            OnChanges(call, partition, watch, changes);
             return;
         }
 
@@ -96,6 +112,21 @@ internal sealed class RouterActor(GroupAccess groups, PayloadCodec codec) : MapA
             ReadResult read => read with { Result = SlotEnvelope.ResultOf(read.Result) },
             _ => answer,
         });
+    }
+
+    /// <summary>An answer without news waits until the slot gets a command. The watcher then asks again.</summary>
+    private void OnChanges(Call call, int partition, ReadChanges watch, ReadResult result)
+    {
+        var answer = SlotChanges.Read(SlotEnvelope.BytesOf(SlotEnvelope.ResultOf(result.Result))!.Value, codec);
+        var left = call.Deadline - Now;
+        if (answer is not ChangesRead read || read.Next != watch.From || watch.Wait <= TimeSpan.Zero || left <= TimeSpan.Zero)
+        {
+            Finish(call, answer);
+            return;
+        }
+
+        var signal = new ReadChanges(result.Index + 1, SlotEnvelope.Wrap(call.Slot, [])) { Wait = watch.Wait };
+        Ask(partition, new ClientRequest(signal, left), _ => Finish(call, read));
     }
 
     private void Finish(Call call, object answer)
@@ -147,5 +178,8 @@ internal sealed class RouterActor(GroupAccess groups, PayloadCodec codec) : MapA
     private sealed record Call(int Slot, ClientRequest Request, IActorRef User, TimeSpan Began, TimeSpan Deadline)
     {
         public int Refusals { get; init; }
+
+        /// <summary>The user's request, if it is one for changes.</summary>
+        public ReadChanges? Watch { get; init; }
     }
 }

@@ -1,8 +1,10 @@
+using Akka.Configuration;
 using Akka.Hosting;
 using Microsoft.Extensions.DependencyInjection;
 using Raft.Actors.Client;
 using Raft.Actors.Settings;
 using Raft.Actors.StateMachine;
+using Raft.Actors.Watching;
 using Raft.Hosting;
 using Raft.Partitions.State;
 
@@ -24,12 +26,23 @@ public static class PartitionHostingExtensions
         this IServiceCollection services, string name, int partitions, Func<IStateMachine> stateMachine, params Type[] types)
     {
         ArgumentNullException.ThrowIfNull(stateMachine);
-        return AddClient(services, name, ConfiguredGroups.AddServer(services, name, types, Plan));
+        return Add(services, name, types, config => new(config, name, partitions, _ => stateMachine(), isWatched: false));
+    }
 
-        PlannedServer Plan(RaftSettings settings) => new(settings, static () => new MapMachine(), Changes: null)
-        {
-            Prepare = config => new PartitionedServer(config, name, partitions, stateMachine).Start,
-        };
+    /// <summary>
+    /// Does the same for a state machine whose changes can be watched, such as that of dictionaries. Each slot gets its own feed,
+    /// which remembers a sixteenth of <c>Raft:Watch:MaxBytes</c>, and nothing from before the slot has moved.
+    /// </summary>
+    /// <inheritdoc cref="AddRaftPartitions(IServiceCollection, string, int, Func{IStateMachine}, Type[])"/>
+    public static IServiceCollection AddRaftPartitions(
+        this IServiceCollection services,
+        string name,
+        int partitions,
+        Func<ChangeFeed, IStateMachine> stateMachine,
+        params Type[] types)
+    {
+        ArgumentNullException.ThrowIfNull(stateMachine);
+        return Add(services, name, types, config => new(config, name, partitions, stateMachine, isWatched: true));
     }
 
     /// <summary>
@@ -55,7 +68,7 @@ public static class PartitionHostingExtensions
 
         // Even a single server finds its partitions by its address in the map.
         builder.AddHocon("akka.actor.provider = remote", HoconAddMode.Append);
-        var server = new PartitionedServer(builder.Configuration.Value, name, partitions, stateMachine);
+        var server = new PartitionedServer(builder.Configuration.Value, name, partitions, _ => stateMachine(), isWatched: false);
         return builder.WithRaft(name, static () => new MapMachine()).WithActors((system, _) => server.Start(system));
     }
 
@@ -69,6 +82,15 @@ public static class PartitionHostingExtensions
         return AddClient(services, name, provider => HostedClients.Of(provider).Named(provider, name));
     }
 
+    private static IServiceCollection Add(
+        IServiceCollection services, string name, Type[] types, Func<Config, PartitionedServer> server)
+    {
+        return AddClient(services, name, ConfiguredGroups.AddServer(services, name, types, Plan));
+
+        PlannedServer Plan(RaftSettings settings) =>
+            new(settings, static () => new MapMachine(), Changes: null) { Prepare = config => server(config).Start };
+    }
+
     // The map's own client is not injected: it would answer an application's command as applied, and no slot would have it.
     private static IServiceCollection AddClient(
         IServiceCollection services, string name, Func<IServiceProvider, RaftClient> ofMap) => services
@@ -77,6 +99,7 @@ public static class PartitionHostingExtensions
             var (system, settings) = ofMap(provider).Origin!.Value;
             return PartitionClient.Start(system, settings);
         })
+        .AddKeyedSingleton(name, (provider, _) => new KeyedClients(provider.GetRequiredKeyedService<PartitionClient>(name).For))
         .AddSingleton(static provider => provider.GetKeyedServices<PartitionClient>(KeyedService.AnyKey).ToList() is [var only]
             ? only
             : throw new InvalidOperationException("The host has several partitioned states; name one by [FromKeyedServices]."));

@@ -5,6 +5,7 @@ using Raft.Actors.Serialization;
 using Raft.Actors.Settings;
 using Raft.Actors.StateMachine;
 using Raft.Actors.Storage;
+using Raft.Actors.Watching;
 using Raft.Hosting;
 using Raft.Partitions.Model;
 using Raft.Partitions.Serving;
@@ -21,14 +22,17 @@ internal sealed class PartitionedServer
 
     private readonly RaftSettings _settings;
     private readonly int _partitions;
-    private readonly Func<IStateMachine> _stateMachine;
+    private readonly Func<ChangeFeed, IStateMachine> _stateMachine;
+    private readonly bool _isWatched;
     private readonly ReplicaDirectories _directories;
 
     /// <summary>Checks all that can be checked before the actor system starts.</summary>
     /// <exception cref="RaftConfigurationException">A setting, the storage or the state machine does not fit.</exception>
-    public PartitionedServer(Config config, string name, int partitions, Func<IStateMachine> stateMachine)
+    public PartitionedServer(
+        Config config, string name, int partitions, Func<ChangeFeed, IStateMachine> stateMachine, bool isWatched)
     {
-        (_settings, _partitions, _stateMachine) = (RaftSettings.Create(config, name), partitions, stateMachine);
+        (_settings, _partitions) = (RaftSettings.Create(config, name), partitions);
+        (_stateMachine, _isWatched) = (stateMachine, isWatched);
         RaftSettings.Check(name.Length <= MaxNameLength, nameof(name), name, $"use at most {MaxNameLength} characters");
         RaftSettings.Check(
             partitions is > 0 and <= PartitionMap.MaxPartitions, nameof(partitions), partitions,
@@ -36,7 +40,7 @@ internal sealed class PartitionedServer
         RaftSettings.Check(
             _settings.Intake.MaxCommandBytes >= 16 * 1024, "raft.intake.max-command-bytes", _settings.Intake.MaxCommandBytes,
             "partitions need at least 16KiB");
-        _ = new PartitionMachine(stateMachine, new PayloadCodec([]));
+        _ = NewReplica(new PayloadCodec([])).StateMachine();
         _directories = new ReplicaDirectories(_settings, GroupSections.Read(config, name, RaftStorageSettings.Read));
         _directories.ClaimMap();
     }
@@ -52,10 +56,17 @@ internal sealed class PartitionedServer
             _partitions,
             _settings.Partitions,
             PartitionClient.GroupsOf(system, client),
-            new LocalReplicas(system, _settings, _directories, () => new PartitionMachine(_stateMachine, codec)),
+            new LocalReplicas(system, _settings, _directories, () => NewReplica(codec)),
             Math.Min(MaxPieceBytes, _settings.Intake.MaxCommandBytes / 2));
         system.ActorOf(
             Props.Create(() => new KeeperActor(environment)).WithDispatcher("raft.disk-dispatcher"), $"partition-keeper-{name}");
         system.ActorOf(Props.Create(() => new PlannerActor(environment)), $"partition-planner-{name}");
+    }
+
+    private (Func<IStateMachine> StateMachine, ChangeFeed? Changes) NewReplica(PayloadCodec codec)
+    {
+        var feeds = new SlotFeeds(_stateMachine, _settings.Watch.MaxBytes);
+        var watched = _isWatched ? feeds : null;
+        return (() => new PartitionMachine(feeds.NewMachine, codec) { Feeds = watched }, watched?.Signals);
     }
 }

@@ -30,7 +30,11 @@ internal sealed record StepAnswer(bool IsDone, int Taken = 0);
 
 [JsonDerivedType(typeof(ReadPiece), "piece")]
 [JsonDerivedType(typeof(ReadMembers), "members")]
+[JsonDerivedType(typeof(ReadSlotChanges), "changes")]
 internal abstract record PartitionQuery;
+
+/// <summary><see cref="ReadChanges"/> for a slot, by the slot's own indexes. See <see cref="SlotChanges"/>.</summary>
+internal sealed record ReadSlotChanges(int Slot, long From, ReadOnlyMemory<byte> Prefix) : PartitionQuery;
 
 /// <summary>Answered by <see cref="Piece"/>.</summary>
 internal sealed record ReadPiece(long Move, int Offset, int MaxBytes) : PartitionQuery;

@@ -4,6 +4,7 @@ using Raft.Actors.Serialization;
 using Raft.Actors.Settings;
 using Raft.Actors.StateMachine;
 using Raft.Actors.Storage;
+using Raft.Actors.Watching;
 using Raft.Partitions.Model;
 
 namespace Raft.Partitions.Serving;
@@ -14,7 +15,7 @@ internal sealed class LocalReplicas : IReplicas
     private readonly ActorSystem _system;
     private readonly RaftSettings _settings;
     private readonly ReplicaDirectories _directories;
-    private readonly Func<IStateMachine> _stateMachine;
+    private readonly Func<(Func<IStateMachine> StateMachine, ChangeFeed? Changes)> _newReplica;
     private readonly bool _arePeersProven;
     private readonly Lock _gate = new();
     private readonly Dictionary<int, GroupStorage> _running = [];
@@ -25,9 +26,10 @@ internal sealed class LocalReplicas : IReplicas
     private bool _isEnding;
 
     public LocalReplicas(
-        ActorSystem system, RaftSettings settings, ReplicaDirectories directories, Func<IStateMachine> stateMachine)
+        ActorSystem system, RaftSettings settings, ReplicaDirectories directories,
+        Func<(Func<IStateMachine> StateMachine, ChangeFeed? Changes)> newReplica)
     {
-        (_system, _directories, _stateMachine) = (system, directories, stateMachine);
+        (_system, _directories, _newReplica) = (system, directories, newReplica);
         _settings = settings with
         {
             ShutdownOnRemove = false,
@@ -57,13 +59,15 @@ internal sealed class LocalReplicas : IReplicas
 
             var storage = _running[partition] = _directories.Open(map, partition);
             SharedStorage.Of(_system).Add(storage);
+            var (stateMachine, changes) = _newReplica();
             var environment = new RaftEnvironment(
                 _settings with { Group = storage.Group, InitialConfiguration = founders },
                 new PeersByMap(this, RaftExtension.Get(_system).PeersOf(storage.Group)),
-                _stateMachine,
+                stateMachine,
                 RaftSerialization.CodecOf(_system),
                 RaftExtension.NewSeed())
             {
+                Changes = changes,
                 Pulse = RaftExtension.Get(_system).PulseFor(_settings),
                 Elections = RaftExtension.Get(_system).Elections,
                 ArePeersProven = _arePeersProven,

@@ -24,6 +24,7 @@ internal sealed partial class PartitionMachine
 
     public void OnRestored(long index)
     {
+        Feeds?.Signals.Restored(index);
         foreach (var slot in _slots)
         {
             (slot?.Machine as IRestoreObserver)?.OnRestored(index + slot!.IndexOffset);

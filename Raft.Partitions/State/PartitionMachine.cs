@@ -36,6 +36,9 @@ internal sealed partial class PartitionMachine
         }
     }
 
+    /// <summary>The slots' changes, if its state machines come from there; null: nobody can watch them.</summary>
+    public SlotFeeds? Feeds { get; init; }
+
     public int SupportedVersion => (_blank as IVersionedStateMachine)?.SupportedVersion ?? 0;
 
     public TimedCommand? Next => _blank is ITimedStateMachine ? FindNext() : null;
@@ -63,9 +66,16 @@ internal sealed partial class PartitionMachine
                 : SlotEnvelope.Refusal;
         }
 
-        return PartitionJson.Read<PartitionQuery>(query) is ReadPiece read
-            ? PartitionJson.Write(PieceOf(read))
-            : PartitionJson.Write(_members);
+        return PartitionJson.Read<PartitionQuery>(query) switch
+        {
+            ReadPiece read => PartitionJson.Write(PieceOf(read)),
+            ReadSlotChanges read when !Serves(read.Slot) => SlotEnvelope.Refusal,
+            ReadSlotChanges read => SlotEnvelope.WrapResult(SlotChanges.Write(
+                Feeds?.Read(_slots[read.Slot]!.Machine ?? _blank, read)
+                    ?? new InvalidRequest("the state machine of this state tells no changes (ChangeFeed)"),
+                _codec)),
+            _ => PartitionJson.Write(_members),
+        };
     }
 
     public void OnConfiguration(long index, Configuration configuration) => _members = Members.Of(index, configuration);
@@ -81,6 +91,7 @@ internal sealed partial class PartitionMachine
         }
 
         var slot = _slots[number] is { Machine: not null } filled ? filled : _slots[number] = new Slot(_factory(), 0, 0);
+        Feeds?.Signal(number, command.Index);
         return SlotEnvelope.WrapResult(slot.Machine!.Apply(
             command with { Index = command.Index + slot.IndexOffset, LogTime = command.LogTime + slot.TimeOffset }));
     }

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using Akka.Hosting;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
@@ -6,6 +7,11 @@ using Microsoft.Extensions.Logging;
 using Raft.Actors.Client;
 using Raft.Actors.Settings;
 using Raft.Actors.StateMachine;
+using Raft.Collections;
+using Raft.Collections.KeyValue;
+using Raft.Coordination;
+using Raft.Coordination.Client;
+using Raft.Coordination.Hosting;
 using Raft.Hosting;
 using Raft.Partitions;
 using Raft.Partitions.Hosting;
@@ -119,6 +125,76 @@ public sealed class PartitionHostingTests : IAsyncLifetime, IDisposable
         await CountAsync(2);
     }
 
+    [Fact]
+    public async Task A_dictionary_keeps_its_versions_transactions_and_watchers_while_its_slot_moves()
+    {
+        await StartAllAsync(1, static services => services
+            .AddRaftPartitions("collections", 2, static changes => new KeyValueStateMachine(changes))
+            .AddReplicatedDictionary<string, int>("prices"));
+        await AwaitAsync(static map => !map.Owners.IsEmpty && map.Partitions.All(static partition => partition.IsFounded));
+        using var patience = new CancellationTokenSource(Patience);
+        var prices = _hosts[0].Services.GetRequiredService<IReplicatedDictionary<string, int>>();
+        await using var watcher = prices.WatchAsync(patience.Token).GetAsyncEnumerator();
+
+        // The slot's indexes get far ahead of those of the partition that it moves to.
+        var before = (await Task.WhenAll(Enumerable.Range(0, 100).Select(_ => prices.SetAsync("tea", 1)))).Max();
+        Assert.Equal(("tea", 1), await NextAsync(watcher));
+        await MoveAllAwayFromAsync("prices");
+        Assert.True(await prices.TryCommitAsync(change => change.Set("tea", 2, ifVersion: before).Set("cake", 3)));
+
+        Assert.Equal([("cake", 3), ("tea", 2)], new[] { await NextAsync(watcher), await NextAsync(watcher) }.Order());
+        var all = await prices.GetAllAsync();
+        Assert.True(all.Version > before);
+        await using var later = prices.WatchAfterAsync(all.Version, patience.Token).GetAsyncEnumerator();
+        var waiting = NextAsync(later);
+        await prices.SetAsync("milk", 4);
+        Assert.Equal(("milk", 4), await waiting);
+        Assert.Equal(("milk", 4), await NextAsync(watcher));
+
+        static async Task<(string, int)> NextAsync(IAsyncEnumerator<DictionaryChange<string, int>> changes)
+        {
+            Assert.True(await changes.MoveNextAsync());
+            return (changes.Current.Key, changes.Current.Value);
+        }
+    }
+
+    [Fact]
+    public async Task A_watcher_of_a_slot_waits_for_a_command_and_does_not_poll()
+    {
+        await StartAllAsync(1, static services =>
+            services.AddRaftPartitions("collections", 1, static changes => new KeyValueStateMachine(changes)));
+        var slot = Client.For("prices");
+        var now = await slot.RequestAsync<ChangesRead>(new ReadChanges(0, default), Patience);
+        var briefly = new ReadChanges(now.Next, default) { Wait = TimeSpan.FromMilliseconds(500) };
+
+        var clock = Stopwatch.StartNew();
+        Assert.Empty((await slot.RequestAsync<ChangesRead>(briefly, Patience)).Changes);
+
+        Assert.True(clock.Elapsed > briefly.Wait / 2, $"it was answered after {clock.Elapsed}");
+    }
+
+    [Fact]
+    public async Task A_lock_stays_with_its_holder_while_its_slot_moves_and_tokens_go_on_rising()
+    {
+        var settings = new CoordinationSettings { TimeToLive = TimeSpan.FromMinutes(5) };
+        await StartAllAsync(1, services =>
+            services.AddRaftPartitions("locks", 2, static () => new Coordinator()).AddRaftCoordination("locks", settings));
+        var mine = _hosts[0].Services.GetRequiredService<CoordinationClient>();
+        await using var theirs = new CoordinationClient(Client.For, settings);
+        await Task.WhenAll(Enumerable.Range(0, 100).Select(_ => Client.For("lane-25").ApplyAsync(new byte[1], Patience)));
+        var held = await mine.AcquireAsync("invoices", Patience);
+
+        // Every release must look for this name in this slot.
+        await using var ofLane = new CoordinationClient(Client.For("lane-25"), settings);
+        Assert.Equal(held!.Token, Assert.Single((await ofLane.InspectAsync("invoices")).Holders).Token);
+        await MoveAllAwayFromAsync("lane-25");
+
+        Assert.Null(await theirs.AcquireAsync("invoices"));
+        Assert.NotNull(await theirs.AcquireAsync("orders"));
+        await held.DisposeAsync();
+        Assert.True((await theirs.AcquireAsync("invoices"))!.Token > held.Token);
+    }
+
     public Task InitializeAsync() => Task.CompletedTask;
 
     public async Task DisposeAsync()
@@ -170,6 +246,16 @@ public sealed class PartitionHostingTests : IAsyncLifetime, IDisposable
             _hosts.Add(builder.Build());
             await _hosts[^1].StartAsync();
         }
+    }
+
+    /// <summary>Merges a key's partition into the other one.</summary>
+    private async Task MoveAllAwayFromAsync(string key)
+    {
+        await AwaitAsync(static map => map.Partitions.All(static partition => partition.IsFounded));
+        var map = await Client.GetMapAsync();
+        var from = map.Owners[Slots.Of(key)];
+        await Client.MergeAsync(from, map.Partitions.Single(partition => partition.Id != from).Id);
+        await AwaitAsync(merged => merged is { Reshaping: null, Move: null } && merged.Owners[Slots.Of(key)] != from);
     }
 
     private Task CountAsync(int expected) => Task.WhenAll(Keys.Select(

@@ -1,0 +1,44 @@
+using System.Runtime.CompilerServices;
+using Raft.Actors.StateMachine;
+using Raft.Actors.Watching;
+using Raft.Partitions.Messages;
+
+namespace Raft.Partitions.State;
+
+/// <summary>
+/// The changes of one replica's slots. Each slot has its own feed, with its own indexes, and a query reads it. The replica's feed
+/// only says which slot got a command, so that a watcher can wait for that and need not poll.
+/// </summary>
+/// <param name="factory">Makes a slot's state machine with its feed.</param>
+/// <param name="maxBytes"><c>raft.watch.max-bytes</c>. Each feed gets a sixteenth, because there may be a thousand.</param>
+internal sealed class SlotFeeds(Func<ChangeFeed, IStateMachine> factory, long maxBytes)
+{
+    private const int Share = 16;
+    private const int AnswerBytes = 64 * 1024;
+
+    private readonly ConditionalWeakTable<IStateMachine, ChangeFeed> _feeds = [];
+
+    /// <summary>The replica's feed. Its keys are <see cref="SlotEnvelope"/>s, and its indexes the partition's.</summary>
+    public ChangeFeed Signals { get; } = new(maxBytes / Share);
+
+    public IStateMachine NewMachine()
+    {
+        var feed = new ChangeFeed(maxBytes / Share);
+        var machine = factory(feed);
+        _feeds.AddOrUpdate(machine, feed);
+        return machine;
+    }
+
+    public void Signal(int slot, long index) => Signals.Applied(index, new KeyChange(index, SlotEnvelope.Wrap(slot, []), null));
+
+    /// <summary>The answer of a slot's state machine: <see cref="ChangesRead"/> or <see cref="ChangesForgotten"/>.</summary>
+    public IRaftReply Read(IStateMachine machine, ReadSlotChanges read)
+    {
+        var feed = _feeds.TryGetValue(machine, out var own) ? own : throw new InvalidOperationException("it has no feed");
+        var changes = new List<KeyChange>();
+        return read.From == 0 ? new ChangesRead(feed.Last + 1, [])
+            : feed.Take(read.From, read.Prefix.Span, AnswerBytes, changes, out _, out var next) == FeedState.Forgotten
+                ? new ChangesForgotten(feed.Forgotten)
+            : new ChangesRead(next, [.. changes]);
+    }
+}
