@@ -12,6 +12,8 @@ namespace Raft.Host.CommandLine;
 /// <param name="patience">How long one group may take.</param>
 internal sealed class AllGroups(ImmutableArray<Uri> urls, TimeSpan patience) : IDisposable
 {
+    private const string NoMember = "wasNoMember";
+
     // A new server is filled up by so many groups at a time.
     private const int SideBySide = 4;
 
@@ -20,11 +22,11 @@ internal sealed class AllGroups(ImmutableArray<Uri> urls, TimeSpan patience) : I
     /// <summary>Sends a request to each group, and prints a line for each.</summary>
     /// <param name="parsed">Has the writers.</param>
     /// <param name="request">The request, with a path below that of a group.</param>
-    /// <param name="isDoneBefore">Whether a leader's refusal says that the group has the change already.</param>
+    /// <param name="isNoMember">Whether a leader's refusal says that the server to remove is no member.</param>
     /// <param name="asJson">Whether to print one JSON object in the end, and no lines.</param>
     /// <param name="cancellation">Ends the waiting.</param>
     public async Task<int> ChangeAsync(
-        ParseResult parsed, (HttpMethod Method, string Path) request, Func<string, bool> isDoneBefore, bool asJson,
+        ParseResult parsed, (HttpMethod Method, string Path) request, Func<string, bool> isNoMember, bool asJson,
         CancellationToken cancellation)
     {
         var groups = await GroupsAsync(cancellation);
@@ -37,7 +39,7 @@ internal sealed class AllGroups(ImmutableArray<Uri> urls, TimeSpan patience) : I
                 outcomes[group] = new JsonObject { ["outcome"] = outcome, ["error"] = error };
                 if (!asJson)
                 {
-                    await parsed.Output().WriteLineAsync(error is null ? $"{group}: done" : $"{group}: {outcome}: {error}");
+                    await parsed.Output().WriteLineAsync($"{group}: {outcome}{(error is null ? null : $": {error}")}");
                 }
             }
         }
@@ -53,6 +55,11 @@ internal sealed class AllGroups(ImmutableArray<Uri> urls, TimeSpan patience) : I
             await parsed.Error().WriteLineAsync($"{open} of {groups.Length} groups are not done; repeat the command");
         }
 
+        if (outcomes.All(static group => (string?)group.Value!["outcome"] == NoMember))
+        {
+            await parsed.Error().WriteLineAsync("no group had such a member; unless you have removed it before, check its id");
+        }
+
         return open > 0 ? ExitCode.Failure : ExitCode.Success;
 
         async Task<(string Outcome, string? Error)> ChangeOneAsync(string group)
@@ -61,7 +68,9 @@ internal sealed class AllGroups(ImmutableArray<Uri> urls, TimeSpan patience) : I
             {
                 var (isSuccess, body) = await AskAsync(request.Method, $"/groups/{group}/{request.Path}", cancellation);
                 var error = (string?)body["error"] ?? body.ToJsonString();
-                return isSuccess || isDoneBefore(error) ? ("done", null) : ((string?)body["outcome"] ?? "unknown", error);
+                return isSuccess ? ("done", null)
+                    : isNoMember(error) ? (NoMember, null)
+                    : ((string?)body["outcome"] ?? "unknown", error);
             }
             catch (HttpRequestException failure)
             {

@@ -35,7 +35,9 @@ public sealed class ManyGroupsTests(ITestOutputHelper output) : IAsyncLifetime, 
         // One group has the change already, as after a command that was interrupted.
         await RepeatAsync($"{Url}/groups/g7", "remove", "n3");
         var removed = await RepeatAsync(Url, "remove", "n3", "--all-groups");
-        Assert.Equal(Groups.Select(static group => $"{group}: done"), removed.Split('\n', StringSplitOptions.RemoveEmptyEntries));
+        Assert.Contains("g7: wasNoMember\n", removed, StringComparison.Ordinal);
+        Assert.Equal(Groups, removed.Split('\n').Take(Groups.Length).Select(static line => line.Split(':')[0]));
+        Assert.Contains("check its id", await RepeatAsync(Url, "remove", "nl", "--all-groups"), StringComparison.Ordinal);
         await AwaitAllAsync(_applications[..2], static status => status.Configuration.Servers.Length == 2);
 
         var (code, text, error) = await HostCommands.RunAsync(["member", "promote", "n3", "--all-groups", "--url", Url]);
@@ -102,7 +104,7 @@ public sealed class ManyGroupsTests(ITestOutputHelper output) : IAsyncLifetime, 
             output.WriteLine(text + error);
             if (code == 0)
             {
-                return text;
+                return text + error;
             }
 
             Assert.True(attempt < 10, text + error);
