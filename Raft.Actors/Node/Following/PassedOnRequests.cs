@@ -13,6 +13,9 @@ namespace Raft.Actors.Node.Following;
 /// </summary>
 internal sealed class PassedOnRequests(NodeState state, Outbox outbox)
 {
+    // So many election timeouts a request waits for a next leader.
+    private const int AwaitedElections = 5;
+
     // By then nobody waits any more: the request or its answer was lost on its way.
     private static readonly TimeSpan Longest = TimeSpan.FromMinutes(10);
     private static readonly TimeSpan LookEvery = TimeSpan.FromMinutes(1);
@@ -22,6 +25,9 @@ internal sealed class PassedOnRequests(NodeState state, Outbox outbox)
     private long _lastNumber;
     private long _bytes;
     private (long Term, bool IsLed) _seen;
+
+    // When a leader was last known.
+    private TimeSpan _ledUntil;
     private bool _looksSoon;
     private bool _isStopping;
 
@@ -113,7 +119,7 @@ internal sealed class PassedOnRequests(NodeState state, Outbox outbox)
             return;
         }
 
-        _seen = (state.Term, !state.Leader.Id.IsNone);
+        (_seen, _ledUntil) = ((state.Term, !state.Leader.Id.IsNone), _seen.IsLed ? state.Now : _ledUntil);
         if (state.KnownLeader is { } leader)
         {
             foreach (var passed in _open.Values)
@@ -155,8 +161,11 @@ internal sealed class PassedOnRequests(NodeState state, Outbox outbox)
 
         _looksSoon = false;
 
-        // No next leader speaks to a server that was removed.
-        var isLeftAlone = state.Leader.Id.IsNone && !state.Configuration.Contains(state.Self);
+        // No next leader speaks to a server that was removed, and that server may never learn why (seed 26122621075).
+        var patience = state.Leader.Id.IsNone
+            ? _ledUntil + (AwaitedElections * state.Settings.ElectionTimeout) - state.Now
+            : LookEvery;
+        var isLeftAlone = state.Leader.Id.IsNone && (patience <= TimeSpan.Zero || !state.Configuration.Contains(state.Self));
         foreach (var passed in _open.Values.ToArray())
         {
             var isLeaderGone = state.Leader.Id.IsNone || state.Term != passed.Term;
@@ -168,7 +177,7 @@ internal sealed class PassedOnRequests(NodeState state, Outbox outbox)
 
         if (_open.Count > 0)
         {
-            outbox.Timers.StartSingleTimer(NodeTick.PassedOn, NodeTick.PassedOn, LookEvery);
+            outbox.Timers.StartSingleTimer(NodeTick.PassedOn, NodeTick.PassedOn, patience);
         }
     }
 
