@@ -18,7 +18,6 @@ internal sealed class PulseActor(Func<Address, IActorRef> resolve) : UntypedActo
     // The shortest that a rest has asked for; null while the timer is off.
     private TimeSpan? _interval;
     private TimeSpan _lastTick;
-    private bool _hasExcusedTick;
 
     public ITimerScheduler Timers { get; set; } = null!;
 
@@ -28,7 +27,7 @@ internal sealed class PulseActor(Func<Address, IActorRef> resolve) : UntypedActo
         Akka.Actor.Props.Create(() => new PulseActor(resolve)).On(dispatcher);
 
     /// <summary>Its successor would know no rest, and never wake these nodes.</summary>
-    protected override void PostStop() => WakeOverdue(TimeSpan.MaxValue);
+    protected override void PostStop() => WakeOverdue(Now, ownSilence: TimeSpan.MaxValue);
 
     protected override void OnReceive(object message)
     {
@@ -42,6 +41,9 @@ internal sealed class PulseActor(Func<Address, IActorRef> resolve) : UntypedActo
                 break;
             case Terminated terminated:
                 EndRestsOf(terminated.ActorRef);
+                break;
+            case Pulse when Sender.Equals(Self):
+                // An outdated address leads here, and no process vouches for itself.
                 break;
             case Pulse pulse:
                 foreach (var (rests, _) in _processes.Values)
@@ -106,15 +108,9 @@ internal sealed class PulseActor(Func<Address, IActorRef> resolve) : UntypedActo
 
     private void OnTick()
     {
-        // After a pause of this process the others' pulses may still lie in the mailbox. Only one tick in a row is excused.
         var now = Now;
-        _hasExcusedTick = !_hasExcusedTick && now - _lastTick > 2 * _interval;
+        WakeOverdue(now, ownSilence: now - _lastTick);
         _lastTick = now;
-        if (!_hasExcusedTick)
-        {
-            WakeOverdue(now);
-        }
-
         foreach (var (rests, pulse) in _processes.Values)
         {
             pulse.Tell(rests.NextPulse(), Self);
@@ -127,9 +123,9 @@ internal sealed class PulseActor(Func<Address, IActorRef> resolve) : UntypedActo
         }
     }
 
-    private void WakeOverdue(TimeSpan now)
+    private void WakeOverdue(TimeSpan now, TimeSpan ownSilence)
     {
-        foreach (var (node, ended) in _processes.Values.SelectMany(process => process.Rests.Overdue(now)).ToList())
+        foreach (var (node, ended) in _processes.Values.SelectMany(process => process.Rests.Overdue(now, ownSilence)).ToList())
         {
             node.Tell(ended, Self);
             EndRestsOf(node);

@@ -9,8 +9,8 @@ internal sealed class SharedRests
     private readonly SortedDictionary<ulong, Entry> _rests = [];
     private ulong _digest;
 
-    // The other process's digest, as long as it equals this one's.
-    private ulong? _agreed;
+    // Whether the other process's last pulse had the same digest.
+    private bool _isAgreed;
 
     /// <summary>How many there are.</summary>
     public int Count => _rests.Count;
@@ -23,7 +23,7 @@ internal sealed class SharedRests
             return false;
         }
 
-        _digest += rest.Token;
+        (_digest, _isAgreed) = (_digest + rest.Token, false);
         return true;
     }
 
@@ -31,18 +31,18 @@ internal sealed class SharedRests
     public void Remove(ulong token)
     {
         _rests.Remove(token);
-        _digest -= token;
+        (_digest, _isAgreed) = (_digest - token, false);
     }
 
     /// <summary>The next pulse for the other process. There must be a rest.</summary>
-    public Pulse NextPulse() => new(_rests.Values.First().Rest.Header, _digest, _agreed == _digest ? [] : [.. _rests.Keys]);
+    public Pulse NextPulse() => new(_rests.Values.First().Rest.Header, _digest, _isAgreed ? [] : [.. _rests.Keys]);
 
     /// <summary>A pulse of any process. Only the other one knows these tokens, so that the pulse need not name it.</summary>
     public void Hear(Pulse pulse, TimeSpan now)
     {
         if (pulse.Digest == _digest)
         {
-            _agreed = _digest;
+            _isAgreed = true;
             foreach (var entry in _rests.Values)
             {
                 entry.VouchedAt = now;
@@ -55,15 +55,20 @@ internal sealed class SharedRests
         {
             if (_rests.TryGetValue(token, out var entry))
             {
-                (entry.VouchedAt, _agreed) = (now, null);
+                (entry.VouchedAt, _isAgreed) = (now, false);
             }
         }
     }
 
-    /// <summary>The rests that the other process has not vouched for in time. Their nodes must wake.</summary>
-    public List<(IActorRef Node, RestEnded Ended)> Overdue(TimeSpan now) =>
+    /// <summary>The rests that either process has not vouched for in time. Their nodes must wake.</summary>
+    /// <param name="now">The time.</param>
+    /// <param name="ownSilence">
+    /// The time since this process sent its last pulse. After a pause the other's pulses in the mailbox are old, and it may have
+    /// given up meanwhile.
+    /// </param>
+    public List<(IActorRef Node, RestEnded Ended)> Overdue(TimeSpan now, TimeSpan ownSilence) =>
     [
-        .. _rests.Values.Where(entry => now - entry.VouchedAt >= entry.Rest.Patience)
+        .. _rests.Values.Where(entry => now - entry.VouchedAt >= entry.Rest.Patience || ownSilence >= entry.Rest.Patience)
             .Select(static entry => (entry.Node, new RestEnded(entry.Rest.Token, entry.VouchedAt))),
     ];
 

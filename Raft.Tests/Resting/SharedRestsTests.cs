@@ -19,7 +19,7 @@ public sealed class SharedRestsTests
         Assert.Empty(one.NextPulse().Tokens);
         Assert.Empty(other.NextPulse().Tokens);
         other.Hear(one.NextPulse(), 5 * Second);
-        Assert.Empty(other.Overdue(5.5 * Second));
+        Assert.Empty(other.Overdue(5.5 * Second, TimeSpan.Zero));
     }
 
     [Fact]
@@ -33,8 +33,21 @@ public sealed class SharedRestsTests
         other.Hear(one.NextPulse(), 2 * Second);
         one.Hear(other.NextPulse(), 2 * Second);
 
-        Assert.Equal(new RestEnded(3, Second), Assert.Single(other.Overdue(2.5 * Second)).Ended);
-        Assert.Empty(one.Overdue(2.5 * Second));
+        Assert.Equal(new RestEnded(3, Second), Assert.Single(other.Overdue(2.5 * Second, TimeSpan.Zero)).Ended);
+        Assert.Empty(one.Overdue(2.5 * Second, TimeSpan.Zero));
+    }
+
+    [Fact]
+    public void A_rest_that_came_and_went_voids_the_agreement()
+    {
+        var rests = With(3);
+        rests.Hear(With(3).NextPulse(), Second);
+
+        // The other process may have seen 5 meanwhile, and agreed on that.
+        rests.TryAdd(RestOf(5), ActorRefs.Nobody, Second);
+        rests.Remove(5);
+
+        Assert.Equal<ulong>([3], rests.NextPulse().Tokens);
     }
 
     [Fact]
@@ -44,7 +57,7 @@ public sealed class SharedRestsTests
 
         rests.Hear(With(4, 6).NextPulse(), Second);
 
-        Assert.Equal(2, rests.Overdue(Second).Count);
+        Assert.Equal(2, rests.Overdue(Second, TimeSpan.Zero).Count);
     }
 
     [Fact]
