@@ -67,7 +67,7 @@ static int Usage()
           hops      one Apply step by step: microseconds and bytes allocated, and what a command costs each process [--seconds S]
           micro     BenchmarkDotNet on the parts that need no disk and no network: serializers, log, batches, quorum, reads
                     [--filter GLOB]
-          rest      what an idle group of three takes, and a process with many groups [--seconds S] [--groups N] [--hocon TEXT]
+          rest      what idle groups take, and how fast they start and wake [--seconds S] [--groups N,N] [--hocon TEXT]
           steady    changes of the leader while other programs keep all cores busy, under load [--minutes M] [--hogs N]
           soak      half of peak for a long time: throughput, latency, memory and files [--minutes M]
           load      three processes over Akka.Remote on loopback, an fsync per commit, clients in the leader's process;

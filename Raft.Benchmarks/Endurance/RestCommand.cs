@@ -1,63 +1,100 @@
 using System.Diagnostics;
 using System.Globalization;
+using Raft.Benchmarks.Compare;
 using Raft.Benchmarks.Processes;
 
 namespace Raft.Benchmarks.Endurance;
 
 /// <summary>
-/// The resources that servers take while nobody asks anything of them: three processes with one group, then with many groups
-/// each.
+/// Three processes with many groups that nobody asks anything of: how soon they are up, what they take, how fast they wake, and
+/// what the death of a process costs.
 /// </summary>
 internal static class RestCommand
 {
     private const int Servers = 3;
+    private const int WokenPerServer = 30;
     private const double MiB = 1024 * 1024;
 
-    /// <summary>Elections, and the compiler's work behind them, are over by then.</summary>
+    /// <summary>The compiler's work behind the elections is over by then.</summary>
     private static readonly TimeSpan Settling = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
 
     public static async Task<int> RunAsync(string[] options)
     {
         var line = new CommandOptions("rest", options, "seconds", "groups", "journal", "directory", "hocon");
-        var (seconds, groups) = (line.Number("seconds", 30), line.Number("groups", 100));
-        Console.WriteLine(
-            $"{Servers} idle processes, {Settling.TotalSeconds:0} s to settle and {seconds} s measured each: about "
-                + $"{2 * (Settling.TotalSeconds + seconds + 15) / 60:0.0} minutes");
-        var single = await MeasureAsync(line, 1, seconds);
-        var many = await MeasureAsync(line, groups, seconds);
-        Console.WriteLine(string.Create(
-            CultureInfo.InvariantCulture,
-            $"each further group in a process: {(many.Live - single.Live) / (groups - 1) / MiB:0.00} MiB on the managed heap, "
-                + $"{(many.Resident - single.Resident) / (groups - 1) / MiB:0.00} MiB resident"));
+        foreach (var groups in line.Text("groups", "1,100,1000").Split(',').Select(Parse))
+        {
+            var hocon = $"raft.storage.journal = {line.Text("journal", "segments")}\nbenchmark.groups = {groups}\n";
+            using var processes = new NodeGroup(line.Directory("rest"), Servers, hocon + line.Text("hocon", string.Empty));
+            await MeasureAsync(processes, (int)groups, TimeSpan.FromSeconds(line.Number("seconds", 30)));
+        }
+
         return 0;
     }
 
-    private static async Task<(double Live, double Resident)> MeasureAsync(CommandOptions line, long groups, long seconds)
+    private static async Task MeasureAsync(NodeGroup processes, int groups, TimeSpan time)
     {
-        var hocon =
-            $"raft.storage.journal = {line.Text("journal", "segments")}\nbenchmark.groups = {groups}\n{line.Text("hocon", "")}";
-        using var group = new NodeGroup(line.Directory("rest"), Servers, hocon);
-        group.StartAll();
-        await group.LeaderAsync();
-        await Task.Delay(Settling);
-        var before = group.Running.Select(static node => node.ProcessorTime).ToArray();
+        Console.WriteLine($"\n{groups} group(s) in each of {Servers} processes");
         var clock = Stopwatch.StartNew();
-        await Task.Delay(TimeSpan.FromSeconds(seconds));
-        var after = group.Running.Select(static node => node.ProcessorTime).ToArray();
-        var shares = after.Zip(before, (later, earlier) => (later - earlier) / clock.Elapsed * 100).ToArray();
-        var live = new List<double>();
-        foreach (var node in group.Running)
+        processes.StartAll();
+        var led = await AwaitLeadersAsync(processes, groups, every: TimeSpan.FromMilliseconds(500));
+        Console.WriteLine($"all have a leader {clock.Elapsed.TotalSeconds:0.0} s after the start: {string.Join('+', led)}");
+        await ShowUseAsync(processes, time);
+
+        var woken = new List<double>();
+        foreach (var node in processes.Running)
         {
-            live.Add(double.Parse(await node.AskAsync("memory"), CultureInfo.InvariantCulture) * MiB);
+            woken.AddRange(await NumbersAsync(node, $"wake {WokenPerServer}"));
         }
 
-        var resident = group.Running.Average(static node => (double)node.WorkingSet);
-        Console.WriteLine(string.Create(
-            CultureInfo.InvariantCulture,
-            $"{groups} group(s): "
-                + $"{string.Join(", ", shares.Select(static share => share.ToString("0.00", CultureInfo.InvariantCulture)))} "
-                + $"% of a core per process; {live.Average() / MiB:0.0} MiB on the managed heap, {resident / MiB:0} MiB "
-                + $"resident"));
-        return (live.Average(), resident);
+        if (woken.Count > 0)
+        {
+            Console.WriteLine(
+                $"the first command to {woken.Count} resting group(s): {Comparison.Median(woken):0.0} ms in the median, "
+                + $"{woken.Max():0.0} at most");
+        }
+
+        var victim = led.Index().MaxBy(static server => server.Item);
+        clock.Restart();
+        processes.Kill(victim.Index);
+        await AwaitLeadersAsync(processes, groups, every: TimeSpan.FromMilliseconds(100));
+        Console.WriteLine($"kill -9 of the leader of {victim.Item}: all have a leader after {clock.Elapsed.TotalSeconds:0.00} s");
+        await ShowUseAsync(processes, time);
     }
+
+    private static async Task<double[]> AwaitLeadersAsync(NodeGroup processes, int groups, TimeSpan every)
+    {
+        for (var clock = Stopwatch.StartNew(); clock.Elapsed < Patience; await Task.Delay(every))
+        {
+            var led = await Task.WhenAll(processes.Running.Select(static async node => (await NumbersAsync(node, "groups"))[0]));
+            if (led.Sum() == groups)
+            {
+                return led;
+            }
+        }
+
+        throw new TimeoutException($"some groups have no leader after {Patience}");
+    }
+
+    private static async Task ShowUseAsync(NodeGroup processes, TimeSpan time)
+    {
+        await Task.Delay(Settling);
+        var before = processes.Running.Select(static node => node.ProcessorTime).ToArray();
+        var clock = Stopwatch.StartNew();
+        await Task.Delay(time);
+        var shares = processes.Running.Zip(before, (node, earlier) => (node.ProcessorTime - earlier) / clock.Elapsed * 100);
+        Console.WriteLine($"  {string.Join(", ", shares.Select(static share => $"{share:0.00}"))} % of a core");
+        foreach (var node in processes.Running)
+        {
+            // Resident memory first: the question about the heap collects it.
+            var resident = node.WorkingSet / MiB;
+            var (resting, heap) = ((await NumbersAsync(node, "groups"))[1], (await NumbersAsync(node, "memory"))[0]);
+            Console.WriteLine($"  {resident:0} MiB resident, {heap:0} on the heap; {resting} rest");
+        }
+    }
+
+    private static async Task<double[]> NumbersAsync(NodeProcess node, string question) =>
+        Array.ConvertAll((await node.AskAsync(question, Patience)).Split(' ', StringSplitOptions.RemoveEmptyEntries), Parse);
+
+    private static double Parse(string number) => double.Parse(number, CultureInfo.InvariantCulture);
 }

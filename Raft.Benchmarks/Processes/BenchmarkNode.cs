@@ -31,17 +31,18 @@ internal sealed class BenchmarkNode
 
     private readonly ActorSystem _system;
     private readonly IActorRef _raft;
+    private readonly IActorRef[] _groups;
     private readonly bool _isKeyValue;
     private readonly bool _sendsObjects;
     private readonly CommitProbe _probe;
     private KeyValueLoad? _filled;
     private RaftClient? _client;
 
-    private BenchmarkNode(ActorSystem system, IActorRef raft, bool isKeyValue, bool sendsObjects)
+    private BenchmarkNode(ActorSystem system, IActorRef[] groups, bool isKeyValue, bool sendsObjects)
     {
         _sendsObjects = sendsObjects;
         _system = system;
-        _raft = raft;
+        (_groups, _raft) = (groups, groups[0]);
         _isKeyValue = isKeyValue;
         _probe = new CommitProbe(async command => await _raft.Ask<object>(new Apply(command), ProbeTime) is Applied);
     }
@@ -65,10 +66,9 @@ internal sealed class BenchmarkNode
         var started = groups.Select(group => RaftExtension.Get(system).Start(
             settings with { Group = group },
             () => isKeyValue ? new KeyValueStateMachine() : new CountingStateMachine(keepsOneIn, copies))).ToArray();
-        var raft = started[0];
         RoundTrip.StartEcho(system);
         var node = new BenchmarkNode(
-            system, raft, isKeyValue, config.GetString("benchmark.commands", "bytes") == "objects");
+            system, started, isKeyValue, config.GetString("benchmark.commands", "bytes") == "objects");
         while (await Console.In.ReadLineAsync() is { } line && line != "quit")
         {
             Console.WriteLine(await node.AnswerAsync(line.Split(' ')));
@@ -96,6 +96,8 @@ internal sealed class BenchmarkNode
         ["follow", var file, var bytes] => QuorumAppend.Follow(file, Parse(bytes)),
         ["lead", var file, var bytes, var seconds, .. var ports] =>
             QuorumAppend.Lead(file, Parse(bytes), Parse(seconds), ports.Select(Parse)).Encode(),
+        ["groups"] => await CountGroupsAsync(),
+        ["wake", var count] => await WakeAsync(Parse(count)),
         ["resources"] => Resources.OfThisProcess().Encode(),
         ["probe"] => _probe.Start(),
         ["probed"] => await _probe.FirstAsync(),
@@ -137,6 +139,35 @@ internal sealed class BenchmarkNode
             status.Snapshot.Index,
             status.Snapshot.Size)
         : new NodeStatus("Unavailable", 0, 0, 0, 0, 0);
+
+    private async Task<RaftStatus?[]> StatusesAsync() => await Task.WhenAll(
+        _groups.Select(static async group => await group.Ask<object>(new GetStatus(), LongTime) as RaftStatus));
+
+    /// <summary>How many groups this server leads with an entry of its term applied, and how many rest here.</summary>
+    private async Task<string> CountGroupsAsync()
+    {
+        var all = await StatusesAsync();
+        var led = all.Count(static status => status is { Role: RaftRole.Leader } && status.LastApplied == status.LastLogIndex);
+        return $"{led} {all.Count(static status => status is { IsResting: true })}";
+    }
+
+    /// <summary>Sends a command to some resting groups that this server leads, and answers with their milliseconds.</summary>
+    private async Task<string> WakeAsync(int count)
+    {
+        var times = new List<double>();
+        var resting = Enumerable.Zip(_groups, await StatusesAsync())
+            .Where(static group => group.Second is { Role: RaftRole.Leader, IsResting: true });
+        foreach (var (group, _) in resting.Take(count))
+        {
+            // The pause lets the threads fall asleep again.
+            await Task.Delay(TimeSpan.FromMilliseconds(100));
+            var clock = Stopwatch.StartNew();
+            _ = await group.Ask<Applied>(new Apply(new byte[256]), LongTime);
+            times.Add(clock.Elapsed.TotalMilliseconds);
+        }
+
+        return string.Join(' ', times.Select(static time => time.ToString("R", CultureInfo.InvariantCulture)));
+    }
 
     private async Task<string> SnapshotAsync()
     {
