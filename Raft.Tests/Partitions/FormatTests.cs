@@ -43,7 +43,10 @@ public sealed class FormatTests
     [Fact]
     public void Queries_and_answers_keep_their_bytes()
     {
-        Keep<PartitionQuery>("""{"$type":"piece","Move":1,"Offset":2,"MaxBytes":3}""", """{"$type":"members"}""");
+        Keep<PartitionQuery>(
+            """{"$type":"piece","Move":1,"Offset":2,"MaxBytes":3}""",
+            """{"$type":"members"}""",
+            """{"$type":"changes","Slot":1,"From":2,"Prefix":"AQ=="}""");
         Keep<StepAnswer>("""{"IsDone":true,"Taken":1}""");
         Keep<ReadMap>("""{"Known":1}""");
         Keep<MapAnswer>("""{"Map":null,"Refusal":"no"}""");

@@ -88,6 +88,8 @@ public sealed class HostileBytesTests
             // A message may end before optional fields at its end.
             var earlierEnds = message switch
             {
+                HeartbeatResponse { MayRest: true } => 5,
+                RaftStatus { IsResting: true } => 2,
                 HeartbeatResponse { State: not null } => 4,
                 HeartbeatResponse { Abilities.StateMachineVersion: > 0 } or HeartbeatResponse { NotServing: not null } => 3,
                 ConfigurationInfo { Members.IsEmpty: false } => 1,

@@ -43,7 +43,12 @@ public sealed class VersionTests
 
         Assert.All(kinds, static kind => Assert.Contains(kind, message =>
         {
-            var whole = message is MembershipRequest change ? change with { Force = true } : message;
+            var whole = message switch
+            {
+                MembershipRequest change => change with { Force = true },
+                RaftStatus status => status with { IsResting = true },
+                _ => message,
+            };
             byte[] longer = [.. Serializer.ToBinary(whole), 0, 2, 3];
             return Dump.Of(Serializer.Read(longer, kind.Key)) == Dump.Of(whole);
         }));

@@ -98,7 +98,7 @@ public sealed class StateTests
         Assert.False(campaign.Record(_bench.From(Server2, new JournalIdentity(9)), granted: true));
         Assert.True(campaign.Record(_bench.From(Server3), granted: true));
         campaign.End();
-        Assert.Equal(["votes-1"], Outbox.Stopped);
+        Assert.Equal(["votes-0000000000000001"], Outbox.Stopped);
     }
 
     [Fact]
