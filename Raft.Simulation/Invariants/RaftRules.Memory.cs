@@ -38,7 +38,8 @@ internal sealed partial class RaftRules
                 (2 * settings.Snapshots.LogBound) + ((replication.MaxEntriesPerMessage + 50L) * MaxEntryBytes));
         }
 
-        CheckBound(server, "commands in flight", now.InFlight, intake.MaxCommandsInFlight);
+        // The one skip that a stopped state machine needs gets in without room (seed 26122632565).
+        CheckBound(server, "commands in flight", now.InFlight, intake.MaxCommandsInFlight + (now.StoppedAt > 0 ? 1 : 0));
         CheckBound(server, "commands that wait", now.Queues.CommandsWaiting, intake.MaxCommandsWaiting);
         CheckBound(server, "reads that wait", now.Queues.ReadsWaiting, intake.MaxReadsWaiting);
         CheckBound(server, "entries for its journal", journal.Entries, Math.Max(entries, EntriesAheadOfDisk));
