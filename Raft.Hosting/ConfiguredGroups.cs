@@ -69,7 +69,8 @@ internal sealed class ConfiguredGroups
             ?.ImplementationInstance as ConfiguredGroups ?? new ConfiguredGroups(services);
         if (!all._groups.TryAdd(group, plan))
         {
-            throw new ArgumentException($"The host has a group '{group}' already; give each its own name.", nameof(group));
+            var remedy = group == Collections ? "add it before the first dictionary, which brings one" : "give each its own name";
+            throw new ArgumentException($"The host has a group '{group}' already; {remedy}.", nameof(group));
         }
 
         all._types.AddRange(types.SelectMany(MeantBy));
@@ -105,7 +106,8 @@ internal sealed class ConfiguredGroups
             : system.Settings.Config.GetString("raft.group");
         return clients.ContainsKey(meant)
             ? provider.GetKeyedService<RaftClient>(meant) ?? throw new InvalidOperationException(
-                $"'{meant}' is a partitioned state; inject PartitionClient, and send commands through For(key).")
+                $"'{meant}' is a partitioned state; inject PartitionClient, and send commands through For(key). "
+                + $"For locks, call AddRaftCoordination(\"{meant}\").")
             : throw new InvalidOperationException(
                 $"The host has several groups ({string.Join(", ", _groups.Keys)}); name one by [FromKeyedServices(…)], "
                 + $"or set {RaftConfiguration.SectionName}:Group to the one that is meant without a key.");
