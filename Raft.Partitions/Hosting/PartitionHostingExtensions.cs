@@ -31,7 +31,7 @@ public static class PartitionHostingExtensions
 
     /// <summary>
     /// Does the same for a state machine whose changes can be watched, such as that of dictionaries. Each slot gets its own feed,
-    /// which remembers a sixteenth of <c>Raft:Watch:MaxBytes</c>, and nothing from before the slot has moved.
+    /// which remembers a sixteenth of <c>Raft:Watch:MaxBytes</c>, and none from before a split or merge has moved the slot.
     /// </summary>
     /// <inheritdoc cref="AddRaftPartitions(IServiceCollection, string, int, Func{IStateMachine}, Type[])"/>
     public static IServiceCollection AddRaftPartitions(

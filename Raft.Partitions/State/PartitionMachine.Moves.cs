@@ -96,7 +96,7 @@ internal sealed partial class PartitionMachine
             foreach (var (number, slot) in Numbered(_incoming!.Read(_factory)))
             {
                 _slots[number] = slot.Shift(-command.Index, -command.LogTime);
-                (slot.Machine as IRestoreObserver)?.OnRestored(slot.IndexOffset);
+                slot.OnRestored(0);
             }
         }
 

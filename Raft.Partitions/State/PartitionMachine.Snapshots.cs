@@ -27,7 +27,7 @@ internal sealed partial class PartitionMachine
         Feeds?.Signals.Restored(index);
         foreach (var slot in _slots)
         {
-            (slot?.Machine as IRestoreObserver)?.OnRestored(index + slot!.IndexOffset);
+            slot?.OnRestored(index);
         }
     }
 

@@ -92,8 +92,9 @@ internal sealed partial class PartitionMachine
 
         var slot = _slots[number] is { Machine: not null } filled ? filled : _slots[number] = new Slot(_factory(), 0, 0);
         Feeds?.Signal(number, command.Index);
+        slot.LastIndex = command.Index + slot.IndexOffset;
         return SlotEnvelope.WrapResult(slot.Machine!.Apply(
-            command with { Index = command.Index + slot.IndexOffset, LogTime = command.LogTime + slot.TimeOffset }));
+            command with { Index = slot.LastIndex, LogTime = command.LogTime + slot.TimeOffset }));
     }
 
     private bool Open(OpenPartition open)

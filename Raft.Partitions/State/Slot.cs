@@ -13,5 +13,16 @@ internal sealed record Slot(IStateMachine? Machine, long IndexOffset, long TimeO
 {
     public static readonly Slot Empty = new(null, 0, 0);
 
-    public Slot Shift(long index, long time) => Machine is null ? this : new(Machine, IndexOffset + index, TimeOffset + time);
+    /// <summary>
+    /// The index of its last command, by its own count; 0 if that is not known. Its state is that of this index on every replica,
+    /// so a watcher that has come so far misses nothing by a restore or a move.
+    /// </summary>
+    public long LastIndex { get; set; }
+
+    public Slot Shift(long index, long time) =>
+        Machine is null ? this : this with { IndexOffset = IndexOffset + index, TimeOffset = TimeOffset + time };
+
+    /// <summary>Tells its state machine that it was restored, at an index of the partition.</summary>
+    public void OnRestored(long index) =>
+        (Machine as IRestoreObserver)?.OnRestored(LastIndex > 0 ? LastIndex : index + IndexOffset);
 }

@@ -36,7 +36,10 @@ internal sealed class SlotFeeds(Func<ChangeFeed, IStateMachine> factory, long ma
     {
         var feed = _feeds.TryGetValue(machine, out var own) ? own : throw new InvalidOperationException("it has no feed");
         var changes = new List<KeyChange>();
+
+        // The read is linearizable. So a watcher beyond the end knows a state that is no more, and would miss changes.
         return read.From == 0 ? new ChangesRead(feed.Last + 1, [])
+            : read.From > feed.Last + 1 ? new ChangesForgotten(feed.Last)
             : feed.Take(read.From, read.Prefix.Span, AnswerBytes, changes, out _, out var next) == FeedState.Forgotten
                 ? new ChangesForgotten(feed.Forgotten)
             : new ChangesRead(next, [.. changes]);

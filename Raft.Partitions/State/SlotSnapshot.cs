@@ -1,3 +1,4 @@
+using System.Text.Json.Serialization;
 using Raft.Actors.StateMachine;
 using Raft.Partitions.Messages;
 using Raft.Partitions.Model;
@@ -25,7 +26,8 @@ internal sealed class SlotSnapshot : IStateMachineSnapshot
                 }
                 else
                 {
-                    _views.Add((new Filled(number, slot.IndexOffset, slot.TimeOffset), slot.Machine.TakeSnapshot()));
+                    var filled = new Filled(number, slot.IndexOffset, slot.TimeOffset) { LastIndex = slot.LastIndex };
+                    _views.Add((filled, slot.Machine.TakeSnapshot()));
                 }
             }
         }
@@ -105,7 +107,7 @@ internal sealed class SlotSnapshot : IStateMachineSnapshot
             foreach (var filled in contents.Filled)
             {
                 var machine = factory();
-                slots[filled.Number] = new Slot(machine, filled.IndexOffset, filled.TimeOffset);
+                slots[filled.Number] = new Slot(machine, filled.IndexOffset, filled.TimeOffset) { LastIndex = filled.LastIndex };
                 _restores.Add(filled.Number, machine.BeginRestore());
             }
 
@@ -115,5 +117,9 @@ internal sealed class SlotSnapshot : IStateMachineSnapshot
 
     private sealed record Contents(ImmutableArray<int> Empty, ImmutableArray<Filled> Filled);
 
-    private sealed record Filled(int Number, long IndexOffset, long TimeOffset);
+    private sealed record Filled(int Number, long IndexOffset, long TimeOffset)
+    {
+        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+        public long LastIndex { get; init; }
+    }
 }

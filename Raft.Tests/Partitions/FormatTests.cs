@@ -70,7 +70,7 @@ public sealed class FormatTests
         "Incoming":{"Move":8,"Length":9,"Hash":"AB","Version":1},"Taken":5}
         """,
         "piece",
-        """{"Empty":[4],"Filled":[{"Number":258,"IndexOffset":1,"TimeOffset":-2}]}""",
+        """{"Empty":[4],"Filled":[{"Number":258,"IndexOffset":1,"TimeOffset":-2,"LastIndex":3}]}""",
         "\u00F5\u0002\u0001",
         "the state of a slot");
 

@@ -140,9 +140,14 @@ public sealed class PartitionHostingTests : IAsyncLifetime, IDisposable
         var before = (await Task.WhenAll(Enumerable.Range(0, 100).Select(_ => prices.SetAsync("tea", 1)))).Max();
         Assert.Equal(("tea", 1), await NextAsync(watcher));
         await MoveAllAwayFromAsync("prices");
+        Assert.Equal(before, (await prices.GetAllAsync()).Version);
+        await using var caughtUp = prices.WatchAfterAsync(before, patience.Token).GetAsyncEnumerator();
+        await using var beyond = prices.WatchAfterAsync(before + 1000, patience.Token).GetAsyncEnumerator();
+        Assert.IsType<ChangesForgotten>((await Assert.ThrowsAsync<RaftRequestException>(() => NextAsync(beyond))).Failure);
         Assert.True(await prices.TryCommitAsync(change => change.Set("tea", 2, ifVersion: before).Set("cake", 3)));
 
         Assert.Equal([("cake", 3), ("tea", 2)], new[] { await NextAsync(watcher), await NextAsync(watcher) }.Order());
+        Assert.Equal(("tea", 2), await NextAsync(caughtUp));
         var all = await prices.GetAllAsync();
         Assert.True(all.Version > before);
         await using var later = prices.WatchAfterAsync(all.Version, patience.Token).GetAsyncEnumerator();
