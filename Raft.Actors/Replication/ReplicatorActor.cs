@@ -71,7 +71,7 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
                 _finishAt = finish.Index;
                 break;
             case Snapshots.SnapshotInstalled installed:
-                OnSnapshotInstalled(installed.Index);
+                OnSnapshotInstalled(installed);
                 break;
             case Snapshots.SnapshotNotInstalled:
                 if (_progress.State == ProgressState.Snapshot)
@@ -184,10 +184,11 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
         _journal = journal;
     }
 
-    private void OnSnapshotInstalled(long index)
+    private void OnSnapshotInstalled(Snapshots.SnapshotInstalled installed)
     {
+        NoteJournal(installed.Journal);
         EndSilence();
-        _progress.SnapshotInstalled(index);
+        _progress.SnapshotInstalled(installed.Index);
         _probeIsDue = true;
         ReportProgress();
         SendWhatIsDue();

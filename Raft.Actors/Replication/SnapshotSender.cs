@@ -117,7 +117,7 @@ internal sealed class SnapshotSender : UntypedActor, IWithTimers
                     "{0}: {1} has installed the snapshot of entry {2} after {3} ({4:F1} MiB/s)",
                     _name, _link.Follower, _snapshot.Index, took,
                     (_snapshot.Content.Bytes + _stateBytes) / 1048576.0 / Math.Max(took.TotalSeconds, 0.001));
-                End(null, isUnreadable: false);
+                End(null, isUnreadable: false, response.Header.Journal);
                 break;
             case InstallStatus.Refused:
                 End("the follower refuses it", isUnreadable: false);
@@ -272,7 +272,7 @@ internal sealed class SnapshotSender : UntypedActor, IWithTimers
         }
     }
 
-    private void End(string? failure, bool isUnreadable)
+    private void End(string? failure, bool isUnreadable, JournalIdentity journal = default)
     {
         if (failure is not null)
         {
@@ -280,7 +280,7 @@ internal sealed class SnapshotSender : UntypedActor, IWithTimers
                 "{0} could not send {1} the snapshot of entry {2}: {3}", _name, _link.Follower, _snapshot.Index, failure);
         }
 
-        Context.Parent.Tell(new TransferEnded(_link.Follower, _link.Term, _snapshot, failure, isUnreadable));
+        Context.Parent.Tell(new TransferEnded(_link.Follower, _link.Term, _snapshot, failure, isUnreadable) { Journal = journal });
         Context.Stop(Self);
     }
 

@@ -72,10 +72,14 @@ internal sealed record TransferProgress(ServerId Follower, long Term, SnapshotTr
 
 /// <summary>From a snapshot's sender to its node: the follower has installed it, or (with a reason) it came to nothing.</summary>
 internal sealed record TransferEnded(ServerId Follower, long Term, StoredSnapshot Snapshot, string? Failure, bool IsUnreadable)
-    : IFollowerReport;
+    : IFollowerReport
+{
+    /// <summary>The journal that holds the snapshot now; none after a failure.</summary>
+    public JournalIdentity Journal { get; init; }
+}
 
-/// <summary>From the node to a replicator: the follower has installed a snapshot.</summary>
-internal sealed record SnapshotInstalled(long Index);
+/// <summary>From the node to a replicator: the follower has installed a snapshot, in that journal.</summary>
+internal sealed record SnapshotInstalled(long Index, JournalIdentity Journal);
 
 /// <summary>From the node to a replicator: the follower did not get its snapshot; look at it again after a pause.</summary>
 internal sealed record SnapshotNotInstalled

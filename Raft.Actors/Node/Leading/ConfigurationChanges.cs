@@ -306,12 +306,14 @@ internal sealed class ConfigurationChanges(
     }
 
     /// <summary>
-    /// Why a server that has caught up does not vote yet; null where it may. Its vote would count towards a majority that cannot
-    /// apply what it commits, or would have the leader refuse commands that the group uses.
+    /// Why a server that has caught up does not vote yet; null where it may. Its vote would belong to a journal that is
+    /// lost, would count towards a majority that cannot apply what it commits, or would have the leader refuse commands that
+    /// the group uses.
     /// </summary>
     private string? WhyNotPromoted(ServerId server, PendingChange change) =>
         followers.Find(server) is not { } follower || !(follower.AnsweredSentAt >= (change.CloseSince ??= state.Now))
             ? "it has not answered a heartbeat since it caught up"
+        : follower.Journal != follower.Progress?.Journal ? "it answers with another journal than the one that caught up"
         : follower.NotServing is { } reason ? $"it serves nobody: {reason}"
         : (follower.Abilities?.StateMachineVersion ?? 0) < state.Configuration.StateMachineVersion
             ? $"its state machine supports version {follower.Abilities?.StateMachineVersion ?? 0}, "

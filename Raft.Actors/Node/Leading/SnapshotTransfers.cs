@@ -79,7 +79,7 @@ internal sealed class SnapshotTransfers(
         follower.Transfer = null;
         if (ended.Failure is null)
         {
-            OnInstalled(follower, ended.Snapshot);
+            OnInstalled(follower, ended.Snapshot, ended.Journal);
         }
         else
         {
@@ -120,10 +120,10 @@ internal sealed class SnapshotTransfers(
         || leadership.Lease.LastContact(follower.Server.Id) is not { } contact
         || state.Now - contact > state.Settings.Replication.TransferSilence;
 
-    private void OnInstalled(FollowerActors follower, StoredSnapshot snapshot)
+    private void OnInstalled(FollowerActors follower, StoredSnapshot snapshot, JournalIdentity journal)
     {
         follower.GoesOnFrom = snapshot.Index;
-        outbox.Tell(follower.Replicator, new SnapshotInstalled(snapshot.Index));
+        outbox.Tell(follower.Replicator, new SnapshotInstalled(snapshot.Index, journal));
         var bytes = snapshot.Content.Bytes;
         observing.TellSnapshot(SnapshotActivity.Sent, follower.Server.Id, snapshot.Index, bytes, bytes);
         LetGoOfWhatWasHeldFor(follower);
