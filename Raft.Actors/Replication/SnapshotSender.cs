@@ -280,7 +280,8 @@ internal sealed class SnapshotSender : UntypedActor, IWithTimers
                 "{0} could not send {1} the snapshot of entry {2}: {3}", _name, _link.Follower, _snapshot.Index, failure);
         }
 
-        Context.Parent.Tell(new TransferEnded(_link.Follower, _link.Term, _snapshot, failure, isUnreadable) { Journal = journal });
+        Context.Parent.Tell(
+            new TransferEnded(_link.Follower, _link.Term, _snapshot, failure, isUnreadable) { Journal = journal });
         Context.Stop(Self);
     }
 
