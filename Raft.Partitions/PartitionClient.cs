@@ -21,7 +21,7 @@ public sealed class PartitionClient
     private PartitionClient(RaftClient router, GroupAccess groups)
     {
         (MapGroup, _groups) = (router, groups);
-        _slots = [.. Enumerable.Range(0, Slots.Count).Select(slot => new RaftClient(router, new SlotRef(router.Actor, slot)))];
+        _slots = [.. Enumerable.Range(0, Slots.Count).Select(slot => ClientOf(slot, count: null))];
     }
 
     /// <summary>A client of the map's group. Add or remove a member there, and all partitions follow.</summary>
@@ -98,23 +98,34 @@ public sealed class PartitionClient
             RaftExtension.NewSeed());
     }
 
+    /// <summary>The client of a fixed partition. Its requests fail if the partition has other slots than these.</summary>
+    internal RaftClient For(SlotRange slots) => ClientOf(slots.First, slots.Count);
+
+    /// <summary>Stands for a replica of a slot's partition, by its place in the map. It is silent while there is none.</summary>
+    internal IActorRef ReplicaOf(int slot, int place) =>
+        new SlotRef(MapGroup.Actor, $"slot-{slot}-replica-{place}", question => new ReplicaQuestion(slot, place, question));
+
     private static PartitionMap MapOf(object? result) => PartitionJson.Read<MapAnswer>(result) switch
     {
         { Refusal: { } reason } => throw new RaftRequestException(new ConfigurationRefused(reason)),
         var answer => answer.Map!,
     };
 
+    private RaftClient ClientOf(int slot, int? count) => new(MapGroup, new SlotRef(
+        MapGroup.Actor,
+        $"slot-{slot}",
+        sent => sent is ClientRequest request ? new SlotRequest(slot, request) { Count = count } : sent));
+
     private async Task<PartitionMap> ChangeAsync(MapCommand command, CancellationToken cancellation) =>
         MapOf((await MapGroup.ApplyAsync(PartitionJson.Write(command), cancellation: cancellation).ConfigureAwait(false)).Result);
 
-    /// <summary>Adds its slot to each request.</summary>
-    private sealed class SlotRef(IActorRef router, int slot) : MinimalActorRef
+    /// <summary>Adds its slot to each request. References with the same name count as equal.</summary>
+    private sealed class SlotRef(IActorRef router, string name, Func<object, object> wrap) : MinimalActorRef
     {
-        public override ActorPath Path => router.Path / $"slot-{slot}";
+        public override ActorPath Path => router.Path / name;
 
         public override IActorRefProvider Provider => ((IInternalActorRef)router).Provider;
 
-        protected override void TellInternal(object message, IActorRef sender) =>
-            router.Tell(message is ClientRequest request ? new SlotRequest(slot, request) : message, sender);
+        protected override void TellInternal(object message, IActorRef sender) => router.Tell(wrap(message), sender);
     }
 }

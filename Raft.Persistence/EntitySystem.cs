@@ -5,8 +5,13 @@ using Microsoft.Extensions.Logging;
 using Raft.Actors.Client;
 using Raft.Actors.Remoting;
 using Raft.Actors.Settings;
+using Raft.Actors.Storage;
 using Raft.Actors.Watching;
 using Raft.Hosting;
+using Raft.Partitions;
+using Raft.Partitions.Hosting;
+using Raft.Partitions.Serving;
+using Raft.Partitions.State;
 using Raft.Persistence.Client;
 
 namespace Raft.Persistence;
@@ -21,19 +26,25 @@ namespace Raft.Persistence;
 /// </remarks>
 public sealed class EntitySystem : Setup, IAsyncDisposable
 {
-    private EntitySystem(ActorSystem system, RaftClient client, EntityClient entities)
+    private EntitySystem(ActorSystem system, RaftClient client, EntityGroups groups)
     {
-        (ActorSystem, Client, Entities) = (system, client, entities);
-        system.RegisterOnTermination(entities.Changes.Close);
+        (ActorSystem, Client, Groups) = (system, client, groups);
+        system.RegisterOnTermination(groups.Close);
     }
 
     /// <summary>The actor system. A server is at <c>/user/raft-{group}</c>.</summary>
     public ActorSystem ActorSystem { get; }
 
-    /// <summary>A client of the group, for operators' requests such as a change of its members.</summary>
+    /// <summary>
+    /// A client of the group, for operators' requests such as a change of its members. With partitions it is the map's group,
+    /// whose members are the servers.
+    /// </summary>
     public RaftClient Client { get; }
 
-    internal EntityClient Entities { get; }
+    /// <summary>For operators: shows the partitions, and empties servers. Null if one group has all entities.</summary>
+    public PartitionClient? Partitions => Groups.Partitions;
+
+    internal EntityGroups Groups { get; }
 
     /// <summary>Opens the storage and begins to listen. It does not wait for a leader.</summary>
     /// <param name="config">A configuration with the section <c>akka.persistence.raft</c> (reference.conf).</param>
@@ -61,23 +72,39 @@ public sealed class EntitySystem : Setup, IAsyncDisposable
     }
 
     /// <summary>The same system, with another way to the group. Tests put faults in between.</summary>
-    internal EntitySystem With(EntityClient entities) => new(ActorSystem, Client, entities);
+    internal EntitySystem With(EntityClient entities) => new(ActorSystem, Client, new EntityGroups([entities], null));
 
     private static EntitySystem StartServer(EntitySettings settings, ILoggerFactory? loggers)
     {
         var server = RaftSettings.Create(settings.System);
-        var changes = new ChangeFeed(server.Watch.MaxBytes);
-        var (system, clients) = OwnSystemServer.Start(
-            settings.System, [new(server, () => new EntityLog(changes), changes)], loggers);
+        var planned = settings.Partitions > 0 ? PlanPartitions(settings, server) : PlanGroup(settings, server);
+        var (system, clients) = OwnSystemServer.Start(settings.System, [planned], loggers);
         var contacts = ListeningAddress.ContactsOf(system, server);
-        return new EntitySystem(system, clients[server.Group], EntityClient.Start(system, settings, contacts));
+        return new EntitySystem(system, clients[server.Group], EntityGroups.Start(system, settings, contacts));
     }
+
+    private static PlannedServer PlanGroup(EntitySettings settings, RaftSettings server)
+    {
+        var storage = GroupSections.Read(settings.System, server.Group, RaftStorageSettings.Read);
+        RaftSettings.Check(
+            !new ReplicaDirectories(server, storage).HasFixedMap(), "raft.storage.directory", storage.Directory,
+            $"it holds '{server.Group}' in partitions; set {EntitySettings.Path}.partitions as it was");
+        var changes = new ChangeFeed(server.Watch.MaxBytes);
+        return new(server, () => new EntityLog(changes), changes);
+    }
+
+    private static PlannedServer PlanPartitions(EntitySettings settings, RaftSettings server) =>
+        new(server, static () => new MapMachine(), Changes: null)
+        {
+            Prepare = config =>
+                PartitionedServer.Fixed(config, server.Group, settings.Partitions, static feed => new EntityLog(feed)).Start,
+        };
 
     private static EntitySystem StartClient(EntitySettings settings, ILoggerFactory? loggers)
     {
         var config = settings.System.WithFallback("akka.remote.dot-netty.tcp.port = 0").WithFallback(RaftRemoting.Defaults);
         var system = ActorSystem.Create("raft-client", OwnSystemServer.SetupOf(config, loggers));
         var client = RaftClient.Start(system, new RaftClientSettings { Group = settings.Group, Contacts = settings.Contacts });
-        return new EntitySystem(system, client, EntityClient.Start(system, settings, settings.Contacts));
+        return new EntitySystem(system, client, EntityGroups.Start(system, settings, settings.Contacts));
     }
 }

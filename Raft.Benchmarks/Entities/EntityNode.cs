@@ -86,7 +86,7 @@ internal sealed class EntityNode(ActorSystem system)
     /// </summary>
     private async Task<WorkloadResult> AppendAsync(int entities, int number)
     {
-        var (group, writer, clock) = (RaftPersistence.Get(system).Entities, Guid.NewGuid().ToString(), Stopwatch.StartNew());
+        var (group, writer, clock) = (RaftPersistence.Get(system).Groups.All[0], Guid.NewGuid().ToString(), Stopwatch.StartNew());
         var data = new EventData(number, DateTime.UtcNow.Ticks, 4, string.Empty, string.Empty, BenchmarkEntity.Payload, []);
         var commands = Enumerable.Range(0, entities).Shuffle().Chunk(500).ToArray();
         var latencies = new double[commands.Length];

@@ -6,7 +6,14 @@ using Raft.Partitions.Model;
 namespace Raft.Partitions.Client;
 
 /// <summary>A request for a slot. A <see cref="ClientRequest"/> without one goes to the map's group.</summary>
-internal sealed record SlotRequest(int Slot, ClientRequest Request) : INoSerializationVerificationNeeded;
+internal sealed record SlotRequest(int Slot, ClientRequest Request) : INoSerializationVerificationNeeded
+{
+    /// <summary>For a fixed partition: how many slots it has from this one on. Otherwise null.</summary>
+    public int? Count { get; init; }
+}
+
+/// <summary>A question for one replica of a slot's partition, by its place in the map. Nobody answers if there is none.</summary>
+internal sealed record ReplicaQuestion(int Slot, int Place, object Question) : INoSerializationVerificationNeeded;
 
 /// <summary>
 /// Sends each request to its slot's partition. A command stays with that partition, in a session of it, until it has an answer
@@ -32,7 +39,10 @@ internal sealed class RouterActor(GroupAccess groups, PayloadCodec codec) : MapA
                 Sender.Tell(new Overloaded(_open, Groups.Client.MinBackoff));
                 break;
             case SlotRequest request:
-                Begin(request.Slot, request.Request);
+                Begin(request.Slot, request.Count, request.Request);
+                break;
+            case ReplicaQuestion question:
+                Forward(question);
                 break;
             case ClientRequest request:
                 var user = Sender;
@@ -48,12 +58,27 @@ internal sealed class RouterActor(GroupAccess groups, PayloadCodec codec) : MapA
         }
     }
 
-    private void Begin(int slot, ClientRequest request)
+    private Partition? FoundedPartitionOf(int slot) =>
+        !Map.Owners.IsEmpty && Map.Find(Map.Owners[slot]) is { IsFounded: true } partition ? partition : null;
+
+    private void Forward(ReplicaQuestion question)
+    {
+        if (FoundedPartitionOf(question.Slot) is { } partition && question.Place < partition.Replicas.Length)
+        {
+            Groups.Resolve(partition.Id, Map.FindServer(partition.Replicas[question.Place])!.Address).Forward(question.Question);
+        }
+    }
+
+    private void Begin(int slot, int? count, ClientRequest request)
     {
         try
         {
             IRaftRequest wrapped = request.Request switch
             {
+                Apply { Session: null } apply when count is { } slots =>
+                    apply with { Extensions = SlotEnvelope.Wrap(slot, SlotEnvelope.Wrap(slots, apply.Extensions.Span)) },
+                Read read when count is { } slots =>
+                    read with { Query = SlotEnvelope.Wrap(slot, SlotEnvelope.WrapQuery(slots, codec.Encode(read.Query))) },
                 Apply { Session: null } apply => apply with { Extensions = SlotEnvelope.Wrap(slot, apply.Extensions.Span) },
                 Read read => read with { Query = SlotEnvelope.WrapQuery(slot, codec.Encode(read.Query)) },
                 ReadChanges watch => new Read(
@@ -66,6 +91,7 @@ internal sealed class RouterActor(GroupAccess groups, PayloadCodec codec) : MapA
             Send(new Call(slot, request with { Request = wrapped }, Sender, Now, deadline)
             {
                 Watch = request.Request as ReadChanges,
+                IsFixed = count is not null,
             });
         }
         catch (PayloadException invalid)
@@ -82,7 +108,7 @@ internal sealed class RouterActor(GroupAccess groups, PayloadCodec codec) : MapA
             var reason = _mapFailure ?? (call.Refusals > 0 ? $"slot {call.Slot} is moving" : "its partition has not begun yet");
             Finish(call, new DeadlinePassed(Outcome.NotDone, call.Refusals, reason));
         }
-        else if (!Map.Owners.IsEmpty && Map.Find(Map.Owners[call.Slot]) is { IsFounded: true } partition)
+        else if (FoundedPartitionOf(call.Slot) is { } partition)
         {
             Ask(partition.Id, call.Request with { Timeout = left }, answer => OnAnswer(call, partition.Id, answer));
         }
@@ -96,7 +122,7 @@ internal sealed class RouterActor(GroupAccess groups, PayloadCodec codec) : MapA
     {
         if (SlotEnvelope.IsRefusal((answer as Applied)?.Result ?? (answer as ReadResult)?.Result))
         {
-            Wait(call with { Refusals = call.Refusals + 1 });
+            OnRefused(call);
             return;
         }
 
@@ -112,6 +138,20 @@ internal sealed class RouterActor(GroupAccess groups, PayloadCodec codec) : MapA
             ReadResult read => read with { Result = SlotEnvelope.ResultOf(read.Result) },
             _ => answer,
         });
+    }
+
+    private void OnRefused(Call call)
+    {
+        if (call.IsFixed || Map.IsFixed)
+        {
+            // No slot will come or go, so waiting would not help.
+            Finish(call, new InvalidRequest(
+                $"'{Name}' has {Map.Owners.Distinct().Count()} fixed partitions, and the request was made for another number"));
+        }
+        else
+        {
+            Wait(call with { Refusals = call.Refusals + 1 });
+        }
     }
 
     /// <summary>An answer without news waits until the slot gets a command. The watcher then asks again.</summary>
@@ -178,6 +218,9 @@ internal sealed class RouterActor(GroupAccess groups, PayloadCodec codec) : MapA
     private sealed record Call(int Slot, ClientRequest Request, IActorRef User, TimeSpan Began, TimeSpan Deadline)
     {
         public int Refusals { get; init; }
+
+        /// <summary>Whether it is for all slots of a fixed partition.</summary>
+        public bool IsFixed { get; init; }
 
         /// <summary>The user's request, if it is one for changes.</summary>
         public ReadChanges? Watch { get; init; }

@@ -22,17 +22,21 @@ internal sealed class PartitionedServer
 
     private readonly RaftSettings _settings;
     private readonly int _partitions;
-    private readonly Func<ChangeFeed, IStateMachine> _stateMachine;
-    private readonly bool _isWatched;
+    private readonly bool _isFixed;
+    private readonly ReplicaFactory _newReplica;
     private readonly ReplicaDirectories _directories;
 
     /// <summary>Checks all that can be checked before the actor system starts.</summary>
     /// <exception cref="RaftConfigurationException">A setting, the storage or the state machine does not fit.</exception>
     public PartitionedServer(
         Config config, string name, int partitions, Func<ChangeFeed, IStateMachine> stateMachine, bool isWatched)
+        : this(config, name, partitions, isFixed: false, (settings, codec) => InSlots(stateMachine, isWatched, settings, codec))
     {
-        (_settings, _partitions) = (RaftSettings.Create(config, name), partitions);
-        (_stateMachine, _isWatched) = (stateMachine, isWatched);
+    }
+
+    private PartitionedServer(Config config, string name, int partitions, bool isFixed, ReplicaFactory newReplica)
+    {
+        (_settings, _partitions, _isFixed, _newReplica) = (RaftSettings.Create(config, name), partitions, isFixed, newReplica);
         RaftSettings.Check(name.Length <= MaxNameLength, nameof(name), name, $"use at most {MaxNameLength} characters");
         RaftSettings.Check(
             partitions is > 0 and <= PartitionMap.MaxPartitions, nameof(partitions), partitions,
@@ -40,10 +44,23 @@ internal sealed class PartitionedServer
         RaftSettings.Check(
             _settings.Intake.MaxCommandBytes >= 16 * 1024, "raft.intake.max-command-bytes", _settings.Intake.MaxCommandBytes,
             "partitions need at least 16KiB");
-        _ = NewReplica(new PayloadCodec([])).StateMachine();
+        (newReplica(_settings, new PayloadCodec([])).StateMachine() as IDisposable)?.Dispose();
         _directories = new ReplicaDirectories(_settings, GroupSections.Read(config, name, RaftStorageSettings.Read));
-        _directories.ClaimMap();
+        _directories.ClaimMap(isFixed);
     }
+
+    private delegate (Func<IStateMachine> StateMachine, ChangeFeed? Changes) ReplicaFactory(
+        RaftSettings settings, PayloadCodec codec);
+
+    /// <summary>A server of fixed partitions: each has one state on disk, and one feed.</summary>
+    /// <exception cref="RaftConfigurationException">A setting or the storage does not fit.</exception>
+    public static PartitionedServer Fixed(
+        Config config, string name, int partitions, Func<ChangeFeed, IDurableStateMachine> stateMachine) =>
+        new(config, name, partitions, isFixed: true, (settings, codec) =>
+        {
+            var changes = new ChangeFeed(settings.Watch.MaxBytes);
+            return (() => new FixedPartitionMachine(stateMachine(changes), codec), changes);
+        });
 
     public void Start(ActorSystem system)
     {
@@ -56,17 +73,21 @@ internal sealed class PartitionedServer
             _partitions,
             _settings.Partitions,
             PartitionClient.GroupsOf(system, client),
-            new LocalReplicas(system, _settings, _directories, () => NewReplica(codec)),
-            Math.Min(MaxPieceBytes, _settings.Intake.MaxCommandBytes / 2));
+            new LocalReplicas(system, _settings, _directories, () => _newReplica(_settings, codec)),
+            Math.Min(MaxPieceBytes, _settings.Intake.MaxCommandBytes / 2))
+        {
+            IsFixed = _isFixed,
+        };
         system.ActorOf(
             Props.Create(() => new KeeperActor(environment)).WithDispatcher("raft.disk-dispatcher"), $"partition-keeper-{name}");
         system.ActorOf(Props.Create(() => new PlannerActor(environment)), $"partition-planner-{name}");
     }
 
-    private (Func<IStateMachine> StateMachine, ChangeFeed? Changes) NewReplica(PayloadCodec codec)
+    private static (Func<IStateMachine> StateMachine, ChangeFeed? Changes) InSlots(
+        Func<ChangeFeed, IStateMachine> stateMachine, bool isWatched, RaftSettings settings, PayloadCodec codec)
     {
-        var feeds = new SlotFeeds(_stateMachine, _settings.Watch.MaxBytes);
-        var watched = _isWatched ? feeds : null;
+        var feeds = new SlotFeeds(stateMachine, settings.Watch.MaxBytes);
+        var watched = isWatched ? feeds : null;
         return (() => new PartitionMachine(feeds.NewMachine, codec) { Feeds = watched }, watched?.Signals);
     }
 }

@@ -24,7 +24,11 @@ namespace Raft.Partitions.Messages;
 [JsonDerivedType(typeof(EndMove), "moved")]
 internal abstract record MapCommand;
 
-internal sealed record BeginState(int Partitions) : MapCommand;
+internal sealed record BeginState(int Partitions) : MapCommand
+{
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool IsFixed { get; init; }
+}
 
 internal sealed record SplitPartition(int Id) : MapCommand;
 

@@ -1,3 +1,5 @@
+using System.Text.Json.Serialization;
+
 namespace Raft.Partitions.Model;
 
 /// <summary>The place of each slot and of each partition. A group of its own replicates it.</summary>
@@ -23,6 +25,10 @@ public sealed record PartitionMap
 
     /// <summary>The id of each slot's partition; empty until the state has begun.</summary>
     public ImmutableArray<int> Owners { get; init; } = [];
+
+    /// <summary>Whether the slots never move, because each partition keeps one state on disk. Its replicas still move.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool IsFixed { get; init; }
 
     /// <summary>The rest of a split or a merge; null if none is under way.</summary>
     public Reshaping? Reshaping { get; init; }

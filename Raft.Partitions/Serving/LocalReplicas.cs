@@ -68,6 +68,7 @@ internal sealed class LocalReplicas : IReplicas
                 RaftExtension.NewSeed())
             {
                 Changes = changes,
+                StateDirectory = () => _directories.CreateStateDirectory(partition),
                 Pulse = RaftExtension.Get(_system).PulseFor(_settings),
                 Elections = RaftExtension.Get(_system).Elections,
                 ArePeersProven = _arePeersProven,

@@ -122,7 +122,7 @@ internal sealed class PlannerActor(ServerEnvironment environment) : MapActor(env
     {
         if (Map.Owners.IsEmpty)
         {
-            Change(new BeginState(environment.Partitions), job.End, job.Fail);
+            Change(new BeginState(environment.Partitions) { IsFixed = environment.IsFixed }, job.End, job.Fail);
         }
         else if (Map.Partitions.FirstOrDefault(one => one.Replicas.IsEmpty && !Map.IsUnused(one.Id)) is { } partition
             && new ReplicaPlan(Map, survey, Settings).Place(partition) is { } placement)

@@ -9,26 +9,33 @@ namespace Raft.Partitions.Serving;
 internal sealed class ReplicaDirectories(RaftSettings server, RaftStorageSettings storage)
 {
     private const string OfMap = "map-of-partitions";
+    private const string OfFixedMap = "map-of-fixed-partitions";
     private const string OfPartition = "partition-of-";
 
     private readonly string _root = Path.GetFullPath(storage.Directory);
 
     /// <summary>Call it before the map's node starts: that would pass over an ordinary group's log, and compact it.</summary>
-    /// <exception cref="RaftConfigurationException">The storage is of another kind, or holds an ordinary group.</exception>
-    public void ClaimMap()
+    /// <exception cref="RaftConfigurationException">The storage is of another kind, or holds another kind of group.</exception>
+    public void ClaimMap(bool isFixed)
     {
         RaftSettings.Check(
             storage.Provider == StorageProvider.Files, "raft.storage.provider", storage.Provider, "partitions need files");
         RaftSettings.Check(storage.Journal != JournalKind.Sql, "raft.storage.journal", "sql", "partitions need segments");
         using var opened = RaftStorage.Open(storage, server.ServerId, server.Group);
-        var directory = DirectoryOf(Partition.OfMap);
+        var (directory, mark) = (DirectoryOf(Partition.OfMap), isFixed ? OfFixedMap : OfMap);
         RaftSettings.Check(
-            File.Exists(Path.Combine(directory, OfMap))
+            !File.Exists(Path.Combine(directory, isFixed ? OfMap : OfFixedMap)), "raft.storage.directory", storage.Directory,
+            $"it holds another kind of partitioned state '{server.Group}'; give this one another name");
+        RaftSettings.Check(
+            File.Exists(Path.Combine(directory, mark))
                 || !(KeptJournal.Has(directory, JournalKind.Segments) || KeptJournal.Has(directory, JournalKind.Sql)),
             "raft.storage.directory", storage.Directory,
             $"it holds a group '{server.Group}' without partitions; give the partitioned state another name, and copy the data");
-        Mark(directory, OfMap);
+        Mark(directory, mark);
     }
+
+    /// <summary>Whether the server has run this group with fixed partitions.</summary>
+    public bool HasFixedMap() => File.Exists(Path.Combine(DirectoryOf(Partition.OfMap), OfFixedMap));
 
     public void RequireOwn(PartitionMap map)
     {
@@ -50,6 +57,9 @@ internal sealed class ReplicaDirectories(RaftSettings server, RaftStorageSetting
         Mark(directory, OfPartition + map.Identity);
         return DirectoryStorage.Open(storage with { Journal = JournalKind.Segments }, new Databases(), group, server.ServerId);
     }
+
+    public string CreateStateDirectory(int partition) =>
+        DurableDirectory.Create(Path.GetDirectoryName(DirectoryOf(partition))!, server.ServerId.Value, "state");
 
     public void Delete(PartitionMap map, int partition)
     {

@@ -14,7 +14,11 @@ namespace Raft.Partitions.Serving;
 /// <param name="PieceBytes">The size of a piece of moving slots. In JSON it grows by a third, and must fit a command.</param>
 internal sealed record ServerEnvironment(
     string Self, string Address, int Partitions, PartitionSettings Settings, GroupAccess Groups, IReplicas Replicas,
-    int PieceBytes);
+    int PieceBytes)
+{
+    /// <inheritdoc cref="PartitionMap.IsFixed"/>
+    public bool IsFixed { get; init; }
+}
 
 /// <summary>The replicas of one server. Calls may wait for the disk, and are repeated after an exception.</summary>
 internal interface IReplicas

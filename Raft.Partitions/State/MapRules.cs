@@ -15,7 +15,9 @@ internal static class MapRules
         return command switch
         {
             BeginState { Partitions: > 0 and <= PartitionMap.MaxPartitions } begin when map.Owners.IsEmpty =>
-                new(Begin(map, begin.Partitions)),
+                new(Begin(map, begin.Partitions) with { IsFixed = begin.IsFixed }),
+            SplitPartition or MergePartitions when map.IsFixed =>
+                Refuse("these partitions are fixed, because each keeps one state on disk; copy the data into a new state"),
             SplitPartition or MergePartitions when map.Reshaping is not null || map.Move is not null =>
                 Refuse("another split or merge is under way; wait for its end, or cancel it"),
             SplitPartition split => Split(map, split.Id),
@@ -59,7 +61,7 @@ internal static class MapRules
     {
         LastId = count,
         Partitions = [.. Enumerable.Range(1, count).Select(static id => new Partition(id))],
-        Owners = [.. Enumerable.Range(0, Slots.Count).Select(slot => 1 + (slot * count / Slots.Count))],
+        Owners = [.. Enumerable.Range(0, Slots.Count).Select(slot => 1 + SlotRange.PlaceOf(slot, count))],
     };
 
     private static MapAnswer Split(PartitionMap map, int id)

@@ -1,24 +1,21 @@
 using System.Diagnostics.CodeAnalysis;
 using Akka.Actor;
-using Akka.Persistence;
 using Raft.Actors.Client;
 using Raft.Actors.Dispatch;
-using Raft.Actors.Node;
 using Raft.Actors.Protocol;
 using Raft.Actors.Serialization;
+using Raft.Partitions.Model;
 using Raft.Persistence.Messages;
 
 namespace Raft.Persistence.Client;
 
 /// <summary>
-/// The way from the plugins to the group, for any thread. It sends the same command again after a failure or silence. All reads
+/// The way from the plugins to one group, for any thread. It sends the same command again after a failure or silence. All reads
 /// are linearizable. It throws <see cref="RaftPersistenceException"/>.
 /// </summary>
 [SuppressMessage("Design", "CA1001", Justification = "A semaphore without a wait handle holds nothing.")]
 internal sealed class EntityClient
 {
-    private static readonly TimeSpan HealthPatience = TimeSpan.FromSeconds(3);
-
     private readonly RaftClient _client;
     private readonly IActorRef? _ownServer;
     private readonly ITimeProvider _clock;
@@ -31,42 +28,35 @@ internal sealed class EntityClient
     /// <param name="client">A client of the group.</param>
     /// <param name="servers">The group's servers. If this process has one, it is the first.</param>
     /// <param name="clock">The clock of deadlines.</param>
-    public EntityClient(EntitySettings settings, RaftClient client, ImmutableArray<IActorRef> servers, ITimeProvider clock)
+    /// <param name="place">The group's place among the partitions, from 0 on.</param>
+    public EntityClient(
+        EntitySettings settings, RaftClient client, ImmutableArray<IActorRef> servers, ITimeProvider clock, int place = 0)
     {
         Settings = settings;
+        Slots = settings.Partitions > 0 ? SlotRange.Of(place, settings.Partitions) : null;
+        Name = Slots is null ? $"'{settings.Group}'" : $"'{settings.Group}' (partition {place + 1} of {settings.Partitions})";
         Metrics = new EntityMetrics(settings.Group);
         Changes = new ChangeSignal(servers);
         (_client, _clock) = (client, clock);
-        _ownServer = settings.HasServer ? servers[0] : null;
+
+        // A partition's reads go to its leader. The leaders are spread, and this process may have no replica.
+        _ownServer = settings.HasServer && Slots is null ? servers[0] : null;
     }
 
     public EntitySettings Settings { get; }
+
+    /// <summary>The slots of the group's entities; null if it is no partition.</summary>
+    public SlotRange? Slots { get; }
+
+    /// <summary>The group in an error's words, with quotes.</summary>
+    public string Name { get; }
 
     public EntityMetrics Metrics { get; }
 
     public ChangeSignal Changes { get; }
 
-    public LoadedSnapshots Loaded { get; } = new();
-
-    public UnstoredNumbers Unstored { get; } = new();
-
     /// <summary>The time by which deadlines are given.</summary>
     public TimeSpan Now => _clock.HighResMonotonicClock;
-
-    public static EntityClient Start(ActorSystem system, EntitySettings settings, ImmutableArray<string> addresses)
-    {
-        var client = new RaftClientSettings
-        {
-            Group = settings.Group,
-            Contacts = addresses,
-            ExactlyOnce = false,
-            AttemptTimeout = settings.ResendAfter,
-            MaxBackoff = TimeSpan.FromMilliseconds(200),
-        };
-        var servers = addresses.Select(address =>
-            ((ExtendedActorSystem)system).Provider.ResolveActorRef($"{address}/user/{RaftSupervisor.NameOf(settings.Group)}"));
-        return new EntityClient(settings, RaftClient.Start(system, client, "entity-client"), [.. servers], system.Scheduler);
-    }
 
     /// <summary>Reads the result of a command or a query.</summary>
     public static T AnswerOf<T>(object? result)
@@ -86,7 +76,10 @@ internal sealed class EntityClient
         catch (MalformedMessageException error)
         {
             throw new RaftPersistenceException(
-                $"The group's answer cannot be read: {error.Message}. Its servers must run EntityLog.", Outcome.Unknown, error);
+                $"The group's answer cannot be read: {error.Message}. Its servers must run EntityLog, with the same "
+                + $"{EntitySettings.Path}.partitions as this process.",
+                Outcome.Unknown,
+                error);
         }
     }
 
@@ -158,33 +151,10 @@ internal sealed class EntityClient
         }
     }
 
-    /// <summary>Healthy if a linearizable read gets through: that takes a leader and a quorum.</summary>
-    public async Task<PersistenceHealthCheckResult> CheckAsync(CancellationToken cancellation)
-    {
-        try
-        {
-            var held = await ReadAsync<EntityStatistics>(new ReadStatistics(), Now + HealthPatience, cancellation)
-                .ConfigureAwait(false);
-            return new PersistenceHealthCheckResult(
-                PersistenceHealthStatus.Healthy,
-                $"Group '{Settings.Group}' answers",
-                Data: new Dictionary<string, object>
-                {
-                    ["entities"] = held.Entities,
-                    ["last-offset"] = held.LastPosition,
-                    ["bytes"] = held.Bytes,
-                });
-        }
-        catch (Exception failure) when (failure is RaftPersistenceException or OperationCanceledException)
-        {
-            return new PersistenceHealthCheckResult(PersistenceHealthStatus.Unhealthy, failure.Message, failure);
-        }
-    }
-
     private TimeSpan TimeUntil(TimeSpan deadline) => deadline - Now is { Ticks: > 0 } left
         ? left
-        : throw new RaftPersistenceException($"The time was over before it could be sent to group '{Settings.Group}'.");
+        : throw new RaftPersistenceException($"The time was over before it could be sent to group {Name}.");
 
     private RaftPersistenceException FailureOf(RaftRequestException failure) =>
-        new($"Group '{Settings.Group}' does not serve: {failure.Message}.", failure.Outcome, failure);
+        new($"Group {Name} does not serve: {failure.Message}.", failure.Outcome, failure);
 }

@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Akka.Configuration;
 using Raft.Actors.Settings;
+using Raft.Partitions.Model;
 
 namespace Raft.Persistence.Client;
 
@@ -25,6 +26,7 @@ internal sealed class EntitySettings
         System = _section.GetConfig("system").WithFallback($"akka.loglevel = {config.GetString("akka.loglevel", "INFO")}");
         Group = System.GetString("raft.group");
         Contacts = [.. Read("contacts", key => _section.GetStringList(key))];
+        Partitions = Read("partitions", key => _section.GetInt(key));
         WriteTimeout = Duration("write-timeout");
         ReadTimeout = Duration("read-timeout");
         ResendAfter = Duration("resend-after");
@@ -33,6 +35,9 @@ internal sealed class EntitySettings
         MaxWaitingBytes = Bytes("max-waiting-bytes", MaxCommandBytes, 1 << 30);
         PageBytes = Bytes("page-bytes", 1 << 10, Math.Min(MaxCommandBytes / 2, Messages.EntityLimits.MaxPageBytes));
 
+        Check(
+            Partitions is >= 0 and <= PartitionMap.MaxPartitions, "partitions", Partitions,
+            $"use 0 for one group, or up to {PartitionMap.MaxPartitions}");
         Check(Lanes is >= 1 and <= 64, "lanes", Lanes, "use 1 to 64");
         Check(
             ResendAfter < WriteTimeout && ResendAfter < ReadTimeout, "resend-after", ResendAfter,
@@ -64,6 +69,9 @@ internal sealed class EntitySettings
     public ImmutableArray<string> Contacts { get; }
 
     public bool HasServer => Contacts.IsEmpty;
+
+    /// <summary>0: one ordinary group.</summary>
+    public int Partitions { get; }
 
     public TimeSpan WriteTimeout { get; }
 

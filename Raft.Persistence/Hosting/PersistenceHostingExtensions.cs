@@ -53,7 +53,7 @@ public static class PersistenceHostingExtensions
                 HoconAddMode.Prepend);
         }
 
-        var settings = builder.Setups.OfType<EntitySystem>().FirstOrDefault()?.Entities.Settings
+        var settings = builder.Setups.OfType<EntitySystem>().FirstOrDefault()?.Groups.Settings
             ?? new EntitySettings(builder.Configuration.Value);
         if (settings.HasServer)
         {
@@ -65,8 +65,13 @@ public static class PersistenceHostingExtensions
             "raft-persistence",
             static async (system, _, cancellation) =>
             {
-                var health = await RaftPersistence.Get(system).Entities.CheckAsync(cancellation).ConfigureAwait(false);
-                var status = health.Status == PersistenceHealthStatus.Healthy ? HealthStatus.Healthy : HealthStatus.Unhealthy;
+                var health = await RaftPersistence.Get(system).Groups.CheckAsync(cancellation).ConfigureAwait(false);
+                var status = health.Status switch
+                {
+                    PersistenceHealthStatus.Healthy => HealthStatus.Healthy,
+                    PersistenceHealthStatus.Degraded => HealthStatus.Degraded,
+                    _ => HealthStatus.Unhealthy,
+                };
                 return new HealthCheckResult(status, health.Description, health.Exception, health.Data);
             },
             HealthStatus.Unhealthy,

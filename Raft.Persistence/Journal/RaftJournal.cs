@@ -14,7 +14,7 @@ namespace Raft.Persistence.Journal;
 /// </summary>
 internal sealed class RaftJournal : WriteJournalBase
 {
-    private readonly EntityClient _client = RaftPersistence.Get(Context.System).Entities;
+    private readonly EntityGroups _groups = RaftPersistence.Get(Context.System).Groups;
     private readonly IActorRef _self = Context.Self;
     private readonly IActorRef _writes;
     private readonly Payloads _payloads;
@@ -27,7 +27,7 @@ internal sealed class RaftJournal : WriteJournalBase
         _payloads = new Payloads(system, config);
         _encode = written => _payloads.Write(AdaptToJournal(written), system.Scheduler.Now.UtcTicks);
         _writes = Context.ActorOf(
-            Props.Create<WriteActor>(_client).WithDeploy(Deploy.Local).WithDispatcher(Context.Props.Dispatcher), "writes");
+            Props.Create<WriteActor>(_groups).WithDeploy(Deploy.Local).WithDispatcher(Context.Props.Dispatcher), "writes");
         _published = system.Settings.Config.GetBoolean("akka.persistence.publish-plugin-commands") ? system.EventStream : null;
     }
 
@@ -36,7 +36,7 @@ internal sealed class RaftJournal : WriteJournalBase
         switch (message)
         {
             case WriteMessages write:
-                _writes.Tell(new OpenWrite(write, _encode, _client.Settings.MaxWriteBytes, _client.Now));
+                _writes.Tell(new OpenWrite(write, _encode, _groups.Settings.MaxWriteBytes, _groups.Now));
                 return true;
             case ReplayMessages replay:
                 _ = RecoverAsync(replay);
@@ -45,7 +45,7 @@ internal sealed class RaftJournal : WriteJournalBase
                 _ = DeleteAsync(delete);
                 return true;
             case CheckJournalHealth check:
-                _client.CheckAsync(check.CancellationToken)
+                _groups.CheckAsync(check.CancellationToken)
                     .PipeTo(Sender, Self, static health => new JournalHealthCheckResponse(health));
                 return true;
             default:
@@ -67,21 +67,21 @@ internal sealed class RaftJournal : WriteJournalBase
 
     private async Task RecoverAsync(ReplayMessages replay)
     {
-        var (actor, began) = (replay.PersistentActor, _client.Now);
+        var (actor, began) = (replay.PersistentActor, _groups.Now);
         try
         {
             // A write of the incarnation before might land after the read, and the group would refuse the new one's first.
             await AwaitWritesAsync(replay.PersistenceId).ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
             var highest = await ReplayAsync(replay).ConfigureAwait(false);
             _writes.Tell(new Recovered(actor, replay.PersistenceId, replay.FromSequenceNr - 1, highest), _self);
-            _client.Unstored.Forget(actor);
-            _client.Metrics.Recovered(_client.Now - began);
+            _groups.Unstored.Forget(actor);
+            _groups.Metrics.Recovered(_groups.Now - began);
             actor.Tell(new RecoverySuccess(highest), _self);
             _published?.Publish(replay);
         }
         catch (Exception failure)
         {
-            _client.Metrics.Failed("recovery");
+            _groups.Metrics.Failed("recovery");
             actor.Tell(new ReplayMessagesFailure(failure), _self);
         }
     }
@@ -89,9 +89,10 @@ internal sealed class RaftJournal : WriteJournalBase
     /// <summary>Returns the highest number of the first page. The group refuses the actor if another has written since.</summary>
     private async Task<long> ReplayAsync(ReplayMessages replay)
     {
+        var group = _groups.For(replay.PersistenceId);
         var read = new ReadHistory(
-            replay.PersistenceId, replay.FromSequenceNr, replay.ToSequenceNr, replay.Max, _client.Settings.PageBytes);
-        var page = await _client.ReadAsync<HistoryPage>(read).ConfigureAwait(false);
+            replay.PersistenceId, replay.FromSequenceNr, replay.ToSequenceNr, replay.Max, _groups.Settings.PageBytes);
+        var page = await group.ReadAsync<HistoryPage>(read).ConfigureAwait(false);
         if (await HasMissedSnapshotAsync(replay, page).ConfigureAwait(false))
         {
             throw DeletedMeanwhile(read, page);
@@ -116,7 +117,7 @@ internal sealed class RaftJournal : WriteJournalBase
                 To = Math.Min(read.To, highest),
                 MaxCount = read.MaxCount - page.Events.Length,
             };
-            page = await _client.ReadAsync<HistoryPage>(read).ConfigureAwait(false);
+            page = await group.ReadAsync<HistoryPage>(read).ConfigureAwait(false);
             if (page.DeletedTo >= read.From)
             {
                 throw DeletedMeanwhile(read, page);
@@ -129,26 +130,27 @@ internal sealed class RaftJournal : WriteJournalBase
     /// the right number. A gap alone is no fault: entities may delete events without a snapshot.
     /// </summary>
     private async Task<bool> HasMissedSnapshotAsync(ReplayMessages replay, HistoryPage first) =>
-        _client.Loaded.Take(replay.PersistentActor) is { } newer && newer.Entity == replay.PersistenceId
+        _groups.Loaded.Take(replay.PersistentActor) is { } newer && newer.Entity == replay.PersistenceId
         && first.DeletedTo >= replay.FromSequenceNr
-        && await _client.ReadAsync<EntityAnswer>(newer).ConfigureAwait(false) is SnapshotPart;
+        && await _groups.For(newer.Entity).ReadAsync<EntityAnswer>(newer).ConfigureAwait(false) is SnapshotPart;
 
     private static RaftPersistenceException DeletedMeanwhile(ReadHistory read, HistoryPage page) =>
         new($"The events of '{read.Entity}' up to {page.DeletedTo} were deleted during its recovery. Start it again.");
 
     private async Task DeleteAsync(DeleteMessagesTo delete)
     {
-        var (entity, deadline) = (delete.PersistenceId, _client.Now + _client.Settings.WriteTimeout);
+        var (entity, deadline) = (delete.PersistenceId, _groups.Now + _groups.Settings.WriteTimeout);
         try
         {
             await AwaitWritesAsync(entity).ConfigureAwait(false);
 
             // A late copy with a number above the highest would delete events that do not exist yet.
-            var state = await _client.ReadAsync<EntityState>(new ReadEntity(entity), deadline).ConfigureAwait(false);
+            var group = _groups.For(entity);
+            var state = await group.ReadAsync<EntityState>(new ReadEntity(entity), deadline).ConfigureAwait(false);
             var to = Math.Min(delete.ToSequenceNr, state.Highest);
             if (to > state.DeletedTo)
             {
-                await _client.ApplyAsync<EntityState>(new DeleteEvents(entity, to), deadline).ConfigureAwait(false);
+                await group.ApplyAsync<EntityState>(new DeleteEvents(entity, to), deadline).ConfigureAwait(false);
             }
 
             delete.PersistentActor.Tell(new DeleteMessagesSuccess(delete.ToSequenceNr), _self);
@@ -156,7 +158,7 @@ internal sealed class RaftJournal : WriteJournalBase
         }
         catch (RaftPersistenceException failure)
         {
-            _client.Metrics.Failed("deletion");
+            _groups.Metrics.Failed("deletion");
             delete.PersistentActor.Tell(new DeleteMessagesFailure(failure, delete.ToSequenceNr), _self);
         }
     }

@@ -13,23 +13,21 @@ internal sealed record AwaitWrites(string Entity, TaskCompletionSource Answered)
 internal sealed record Recovered(IActorRef Actor, string Entity, long Counted, long Highest) : INoSerializationVerificationNeeded;
 
 /// <summary>
-/// Sends writes to the group, one at a time for each entity, and answers them. A free lane takes all that wait into one command.
-/// So a single write goes at once, and many share a commit. It runs no code of the application, because an answer brings it onto
-/// a thread of the server.
+/// Sends writes to their groups, one at a time for each entity, and answers them. A free lane takes all that wait for its group
+/// into one command. So a single write goes at once, and many share a commit. It runs no code of the application, because an
+/// answer brings it onto a thread of the server.
 /// </summary>
-internal sealed class WriteActor(EntityClient client) : UntypedActor
+internal sealed class WriteActor(EntityGroups groups) : UntypedActor
 {
-    private readonly EntitySettings _settings = client.Settings;
+    private readonly EntitySettings _settings = groups.Settings;
     private readonly Incarnations _incarnations = new();
     private readonly ActorPath _name = AnswerRef.NameClient(Context.Self, "entities");
 
     // The entities with a write under way, and what waits behind it; null: nothing.
     private readonly Dictionary<string, Queue<object>?> _lines = [];
     private readonly Dictionary<IActorRef, OpenWrite> _latest = new(ReferenceEqualityComparer.Instance);
-    private readonly Queue<OpenWrite> _ready = new();
-    private int _freeLanes = client.Settings.Lanes;
+    private readonly Lanes[] _lanes = [.. groups.All.Select(static group => new Lanes(group))];
     private long _bytes;
-    private bool _isFlushDue;
 
     protected override void OnReceive(object message)
     {
@@ -38,12 +36,13 @@ internal sealed class WriteActor(EntityClient client) : UntypedActor
             case OpenWrite write:
                 OnWrite(write);
                 break;
-            case Flush:
-                OnFlush();
+            case Flush flush:
+                OnFlush(flush.Lanes);
                 break;
-            case Answered { Question: List<OpenWrite> writes } answered:
-                _freeLanes++;
-                OnAnswered(writes, answered.Answer);
+            case Answered { Question: Sent sent } answered:
+                sent.Lanes.Free++;
+                OnAnswered(sent.Writes, answered.Answer);
+                FlushSoon(sent.Lanes);
                 break;
             case AwaitWrites wait:
                 Join(wait.Entity, wait);
@@ -54,13 +53,6 @@ internal sealed class WriteActor(EntityClient client) : UntypedActor
             default:
                 Unhandled(message);
                 break;
-        }
-
-        if (!_isFlushDue && _freeLanes > 0 && _ready.Count > 0)
-        {
-            // It comes behind the writes in the mailbox, so they share the command.
-            _isFlushDue = true;
-            Self.Tell(Flush.Instance);
         }
     }
 
@@ -100,7 +92,7 @@ internal sealed class WriteActor(EntityClient client) : UntypedActor
             : null);
         if (failure is null && write.NextPiece())
         {
-            _ready.Enqueue(write);
+            MakeReady(write);
             return true;
         }
 
@@ -108,28 +100,45 @@ internal sealed class WriteActor(EntityClient client) : UntypedActor
         return false;
     }
 
-    private void OnFlush()
+    private void MakeReady(OpenWrite write)
     {
-        _isFlushDue = false;
-        while (_freeLanes > 0 && TakeReady() is { Count: > 0 } writes)
+        var lanes = _lanes[groups.PlaceOf(write.Entity!)];
+        lanes.Ready.Enqueue(write);
+        FlushSoon(lanes);
+    }
+
+    private void FlushSoon(Lanes lanes)
+    {
+        if (lanes is { IsFlushDue: false, Free: > 0, Ready.Count: > 0 })
         {
-            // Younger writes go again afterwards. The floor keeps a thousand deadlines from making a thousand commands.
-            var left = writes.Min(static write => write.Arrival) + _settings.WriteTimeout - client.Now;
-            _freeLanes--;
-            client.Metrics.SentCommand();
-            client.Send(
-                new AppendEvents([.. writes.Select(static write => write.Piece)]),
-                left > _settings.ResendAfter ? left : _settings.ResendAfter,
-                new AnswerRef(Self, writes, _name));
+            // It comes behind the writes in the mailbox, so they share the command.
+            lanes.IsFlushDue = true;
+            Self.Tell(new Flush(lanes));
         }
     }
 
-    private List<OpenWrite> TakeReady()
+    private void OnFlush(Lanes lanes)
     {
-        var (writes, room, now) = (new List<OpenWrite>(), _settings.MaxWriteBytes, client.Now);
-        while (_ready.TryPeek(out var write) && write.PieceSize <= room)
+        lanes.IsFlushDue = false;
+        while (lanes.Free > 0 && TakeReady(lanes.Ready) is { Count: > 0 } writes)
         {
-            _ready.Dequeue();
+            // Younger writes go again afterwards. The floor keeps a thousand deadlines from making a thousand commands.
+            var left = writes.Min(static write => write.Arrival) + _settings.WriteTimeout - groups.Now;
+            lanes.Free--;
+            groups.Metrics.SentCommand();
+            lanes.Group.Send(
+                new AppendEvents([.. writes.Select(static write => write.Piece)]),
+                left > _settings.ResendAfter ? left : _settings.ResendAfter,
+                new AnswerRef(Self, new Sent(lanes, writes), _name));
+        }
+    }
+
+    private List<OpenWrite> TakeReady(Queue<OpenWrite> ready)
+    {
+        var (writes, room, now) = (new List<OpenWrite>(), _settings.MaxWriteBytes, groups.Now);
+        while (ready.TryPeek(out var write) && write.PieceSize <= room)
+        {
+            ready.Dequeue();
             if (now - write.Arrival >= _settings.WriteTimeout)
             {
                 End(write, FailureOf(write, $"earlier writes took all of {EntitySettings.Path}.write-timeout"));
@@ -171,9 +180,9 @@ internal sealed class WriteActor(EntityClient client) : UntypedActor
     private void OnFailure(OpenWrite write, RaftFailure failure)
     {
         write.Outcome = failure.Outcome == Outcome.NotDone ? write.Outcome : Outcome.Unknown;
-        if (failure is DeadlinePassed && client.Now - write.Arrival < _settings.WriteTimeout)
+        if (failure is DeadlinePassed && groups.Now - write.Arrival < _settings.WriteTimeout)
         {
-            _ready.Enqueue(write);
+            MakeReady(write);
         }
         else
         {
@@ -186,7 +195,7 @@ internal sealed class WriteActor(EntityClient client) : UntypedActor
         switch (result.Fate)
         {
             case WriteFate.Stored when write.NextPiece():
-                _ready.Enqueue(write);
+                MakeReady(write);
                 break;
             case WriteFate.Stored:
                 End(write, null);
@@ -238,8 +247,8 @@ internal sealed class WriteActor(EntityClient client) : UntypedActor
             _incarnations.Note(write.Actor, write.Entity!, write.LastNumber, write.After);
         }
 
-        client.Metrics.Wrote(client.Now - write.Arrival);
-        write.Answer(failure, Context.Parent, client.Metrics);
+        groups.Metrics.Wrote(groups.Now - write.Arrival);
+        write.Answer(failure, Context.Parent, groups.Metrics);
     }
 
     private void NoteUnstored(OpenWrite write)
@@ -252,21 +261,32 @@ internal sealed class WriteActor(EntityClient client) : UntypedActor
 
         if (write.LastNumber > write.After)
         {
-            client.Unstored.Note(write.Actor, write.Entity!, write.After);
+            groups.Unstored.Note(write.Actor, write.Entity!, write.After);
         }
         else
         {
-            client.Unstored.Forget(write.Actor);
+            groups.Unstored.Forget(write.Actor);
         }
     }
 
     private RaftPersistenceException FailureOf(OpenWrite write, string reason) => new(
-        $"Group '{_settings.Group}' {(write.Outcome == Outcome.NotDone ? "has not" : "may or may not have")} stored the events "
-        + $"of '{write.Entity}' after {write.After}: {reason}.",
+        $"Group {groups.For(write.Entity!).Name} {(write.Outcome == Outcome.NotDone ? "has not" : "may or may not have")} stored "
+        + $"the events of '{write.Entity}' after {write.After}: {reason}.",
         write.Outcome);
 
-    private sealed record Flush : INoSerializationVerificationNeeded
+    /// <summary>The lanes to one group, and the writes that wait for them. A group that is away holds up no other.</summary>
+    private sealed class Lanes(EntityClient group)
     {
-        public static readonly Flush Instance = new();
+        public EntityClient Group => group;
+
+        public Queue<OpenWrite> Ready { get; } = new();
+
+        public int Free { get; set; } = group.Settings.Lanes;
+
+        public bool IsFlushDue { get; set; }
     }
+
+    private sealed record Flush(Lanes Lanes) : INoSerializationVerificationNeeded;
+
+    private sealed record Sent(Lanes Lanes, List<OpenWrite> Writes);
 }

@@ -1,5 +1,7 @@
 using System.Security.Cryptography;
 using Raft.Actors.Storage.Files;
+using Raft.Partitions.Model;
+using Raft.Partitions.State;
 using Raft.Persistence.Messages;
 using Raft.Persistence.Store;
 using Raft.Persistence.Store.Sqlite;
@@ -35,7 +37,8 @@ internal sealed class BackupFile : IDisposable
             }
 
             // The bookmark names the group and the place in its log.
-            Id = new Guid(SHA256.HashData(StateRow.ReadBookmark(database)).AsSpan(0, 16));
+            var bookmark = StateRow.ReadBookmark(database);
+            (Id, Slots) = (new Guid(SHA256.HashData(bookmark).AsSpan(0, 16)), FixedPartitionMachine.SlotsOf(bookmark));
         }
         catch
         {
@@ -45,6 +48,9 @@ internal sealed class BackupFile : IDisposable
     }
 
     public Guid Id { get; }
+
+    /// <summary>The slots of its partition; null if it is of an ordinary group.</summary>
+    public SlotRange? Slots { get; }
 
     public Totals Totals => _rows.Totals;
 

@@ -1,5 +1,8 @@
+using Raft.Partitions.Model;
+using Raft.Partitions.State;
 using Raft.Persistence.Client;
 using Raft.Persistence.Messages;
+using Raft.Persistence.Store;
 using Raft.Persistence.Store.Sqlite;
 using Raft.Persistence.Transfer;
 
@@ -8,7 +11,11 @@ namespace Raft.Persistence.Migration;
 /// <summary>What a backup holds.</summary>
 /// <param name="Entities">How many persistence ids.</param>
 /// <param name="LastOffset">The last offset that its group had given out.</param>
-public sealed record BackupReport(long Entities, long LastOffset);
+public sealed record BackupReport(long Entities, long LastOffset)
+{
+    /// <summary>The partition that it is of, from 1 on; 0 if one group has all entities.</summary>
+    public int Partition { get; init; }
+}
 
 /// <summary>Backups of a group's entities (docs/entities-operations.md). They need none of the application's types.</summary>
 public static class EntityBackup
@@ -21,7 +28,8 @@ public static class EntityBackup
     /// before the call, and is synced. Call it in the server's process, or in another one on its machine.
     /// </summary>
     /// <param name="group">The way to the group, which must have a leader.</param>
-    /// <param name="stateDirectory">The server's <c>{raft.storage.directory}/{group}/{server}/state</c>.</param>
+    /// <param name="stateDirectory">The server's <c>{raft.storage.directory}/{group}/{server}/state</c>. With partitions it is a
+    /// replica's, such as <c>data/entities.p3/a/state</c>, and the backup has that partition.</param>
     /// <param name="file">The backup's path. Its directory must exist, and the file must not.</param>
     /// <param name="cancellation">Interrupts it. No file is left.</param>
     /// <exception cref="IOException">A file cannot be read or written.</exception>
@@ -37,14 +45,15 @@ public static class EntityBackup
 
         using var source = new Database(Path.GetFullPath(Path.Combine(stateDirectory, Schema.FileName)), isReadOnly: true);
         Schema.Check(source);
-        await AwaitAcknowledgedAsync(group.Entities, source, cancellation).ConfigureAwait(false);
-        await RefuseIfAheadAsync(group.Entities, source, cancellation).ConfigureAwait(false);
+        var owner = await OwnerOfAsync(group.Groups, source, cancellation).ConfigureAwait(false);
+        await AwaitAcknowledgedAsync(owner, source, cancellation).ConfigureAwait(false);
+        await RefuseIfAheadAsync(owner, source, cancellation).ConfigureAwait(false);
         source.StopAt(cancellation);
         try
         {
             var totals = await Task.Run(() => BackupFile.Write(source, Path.GetFullPath(file)), cancellation)
                 .ConfigureAwait(false);
-            return new BackupReport(totals.Entities, totals.LastPosition);
+            return ReportOf(group.Groups, owner, totals);
         }
         catch (IOException stopped) when (cancellation.IsCancellationRequested)
         {
@@ -61,17 +70,86 @@ public static class EntityBackup
     /// <param name="cancellation">Interrupts it.</param>
     /// <exception cref="IOException">The file cannot be read.</exception>
     /// <exception cref="InvalidDataException">The file is damaged, of a newer version, or no backup.</exception>
-    /// <exception cref="RaftPersistenceException">The group is not new, or does not answer.</exception>
-    public static async Task<BackupReport> RestoreAsync(EntitySystem group, string file, CancellationToken cancellation = default)
+    /// <exception cref="RaftPersistenceException">The group is not new, does not answer, or has other partitions.</exception>
+    public static async Task<BackupReport> RestoreAsync(
+        EntitySystem group, string file, CancellationToken cancellation = default) =>
+        (await RestoreAsync(group, [file], cancellation).ConfigureAwait(false))[0];
+
+    /// <summary>Does the same for partitions. None of them serves an entity before its own backup is in.</summary>
+    /// <param name="group">The way to the partitions, which must be as many as when the backups were written.</param>
+    /// <param name="files">One backup of each partition, in any order.</param>
+    /// <param name="cancellation">Interrupts it.</param>
+    /// <returns>A report for each partition, from the first on.</returns>
+    /// <inheritdoc cref="RestoreAsync(EntitySystem, string, CancellationToken)" path="/exception"/>
+    public static async Task<IReadOnlyList<BackupReport>> RestoreAsync(
+        EntitySystem group, IEnumerable<string> files, CancellationToken cancellation = default)
     {
         ArgumentNullException.ThrowIfNull(group);
-        using var backup = await Task.Run(() => new BackupFile(Path.GetFullPath(file)), cancellation).ConfigureAwait(false);
-        var progress = await ApplyAsync(new RestoreItems(backup.Id, 0, [], [], [], -1)).ConfigureAwait(false);
+        ArgumentNullException.ThrowIfNull(files);
+        var (groups, backups) = (group.Groups, new Dictionary<EntityClient, BackupFile>());
+        try
+        {
+            foreach (var file in files)
+            {
+                await Task.Run(() => Open(groups, Path.GetFullPath(file), backups), cancellation).ConfigureAwait(false);
+            }
+
+            if (groups.All.FirstOrDefault(one => !backups.ContainsKey(one)) is { } missing)
+            {
+                throw new RaftPersistenceException($"No file has group {missing.Name}. Name one backup of each partition.");
+            }
+
+            // All begin first, so that no partition looks empty to its entities while another is filled.
+            var begun = await Task.WhenAll(groups.All.Select(one => one.ApplyAsync<RestoreProgress>(
+                new RestoreItems(backups[one].Id, 0, [], [], [], -1), null, cancellation))).ConfigureAwait(false);
+            foreach (var (one, progress) in groups.All.Zip(begun))
+            {
+                await FillAsync(one, backups[one], progress, cancellation).ConfigureAwait(false);
+            }
+
+            return [.. groups.All.Select(one => ReportOf(groups, one, backups[one].Totals))];
+        }
+        finally
+        {
+            backups.Values.ToList().ForEach(static backup => backup.Dispose());
+        }
+    }
+
+    private static BackupReport ReportOf(EntityGroups groups, EntityClient group, Totals totals) =>
+        new(totals.Entities, totals.LastPosition) { Partition = group.Slots is null ? 0 : groups.All.IndexOf(group) + 1 };
+
+    /// <summary>Entities in another group than their own would look as if they had no events.</summary>
+    private static EntityClient GroupOf(EntityGroups groups, SlotRange? slots, string path) =>
+        groups.All.FirstOrDefault(group => group.Slots == slots) ?? throw new RaftPersistenceException(
+            $"{path} has {(slots is { } some ? $"a partition with {some.Count} of the 1,024 slots" : "a whole group")}, and "
+            + $"{EntitySettings.Path}.partitions is {groups.Settings.Partitions}. Set it as it was for that file.");
+
+    private static void Open(EntityGroups groups, string path, Dictionary<EntityClient, BackupFile> backups)
+    {
+        var backup = new BackupFile(path);
+        try
+        {
+            var group = GroupOf(groups, backup.Slots, path);
+            if (!backups.TryAdd(group, backup))
+            {
+                throw new RaftPersistenceException($"{path} is the second backup of group {group.Name}. Name only one.");
+            }
+        }
+        catch
+        {
+            backup.Dispose();
+            throw;
+        }
+    }
+
+    private static async Task FillAsync(
+        EntityClient group, BackupFile backup, RestoreProgress progress, CancellationToken cancellation)
+    {
         while (!progress.IsComplete)
         {
-            foreach (var command in backup.Commands(progress.Items, group.Entities.Settings.PageBytes))
+            foreach (var command in backup.Commands(progress.Items, group.Settings.PageBytes))
             {
-                progress = await ApplyAsync(command).ConfigureAwait(false);
+                progress = await group.ApplyAsync<RestoreProgress>(command, null, cancellation).ConfigureAwait(false);
                 if (progress.Items != command.After + command.Count)
                 {
                     // A command of another run has come between.
@@ -79,11 +157,25 @@ public static class EntityBackup
                 }
             }
         }
+    }
 
-        return new BackupReport(backup.Totals.Entities, backup.Totals.LastPosition);
+    /// <summary>A new replica says which partition it is of with its first commit, which may be under way.</summary>
+    private static async Task<EntityClient> OwnerOfAsync(EntityGroups groups, Database source, CancellationToken cancellation)
+    {
+        var deadline = groups.Now + groups.Settings.ReadTimeout;
+        while (SlotsOf() is null && groups.Partitions is not null && StateRow.Read(source).Totals == default)
+        {
+            if (groups.Now > deadline)
+            {
+                throw new RaftPersistenceException($"{source.Path} stays empty. Take the backup from a replica that keeps up.");
+            }
 
-        Task<RestoreProgress> ApplyAsync(RestoreItems items) =>
-            group.Entities.ApplyAsync<RestoreProgress>(items, null, cancellation);
+            await Task.Delay(LookInterval, cancellation).ConfigureAwait(false);
+        }
+
+        return GroupOf(groups, SlotsOf(), source.Path);
+
+        SlotRange? SlotsOf() => FixedPartitionMachine.SlotsOf(StateRow.ReadBookmark(source));
     }
 
     /// <summary>A server applies only what is committed, so a later read of its own group shows all that it has.</summary>

@@ -5,7 +5,7 @@ using Raft.Persistence.Messages;
 namespace Raft.Persistence.Migration;
 
 /// <summary>Copies one entity: its snapshots, then its events. Only the group knows how far an earlier run has come.</summary>
-internal sealed class EntityImport(SourceJournal source, EntityClient group, string entity, CancellationToken cancellation)
+internal sealed class EntityImport(IEntitySource source, EntityClient group, string entity, CancellationToken cancellation)
 {
     private long _events;
     private long _snapshots;

@@ -1,4 +1,5 @@
 using Akka.Persistence.Query;
+using Raft.Persistence.Query;
 
 namespace Raft.Persistence.Migration;
 
@@ -10,6 +11,8 @@ namespace Raft.Persistence.Migration;
 /// <see cref="ICurrentEventsByPersistenceIdQuery"/>, whose envelopes give the tags.</param>
 public sealed record ImportOptions(string Journal, string? SnapshotStore, IReadJournal Queries)
 {
+    internal const int DefaultParallelism = 16;
+
     /// <summary>
     /// Persistence ids beside those that the read journal lists; they may repeat those. Akka.Persistence.Sql lists no entity that
     /// has deleted all its events, or has only snapshots. Take <see cref="JournalImport.UnlistedSqlEntities"/> for it.
@@ -20,7 +23,7 @@ public sealed record ImportOptions(string Journal, string? SnapshotStore, IReadJ
     public Func<string, bool> Includes { get; init; } = static _ => true;
 
     /// <summary>How many entities are copied at a time; at least 1. Each holds 500 events or one snapshot in memory.</summary>
-    public int Parallelism { get; init; } = 16;
+    public int Parallelism { get; init; } = DefaultParallelism;
 
     /// <summary>How long the source may take for one answer; above zero.</summary>
     public TimeSpan Timeout { get; init; } = TimeSpan.FromMinutes(1);
@@ -59,10 +62,14 @@ public sealed record ImportedEntity(string PersistenceId, ImportOutcome Outcome,
 /// <param name="Conflicts">The entities with <see cref="ImportOutcome.Conflict"/>. Somebody must look at each.</param>
 /// <param name="Events">How many events were copied.</param>
 /// <param name="Snapshots">How many snapshots were copied.</param>
-/// <param name="LastOffset">The group's last offset. A projection that has read the whole source goes on here.</param>
+/// <param name="LastOffset">The group's last offset. A projection that has read the whole source goes on here. With partitions
+/// it is their sum, and a projection takes <see cref="LastOffsets"/>.</param>
 public sealed record ImportReport(
     long Copied, long Unchanged, long WrittenOn, long Conflicts, long Events, long Snapshots, long LastOffset)
 {
+    /// <summary>The last offset of each partition; null if there are none.</summary>
+    public RaftOffset? LastOffsets { get; init; }
+
     internal ImportReport With(ImportedEntity entity) => (entity.Outcome switch
     {
         ImportOutcome.Copied => this with { Copied = Copied + 1 },

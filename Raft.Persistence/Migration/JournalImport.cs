@@ -3,7 +3,7 @@ using System.Runtime.CompilerServices;
 using Akka.Actor;
 using Akka.Streams;
 using Raft.Persistence.Client;
-using Raft.Persistence.Messages;
+using Raft.Persistence.Query;
 
 namespace Raft.Persistence.Migration;
 
@@ -29,25 +29,32 @@ public static class JournalImport
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(options.Timeout, TimeSpan.Zero);
         using var materializer = ActorMaterializer.Create(application);
         var source = new SourceJournal(application, options, materializer);
-        var group = RaftPersistence.Get(application).Entities;
-        var (report, counting) = (new ImportReport(0, 0, 0, 0, 0, 0, 0), new Lock());
-        var parallel = new ParallelOptions { MaxDegreeOfParallelism = options.Parallelism, CancellationToken = cancellation };
 
         // One list after the other, so that an entity of both is not copied twice at a time.
-        await Parallel.ForEachAsync(source.Entities().Where(options.Includes), parallel, CopyAsync).ConfigureAwait(false);
-        await Parallel.ForEachAsync(options.MoreEntities.Where(options.Includes), parallel, CopyAsync).ConfigureAwait(false);
-        var held = await group.ReadAsync<EntityStatistics>(new ReadStatistics(), null, cancellation).ConfigureAwait(false);
-        return report with { LastOffset = held.LastPosition };
+        var lists = new[] { source.Entities(), options.MoreEntities }.Select(list => list.Where(options.Includes));
+        var target = RaftPersistence.Get(application).Groups;
+        return await RunAsync(source, lists, target, options.Parallelism, options.OnEntity, cancellation).ConfigureAwait(false);
+    }
 
-        async ValueTask CopyAsync(string entity, CancellationToken stop)
-        {
-            var imported = await new EntityImport(source, group, entity, stop).RunAsync().ConfigureAwait(false);
-            lock (counting)
-            {
-                report = report.With(imported);
-                options.OnEntity?.Invoke(imported);
-            }
-        }
+    /// <summary>
+    /// Copies all entities from one Raft journal to another, such as one with another number of partitions. It needs none of the
+    /// application's types. Numbers, timestamps, tags, manifests and writers stay; offsets are new.
+    /// </summary>
+    /// <param name="source">The way to the old group or partitions.</param>
+    /// <param name="target">The way to the new ones. Give them the source's <c>max-command-bytes</c>, or more.</param>
+    /// <param name="onEntity">Is told of each entity when it is done, one call at a time.</param>
+    /// <param name="cancellation">Interrupts it.</param>
+    /// <exception cref="RaftPersistenceException">An entity cannot be read or stored; the message names it.</exception>
+    public static Task<ImportReport> CopyAsync(
+        EntitySystem source,
+        EntitySystem target,
+        Action<ImportedEntity>? onEntity = null,
+        CancellationToken cancellation = default)
+    {
+        ArgumentNullException.ThrowIfNull(source);
+        ArgumentNullException.ThrowIfNull(target);
+        var groups = new SourceGroups(source.Groups);
+        return RunAsync(groups, [groups.Entities()], target.Groups, ImportOptions.DefaultParallelism, onEntity, cancellation);
     }
 
     /// <summary>
@@ -72,6 +79,35 @@ public static class JournalImport
         while (await rows.ReadAsync(cancellation).ConfigureAwait(false))
         {
             yield return rows.GetString(0);
+        }
+    }
+
+    private static async Task<ImportReport> RunAsync(
+        IEntitySource source,
+        IEnumerable<IAsyncEnumerable<string>> lists,
+        EntityGroups target,
+        int parallelism,
+        Action<ImportedEntity>? onEntity,
+        CancellationToken cancellation)
+    {
+        var (report, counting) = (new ImportReport(0, 0, 0, 0, 0, 0, 0), new Lock());
+        var parallel = new ParallelOptions { MaxDegreeOfParallelism = parallelism, CancellationToken = cancellation };
+        foreach (var entities in lists)
+        {
+            await Parallel.ForEachAsync(entities, parallel, ImportAsync).ConfigureAwait(false);
+        }
+
+        var last = (await target.ReadStatisticsAsync(cancellation).ConfigureAwait(false)).Select(static one => one.LastPosition);
+        return report with { LastOffset = last.Sum(), LastOffsets = target.Partitions is null ? null : new RaftOffset(last) };
+
+        async ValueTask ImportAsync(string entity, CancellationToken stop)
+        {
+            var imported = await new EntityImport(source, target.For(entity), entity, stop).RunAsync().ConfigureAwait(false);
+            lock (counting)
+            {
+                report = report.With(imported);
+                onEntity?.Invoke(imported);
+            }
         }
     }
 }

@@ -12,7 +12,7 @@ namespace Raft.Persistence.Migration;
 /// Reads another journal by Akka's own protocols. It takes two of them: only a replay tells manifests, writers and the highest
 /// number, and only a query tells tags.
 /// </summary>
-internal sealed class SourceJournal
+internal sealed class SourceJournal : IEntitySource
 {
     private const int PageEvents = 500;
 
@@ -53,7 +53,6 @@ internal sealed class SourceJournal
     public async Task<long> HighestAsync(string entity, CancellationToken cancellation) =>
         (await ReplayAsync(entity, 1, 0, cancellation).ConfigureAwait(false)).Highest;
 
-    /// <summary>The first events above one number and up to another; none if all of them are deleted.</summary>
     public async Task<StoredEvent[]> ReadAsync(string entity, long after, long to, CancellationToken cancellation)
     {
         var (events, _) = await ReplayAsync(entity, after + 1, to, cancellation).ConfigureAwait(false);
@@ -79,7 +78,6 @@ internal sealed class SourceJournal
         static ImmutableArray<string> TagsOf(EventEnvelope envelope) => [.. (envelope.Tags ?? []).Order(StringComparer.Ordinal)];
     }
 
-    /// <summary>The last snapshot up to a number, as one part.</summary>
     public async Task<(SnapshotHeader Header, byte[] Bytes)?> LoadAsync(string entity, long to, CancellationToken cancellation)
     {
         if (_snapshotStore is null || to < 0)

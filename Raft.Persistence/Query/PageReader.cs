@@ -59,7 +59,7 @@ internal sealed class PageReader(EntityClient client, ILoggingAdapter logger, bo
             {
                 // The projection would miss all events up to there, and never know.
                 throw new RaftPersistenceException(
-                    $"Offset {after} is beyond the last one of group '{client.Settings.Group}', {page.LastPosition}. It comes "
+                    $"Offset {after} is beyond the last one of group {client.Name}, {page.LastPosition}. It comes "
                     + "from another journal, or the group was restored from a backup. Build the projection again.");
             }
 

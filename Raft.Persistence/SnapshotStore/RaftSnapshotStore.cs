@@ -12,22 +12,17 @@ namespace Raft.Persistence.SnapshotStore;
 /// </summary>
 internal sealed class RaftSnapshotStore : UntypedActor
 {
-    private readonly EntityClient _client = RaftPersistence.Get(Context.System).Entities;
+    private readonly EntityGroups _groups = RaftPersistence.Get(Context.System).Groups;
     private readonly bool _publishes = Context.System.Settings.Config.GetBoolean("akka.persistence.publish-plugin-commands");
-    private readonly SnapshotClient _snapshots;
     private readonly Payloads _payloads;
 
     // The first of each line is under way.
     private readonly Dictionary<string, Queue<Work>> _lines = [];
     private long _bytes;
 
-    public RaftSnapshotStore(Config config)
-    {
-        _snapshots = new SnapshotClient(_client);
-        _payloads = new Payloads(Context.System, config);
-    }
+    public RaftSnapshotStore(Config config) => _payloads = new Payloads(Context.System, config);
 
-    private TimeSpan Deadline => _client.Now + _client.Settings.WriteTimeout;
+    private TimeSpan Deadline => _groups.Now + _groups.Settings.WriteTimeout;
 
     protected override void OnReceive(object message)
     {
@@ -57,7 +52,7 @@ internal sealed class RaftSnapshotStore : UntypedActor
                 OnEnded(ended.Work, ended.Answer);
                 break;
             case CheckSnapshotStoreHealth check:
-                _client.CheckAsync(check.CancellationToken)
+                _groups.CheckAsync(check.CancellationToken)
                     .PipeTo(Sender, Self, static health => new SnapshotStoreHealthCheckResponse(health));
                 break;
             default:
@@ -74,13 +69,15 @@ internal sealed class RaftSnapshotStore : UntypedActor
         TicksOf(criteria.MinTimestamp ?? DateTime.MinValue),
         TicksOf(criteria.MaxTimeStamp));
 
+    private SnapshotClient SnapshotsOf(string entity) => new(_groups.For(entity));
+
     private void OnSave(SaveSnapshot save)
     {
         var (entity, number, deadline) = (save.Metadata.PersistenceId, save.Metadata.SequenceNr, Deadline);
         var time = save.Metadata.Timestamp == default ? Context.System.Scheduler.Now.UtcDateTime : save.Metadata.Timestamp;
         try
         {
-            if (_client.Unstored.Has(Sender, entity, number))
+            if (_groups.Unstored.Has(Sender, entity, number))
             {
                 throw new RaftPersistenceException(
                     $"The snapshot of '{entity}' has the number {number} of an event that was not stored, so it could hide "
@@ -89,11 +86,11 @@ internal sealed class RaftSnapshotStore : UntypedActor
 
             // At once, and not in its turn: many actors hand over a state that they go on changing.
             var (serializer, manifest, bytes) = _payloads.Write(save.Snapshot);
-            if (_bytes + bytes.Length > _client.Settings.MaxWaitingBytes)
+            if (_bytes + bytes.Length > _groups.Settings.MaxWaitingBytes)
             {
                 throw new RaftPersistenceException(
                     $"The snapshot of '{entity}' has {bytes.Length} bytes, and {_bytes} wait already; "
-                    + $"{EntitySettings.Path}.max-waiting-bytes allows {_client.Settings.MaxWaitingBytes}.");
+                    + $"{EntitySettings.Path}.max-waiting-bytes allows {_groups.Settings.MaxWaitingBytes}.");
             }
 
             Join(new Work(entity, Sender, SaveAsync, Failure) { Bytes = bytes.Length });
@@ -101,7 +98,7 @@ internal sealed class RaftSnapshotStore : UntypedActor
             async Task<object> SaveAsync()
             {
                 var header = new SnapshotHeader(number, TicksOf(time), serializer, manifest, 1);
-                await _snapshots.SaveAsync(entity, header, bytes, deadline).ConfigureAwait(false);
+                await SnapshotsOf(entity).SaveAsync(entity, header, bytes, deadline).ConfigureAwait(false);
                 return new SaveSnapshotSuccess(new SnapshotMetadata(entity, number, time));
             }
         }
@@ -120,7 +117,7 @@ internal sealed class RaftSnapshotStore : UntypedActor
 
         async Task<object> DeleteAsync()
         {
-            await _snapshots.DeleteAsync(entity, range, deadline).ConfigureAwait(false);
+            await SnapshotsOf(entity).DeleteAsync(entity, range, deadline).ConfigureAwait(false);
             published?.Publish(request);
             return success;
         }
@@ -135,19 +132,20 @@ internal sealed class RaftSnapshotStore : UntypedActor
         {
             var loaded = await LoadAsync(load, range).ConfigureAwait(false);
             var newer = range with { MinNumber = (loaded.Snapshot?.Metadata.SequenceNr + 1) ?? range.MinNumber };
-            _client.Loaded.Note(actor, new FindSnapshot(load.PersistenceId, newer));
+            _groups.Loaded.Note(actor, new FindSnapshot(load.PersistenceId, newer));
             return loaded;
         }
     }
 
     private async Task<LoadSnapshotResult> LoadAsync(LoadSnapshot load, SnapshotRange range)
     {
-        if (await _snapshots.LoadAsync(load.PersistenceId, range).ConfigureAwait(false) is not var (header, bytes))
+        var entity = load.PersistenceId;
+        if (await SnapshotsOf(entity).LoadAsync(entity, range).ConfigureAwait(false) is not var (header, bytes))
         {
             return new LoadSnapshotResult(null, load.ToSequenceNr);
         }
 
-        var metadata = new SnapshotMetadata(load.PersistenceId, header.Number, new DateTime(header.Timestamp, DateTimeKind.Utc));
+        var metadata = new SnapshotMetadata(entity, header.Number, new DateTime(header.Timestamp, DateTimeKind.Utc));
         return new LoadSnapshotResult(
             new SelectedSnapshot(metadata, _payloads.Read(header.Serializer, header.Manifest, bytes)), load.ToSequenceNr);
     }
@@ -188,7 +186,7 @@ internal sealed class RaftSnapshotStore : UntypedActor
         }
         catch (Exception failure)
         {
-            _client.Metrics.Failed("snapshot");
+            _groups.Metrics.Failed("snapshot");
             self.Tell(new Ended(work, work.Failure(failure)), self);
         }
     }

@@ -16,7 +16,7 @@ public sealed class FormatTests
 {
     [Fact]
     public void The_commands_of_the_map_keep_their_bytes() => Keep<MapCommand>(
-        """{"$type":"begin","Partitions":1}""",
+        """{"$type":"begin","Partitions":1,"IsFixed":true}""",
         """{"$type":"split","Id":1}""",
         """{"$type":"merge","From":1,"Into":2}""",
         """{"$type":"cancel"}""",
@@ -31,6 +31,10 @@ public sealed class FormatTests
         """{"$type":"move","Slots":8}""",
         """{"$type":"decide","Move":1,"Commits":true}""",
         """{"$type":"moved","Move":1}""");
+
+    [Fact]
+    public void A_beginning_is_of_partitions_that_split_unless_it_says_otherwise() =>
+        Assert.Equal("""{"$type":"begin","Partitions":1}"""u8, PartitionJson.Write<MapCommand>(new BeginState(1)));
 
     [Fact]
     public void The_commands_of_a_partition_keep_their_bytes() => Keep<PartitionCommand>(
@@ -74,6 +78,22 @@ public sealed class FormatTests
         "\u00F5\u0002\u0001",
         "the state of a slot");
 
+    [Fact]
+    public void The_snapshot_and_the_bookmark_of_a_fixed_partition_keep_their_bytes()
+    {
+        const string Head =
+            """{"Slots":{"First":1,"Count":2},"Members":{"Index":3,"All":[{"Id":"a","Address":"b","IsVoter":true}]}}""";
+        var disk = new OneBlockOnDisk();
+        using var machine = new FixedPartitionMachine(disk, new PayloadCodec([]));
+        KeepSnapshot(machine, Head, "the state");
+        machine.Commit("bookmark"u8.ToArray());
+        Assert.Equal($"\u00F7e\0\0\0{Head}bookmark", Encoding.Latin1.GetString(disk.Bookmark.Span));
+
+        using var next = new FixedPartitionMachine(disk, new PayloadCodec([]));
+        Assert.Equal("bookmark"u8, next.Open("anywhere").Span);
+        Assert.Equal(Head, Encoding.Latin1.GetString(next.TakeSnapshot().Blocks().First().Span));
+    }
+
     private static void Keep<T>(params string[] texts)
         where T : class
     {
@@ -97,7 +117,20 @@ public sealed class FormatTests
         Assert.Equal(blocks, snapshot.Blocks().Select(static block => Encoding.Latin1.GetString(block.Span)));
     }
 
-    private sealed class OneBlock : IStateMachine, IStateMachineRestore
+    private sealed class OneBlockOnDisk : OneBlock, IDurableStateMachine
+    {
+        public ReadOnlyMemory<byte> Bookmark { get; private set; }
+
+        public ReadOnlyMemory<byte> Open(string directory) => Bookmark;
+
+        public void Commit(ReadOnlyMemory<byte> bookmark) => Bookmark = bookmark;
+
+        public void Sync()
+        {
+        }
+    }
+
+    private class OneBlock : IStateMachine, IStateMachineRestore
     {
         private ReadOnlyMemory<byte> _block;
 

@@ -28,7 +28,7 @@ public sealed class EntityBackupTests
 
         // A query that another thread answers makes the server commit.
         await Assert.ThrowsAsync<RaftPersistenceException>(
-            () => half.System.Entities.ReadAsync<EntityPage>(new ReadEntities(0, 1024)));
+            () => half.System.Groups.All[0].ReadAsync<EntityPage>(new ReadEntities(0, 1024)));
 
         Assert.Throws<InvalidDataException>(() => new BackupFile(Path.Combine(half.StateDirectory, "entities.db")));
     }

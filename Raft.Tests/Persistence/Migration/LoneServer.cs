@@ -26,13 +26,13 @@ internal sealed class LoneServer : IAsyncDisposable
         }
         """);
 
-    public Task<EntityAnswer> ApplyAsync(EntityCommand command) => System.Entities.ApplyAsync<EntityAnswer>(command);
+    public Task<EntityAnswer> ApplyAsync(EntityCommand command) => System.Groups.All[0].ApplyAsync<EntityAnswer>(command);
 
     public async Task<long> HighestAsync(string entity) =>
-        (await System.Entities.ReadAsync<EntityState>(new ReadEntity(entity))).Highest;
+        (await System.Groups.All[0].ReadAsync<EntityState>(new ReadEntity(entity))).Highest;
 
     public async Task<StoredEvent[]> EventsAsync() =>
-        [.. (await System.Entities.ReadAsync<EventPage>(new ReadEvents(null, 0, long.MaxValue, 1 << 20))).Events];
+        [.. (await System.Groups.All[0].ReadAsync<EventPage>(new ReadEvents(null, 0, long.MaxValue, 1 << 20))).Events];
 
     public async ValueTask DisposeAsync()
     {

@@ -25,7 +25,7 @@ public sealed class BusyApplicationTests(EntityGroup group) : IClassFixture<Enti
             from address in @group.Addresses
             select system.ActorSelection(address + Server).Ask<RaftStatus>(new GetStatus(), EntityGroup.Patience));
         await Task.WhenAll(Enumerable.Range(0, 3).Select(
-            server => group[server].Entities.ReadAsync<EntityStatistics>(new ReadStatistics())));
+            server => group[server].Groups.All[0].ReadAsync<EntityStatistics>(new ReadStatistics())));
 
         // Longer than any election timeout, so the heartbeats' timers must have fired too.
         using var blocked = new BlockedPool();

@@ -1,6 +1,5 @@
 using Akka.Configuration;
 using Raft.Persistence;
-using Raft.Persistence.Messages;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Processes;
 
@@ -13,26 +12,39 @@ public sealed class SharedEntityGroup : ICollectionFixture<EntityGroup>
     public const string Name = "entities";
 }
 
-/// <summary>Three real servers in this process, with sockets and files, and an application beside the first.</summary>
+/// <summary>Real servers in this process, with sockets and files, and an application beside the first.</summary>
 public sealed class EntityGroup : IAsyncLifetime, IDisposable
 {
     public static readonly TimeSpan Patience = TimeSpan.FromSeconds(90);
 
     // Small pages, so that nearly every read has several.
-    private const string Settings = """
+    private const string Common = """
         akka { loglevel = OFF, stdout-loglevel = OFF }
         akka.persistence.raft { page-bytes = 4KiB, write-timeout = 80s, read-timeout = 80s, system.akka.stdout-loglevel = OFF }
         """;
 
     private readonly TemporaryDirectory _directory = new();
-    private readonly EntitySystem[] _servers = new EntitySystem[3];
+    private readonly EntitySystem[] _servers;
+    private readonly string _settings;
 
-    public IReadOnlyList<string> Addresses { get; } =
-        [.. HostGroup.FreePorts(3).Select(static port => $"akka.tcp://raft@127.0.0.1:{port}")];
+    public EntityGroup()
+        : this(3, string.Empty)
+    {
+    }
+
+    /// <param name="servers">How many servers it has.</param>
+    /// <param name="settings">Settings of <c>akka.persistence.raft</c>.</param>
+    internal EntityGroup(int servers, string settings)
+    {
+        (_servers, _settings) = (new EntitySystem[servers], $"{Common}\nakka.persistence.raft {{\n{settings}\n}}");
+        Addresses = [.. HostGroup.FreePorts(servers).Select(static port => $"akka.tcp://raft@127.0.0.1:{port}")];
+    }
+
+    public IReadOnlyList<string> Addresses { get; }
 
     /// <summary>The configuration of a process without a server.</summary>
     public string Contacts => $$"""
-        {{Settings}}
+        {{_settings}}
         akka.persistence.raft {
           contacts = [{{string.Join(", ", Addresses.Select(static address => $"\"{address}\""))}}]
           system.akka.remote.dot-netty.tcp.hostname = 127.0.0.1
@@ -53,7 +65,7 @@ public sealed class EntityGroup : IAsyncLifetime, IDisposable
     }
 
     public Config ConfigOf(int server) => $$"""
-        {{Settings}}
+        {{_settings}}
         akka.persistence.raft.system.raft {
           server-id = {{server}}
           servers = [{{string.Join(", ", Addresses.Select(static (address, id) => $"{{ id = {id}, address = \"{address}\" }}"))}}]
@@ -61,13 +73,15 @@ public sealed class EntityGroup : IAsyncLifetime, IDisposable
         }
         """;
 
+    public string StateDirectoryOf(int server, string group) => _directory[$"{server}", group, $"{server}", "state"];
+
     public void Start(int server) => _servers[server] = EntitySystem.Start(ConfigOf(server));
 
     public async Task InitializeAsync()
     {
-        Array.ForEach([0, 1, 2], Start);
+        Array.ForEach([.. Enumerable.Range(0, _servers.Length)], Start);
         Application = new Application(this[0]);
-        await this[0].Entities.ReadAsync<EntityStatistics>(new ReadStatistics());
+        await this[0].Groups.ReadStatisticsAsync(CancellationToken.None);
     }
 
     public async Task DisposeAsync()

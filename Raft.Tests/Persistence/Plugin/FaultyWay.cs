@@ -55,7 +55,7 @@ internal sealed class FaultyWay : IAsyncDisposable
         Assert.NotEmpty(Commands);
         foreach (var command in Commands)
         {
-            await _group[0].Entities.ApplyAsync<EntityAnswer>(command);
+            await _group[0].Groups.All[0].ApplyAsync<EntityAnswer>(command);
         }
     }
 

@@ -28,7 +28,7 @@ public sealed class QueryTests(EntityGroup group) : IAsyncLifetime
 
     public async Task InitializeAsync()
     {
-        _before = await group[0].Entities.ReadAsync<EntityStatistics>(new ReadStatistics());
+        _before = await group[0].Groups.All[0].ReadAsync<EntityStatistics>(new ReadStatistics());
         _entity = await _application.StartAsync(_id);
     }
 

@@ -1,0 +1,141 @@
+using System.Buffers.Binary;
+using Raft.Actors.Serialization;
+using Raft.Actors.StateMachine;
+using Raft.Partitions.Messages;
+using Raft.Partitions.Model;
+
+namespace Raft.Partitions.State;
+
+/// <summary>
+/// The state machine of a fixed partition: one state on disk for all of its slots, which never move. A request may be about any
+/// of them, so it names them all. Its own little state goes in front of the bookmark, and of each snapshot.
+/// </summary>
+internal sealed class FixedPartitionMachine(IDurableStateMachine state, PayloadCodec codec)
+    : IDurableStateMachine, IConfigurationObserver, IVersionedStateMachine, IRestoreObserver
+{
+    // The library's bookmarks begin with their format, which is a small number.
+    private const byte OfPartition = 0xF7;
+    private const int BeforeHead = 1 + sizeof(int);
+
+    private Head _head = new(null, new Members(0, []));
+
+    public int SupportedVersion => (state as IVersionedStateMachine)?.SupportedVersion ?? 0;
+
+    /// <summary>The slots of the state that has stored a bookmark; null if it is of an ordinary group, or not open yet.</summary>
+    public static SlotRange? SlotsOf(ReadOnlyMemory<byte> bookmark) => HeadOf(ref bookmark)?.Slots;
+
+    public ReadOnlyMemory<byte> Open(string directory)
+    {
+        var bookmark = state.Open(directory);
+        if (!bookmark.IsEmpty)
+        {
+            _head = HeadOf(ref bookmark)
+                ?? throw new InvalidDataException($"{directory} has the state of a group without partitions; move it away");
+        }
+
+        return bookmark;
+    }
+
+    public object? Apply(in Command command)
+    {
+        if (SlotEnvelope.RangeOf(command.Extensions.Span) is { } slots)
+        {
+            return slots == _head.Slots
+                ? SlotEnvelope.WrapResult(state.Apply(command with { Extensions = SlotEnvelope.AfterRange(command.Extensions) }))
+                : SlotEnvelope.Refusal;
+        }
+
+        if (PartitionJson.TryRead<PartitionCommand>(command.Bytes) is not OpenPartition { Slots: [var first, ..] } open)
+        {
+            return SlotEnvelope.Refusal;
+        }
+
+        _head = _head with { Slots = _head.Slots ?? new SlotRange(first, open.Slots.Length) };
+        return PartitionJson.Write(new StepAnswer(IsDone: true));
+    }
+
+    public object? Query(object query) =>
+        Unwrap(query) is { } own ? SlotEnvelope.WrapResult(state.Query(own))
+        : PartitionJson.TryRead<PartitionQuery>(query) is ReadMembers ? PartitionJson.Write(_head.Members)
+        : SlotEnvelope.Refusal;
+
+    public Func<object?>? BeginQuery(object query) =>
+        Unwrap(query) is { } own && state.BeginQuery(own) is { } work ? () => SlotEnvelope.WrapResult(work()) : null;
+
+    public void OnConfiguration(long index, Configuration configuration) =>
+        _head = _head with { Members = Members.Of(index, configuration) };
+
+    public void Commit(ReadOnlyMemory<byte> bookmark)
+    {
+        var head = PartitionJson.Write(_head);
+        byte[] whole = [OfPartition, 0, 0, 0, 0, .. head, .. bookmark.Span];
+        BinaryPrimitives.WriteInt32LittleEndian(whole.AsSpan(1), head.Length);
+        state.Commit(whole);
+    }
+
+    public void Sync() => state.Sync();
+
+    public ReadOnlyMemory<byte> Mark() => state.Mark();
+
+    public IStateMachineSnapshot TakeSnapshot() => new BlockSnapshot([PartitionJson.Write(_head)], state.TakeSnapshot());
+
+    public IStateMachineSnapshot TakeChanges(ReadOnlyMemory<byte> mark) =>
+        new BlockSnapshot([PartitionJson.Write(_head)], state.TakeChanges(mark));
+
+    public IStateMachineRestore BeginRestore() => new Restore(this, state.BeginRestore());
+
+    public void OnRestored(long index) => (state as IRestoreObserver)?.OnRestored(index);
+
+    public void Dispose() => state.Dispose();
+
+    /// <summary>Takes the head off a stored bookmark; null if it has none.</summary>
+    private static Head? HeadOf(ref ReadOnlyMemory<byte> bookmark)
+    {
+        if (bookmark.Length < BeforeHead || bookmark.Span[0] != OfPartition)
+        {
+            return null;
+        }
+
+        var length = BinaryPrimitives.ReadUInt32LittleEndian(bookmark.Span[1..]);
+        var end = BeforeHead + (int)Math.Min(length, bookmark.Length - BeforeHead);
+        var head = PartitionJson.Read<Head>(bookmark[BeforeHead..end]);
+        bookmark = bookmark[end..];
+        return head;
+    }
+
+    /// <summary>The application's query; null if it is none, or one for other slots.</summary>
+    private object? Unwrap(object query) =>
+        SlotEnvelope.BytesOf(query) is { } bytes && SlotEnvelope.RangeOf(bytes.Span) is { } slots && slots == _head.Slots
+            ? SlotEnvelope.QueryOf(bytes[SlotEnvelope.Length..], codec)
+            : null;
+
+    private sealed record Head(SlotRange? Slots, Members Members);
+
+    private sealed class Restore(FixedPartitionMachine machine, IStateMachineRestore state) : IStateMachineRestore
+    {
+        private Head? _head;
+
+        public void Add(ReadOnlyMemory<byte> block)
+        {
+            if (_head is null)
+            {
+                _head = PartitionJson.Read<Head>(block);
+            }
+            else
+            {
+                state.Add(block);
+            }
+        }
+
+        public void Check() => throw BlockSnapshot.NotByHand();
+
+        public void Complete()
+        {
+            var head = _head ?? throw new InvalidDataException("the snapshot has no head");
+            state.Complete();
+            machine._head = head;
+        }
+
+        public void Dispose() => state.Dispose();
+    }
+}

@@ -1,0 +1,111 @@
+using Akka.Actor;
+using Akka.Persistence;
+using Raft.Actors.Client;
+using Raft.Actors.Node;
+using Raft.Partitions;
+using Raft.Partitions.Model;
+using Raft.Persistence.Messages;
+
+namespace Raft.Persistence.Client;
+
+/// <summary>The groups that hold the entities, one or many, and what the plugins of a process share. For any thread.</summary>
+/// <param name="all">The only group, or the partitions in the order of their slots.</param>
+/// <param name="partitions">The client of the partitions; null if there are none.</param>
+internal sealed class EntityGroups(ImmutableArray<EntityClient> all, PartitionClient? partitions)
+{
+    // Of any three replicas one runs, while their partition has a majority.
+    private const int ReplicasToListenTo = 3;
+
+    private static readonly TimeSpan HealthPatience = TimeSpan.FromSeconds(3);
+
+    public ImmutableArray<EntityClient> All => all;
+
+    public PartitionClient? Partitions => partitions;
+
+    public EntitySettings Settings => all[0].Settings;
+
+    public EntityMetrics Metrics => all[0].Metrics;
+
+    /// <inheritdoc cref="EntityClient.Now"/>
+    public TimeSpan Now => all[0].Now;
+
+    public LoadedSnapshots Loaded { get; } = new();
+
+    public UnstoredNumbers Unstored { get; } = new();
+
+    public static EntityGroups Start(ActorSystem system, EntitySettings settings, ImmutableArray<string> addresses)
+    {
+        var client = new RaftClientSettings
+        {
+            Group = settings.Group,
+            Contacts = addresses,
+            ExactlyOnce = false,
+            AttemptTimeout = settings.ResendAfter,
+            MaxBackoff = TimeSpan.FromMilliseconds(200),
+        };
+        if (settings.Partitions == 0)
+        {
+            var provider = ((ExtendedActorSystem)system).Provider;
+            var servers = addresses.Select(at => provider.ResolveActorRef($"{at}/user/{RaftSupervisor.NameOf(settings.Group)}"));
+            return new([new(settings, RaftClient.Start(system, client, "entity-client"), [.. servers], system.Scheduler)], null);
+        }
+
+        // Only operators' orders take a session. The entities' commands say that a copy does no harm.
+        var router = PartitionClient.Start(system, client with { ExactlyOnce = true });
+        return new([.. Enumerable.Range(0, settings.Partitions).Select(PartitionAt)], router);
+
+        EntityClient PartitionAt(int place)
+        {
+            var slots = SlotRange.Of(place, settings.Partitions);
+            var replicas = Enumerable.Range(0, ReplicasToListenTo).Select(replica => router.ReplicaOf(slots.First, replica));
+            return new EntityClient(settings, router.For(slots), [.. replicas], system.Scheduler, place);
+        }
+    }
+
+    /// <summary>The place of an entity's group in <see cref="All"/>.</summary>
+    public int PlaceOf(string entity) => all.Length == 1 ? 0 : SlotRange.PlaceOf(Slots.Of(entity), all.Length);
+
+    public EntityClient For(string entity) => all[PlaceOf(entity)];
+
+    /// <summary>What each group holds, by a linearizable read.</summary>
+    public Task<EntityStatistics[]> ReadStatisticsAsync(CancellationToken cancellation) =>
+        Task.WhenAll(all.Select(group => group.ReadAsync<EntityStatistics>(new ReadStatistics(), null, cancellation)));
+
+    /// <summary>
+    /// Healthy if a linearizable read gets through to each group: that takes a leader and a quorum. Degraded if it gets through
+    /// to some, because the process still serves their entities.
+    /// </summary>
+    public async Task<PersistenceHealthCheckResult> CheckAsync(CancellationToken cancellation)
+    {
+        var (reads, deadline) = (new List<Task<EntityStatistics>>(), Now + HealthPatience);
+        reads.AddRange(all.Select(group => group.ReadAsync<EntityStatistics>(new ReadStatistics(), deadline, cancellation)));
+        try
+        {
+            var held = await Task.WhenAll(reads).ConfigureAwait(false);
+            return new PersistenceHealthCheckResult(
+                PersistenceHealthStatus.Healthy,
+                $"Group '{Settings.Group}' answers",
+                Data: new Dictionary<string, object>
+                {
+                    ["entities"] = held.Sum(static one => one.Entities),
+                    ["last-offset"] = held.Sum(static one => one.LastPosition),
+                    ["bytes"] = held.Sum(static one => one.Bytes),
+                });
+        }
+        catch (Exception failure) when (failure is RaftPersistenceException or OperationCanceledException)
+        {
+            var answers = reads.Exists(static read => read.IsCompletedSuccessfully);
+            return new PersistenceHealthCheckResult(
+                answers ? PersistenceHealthStatus.Degraded : PersistenceHealthStatus.Unhealthy, failure.Message, failure);
+        }
+    }
+
+    /// <summary>The actor system has ended: live queries wake up, and fail at their next read.</summary>
+    public void Close()
+    {
+        foreach (var group in all)
+        {
+            group.Changes.Close();
+        }
+    }
+}

@@ -1,0 +1,42 @@
+using System.Runtime.CompilerServices;
+using Raft.Persistence.Client;
+using Raft.Persistence.Messages;
+
+namespace Raft.Persistence.Migration;
+
+/// <summary>Reads the entities of other groups as bytes, so it needs none of the application's types.</summary>
+internal sealed class SourceGroups(EntityGroups groups) : IEntitySource
+{
+    public IAsyncEnumerable<string> Entities() => groups.All.ToAsyncEnumerable().SelectMany(static group => EntitiesAsync(group));
+
+    public async Task<long> HighestAsync(string entity, CancellationToken cancellation) =>
+        (await groups.For(entity).ReadAsync<EntityState>(new ReadEntity(entity), null, cancellation).ConfigureAwait(false))
+        .Highest;
+
+    public async Task<StoredEvent[]> ReadAsync(string entity, long after, long to, CancellationToken cancellation)
+    {
+        var read = new ReadHistory(entity, after + 1, to, long.MaxValue, groups.Settings.PageBytes);
+        return [.. (await groups.For(entity).ReadAsync<HistoryPage>(read, null, cancellation).ConfigureAwait(false)).Events];
+    }
+
+    public async Task<(SnapshotHeader Header, byte[] Bytes)?> LoadAsync(string entity, long to, CancellationToken cancellation) =>
+        to < 0
+            ? null
+            : await new SnapshotClient(groups.For(entity)).LoadAsync(entity, new SnapshotRange(0, to, 0, long.MaxValue))
+                .WaitAsync(cancellation).ConfigureAwait(false);
+
+    private static async IAsyncEnumerable<string> EntitiesAsync(
+        EntityClient group, [EnumeratorCancellation] CancellationToken cancellation = default)
+    {
+        for (long after = 0, total = 1; after < total;)
+        {
+            var read = new ReadEntities(after, group.Settings.PageBytes);
+            var page = await group.ReadAsync<EntityPage>(read, null, cancellation).ConfigureAwait(false);
+            (after, total) = (after + page.Entities.Length, page.Total);
+            foreach (var entity in page.Entities)
+            {
+                yield return entity;
+            }
+        }
+    }
+}

@@ -1,0 +1,109 @@
+using System.Collections.Concurrent;
+using Akka.Persistence;
+using Akka.Persistence.Query;
+using Raft.Partitions.Model;
+using Raft.Persistence;
+using Raft.Tests.Infrastructure;
+using Raft.Tests.Persistence.Plugin;
+
+namespace Raft.Tests.Persistence.Partitions;
+
+/// <summary>Four servers with four partitions of three replicas, beneath entities and a projection.</summary>
+[Trait("Category", SlowTest.Category)]
+public sealed class MovingEntitiesTests : IAsyncLifetime, IDisposable
+{
+    // The logs are so short that a new replica needs the state.
+    private readonly EntityGroup _group = new(4, """
+        partitions = 4
+        system.raft.partitions.interval = 300ms
+        system.raft.snapshots { threshold-bytes = 16KiB, trailing-bytes = 0, trailing-entries = 0 }
+        """);
+
+    public Task InitializeAsync() => _group.InitializeAsync();
+
+    public Task DisposeAsync() => _group.DisposeAsync();
+
+    public void Dispose() => _group.Dispose();
+
+    [Fact]
+    public async Task No_write_fails_and_no_event_is_seen_twice_while_replicas_move_and_servers_restart()
+    {
+        await using var application = new Application(null, _group.Contacts);
+        var (client, seen) = (RaftPersistence.Get(application.System), new ConcurrentQueue<EventEnvelope>());
+        var projection = application.Queries.AllEvents(Offset.NoOffset()).RunForeach(seen.Enqueue, application.System);
+        var entities = await Task.WhenAll(Enumerable.Range(0, 16).Select(number => application.StartAsync($"{number}")));
+        Assert.Equal(4, Enumerable.Range(0, 16).Select(number => client.Groups.PlaceOf($"{number}")).Distinct().Count());
+        var rounds = 0;
+        await WriteUntilAsync(_ => rounds >= 30);
+
+        await client.Partitions!.SetUseAsync("1", ServerUse.None);
+        await WriteUntilAsync(static map => map.Partitions.All(static one => !one.Replicas.Contains("1"))
+            && map.FindServer("1")!.Discards.IsEmpty);
+        Assert.All(Enumerable.Range(1, 4), id => Assert.False(Directory.Exists(_group.StateDirectoryOf(1, $"entities.p{id}"))));
+
+        // The members that the planner reads from here on come from the bookmarks and the streams.
+        await Task.WhenAll(Enumerable.Range(0, 4).Select(server => _group[server].DisposeAsync().AsTask()));
+        Array.ForEach([0, 1, 2, 3], _group.Start);
+        await client.Partitions.SetUseAsync("1", ServerUse.Full);
+        await client.Partitions.SetUseAsync("0", ServerUse.None);
+        await WriteUntilAsync(static map => map.Partitions.All(static one => !one.Replicas.Contains("0")));
+
+        // Server 1 has got all by a stream, and each write needs it now.
+        await _group[2].DisposeAsync();
+        var last = rounds + 5;
+        await WriteUntilAsync(_ => rounds >= last);
+        await EntityGroup.EventuallyAsync(() => seen.Count >= 16 * rounds || projection.IsCompleted);
+
+        Assert.Null(projection.Exception);
+        Assert.Equal(16 * rounds, seen.Count);
+        Assert.All(
+            seen.GroupBy(static one => one.PersistenceId, static one => (int)one.SequenceNr),
+            numbers => Assert.Equal(Enumerable.Range(1, rounds), numbers));
+        await client.Partitions.SetUseAsync("3", ServerUse.NoLeaders);
+        using var patience = new CancellationTokenSource(EntityGroup.Patience);
+        while ((await client.Partitions.GetStatusAsync(patience.Token)).Partitions.Any(static one => one.Leader != "1"))
+        {
+        }
+
+        foreach (var number in Enumerable.Range(0, 16))
+        {
+            Assert.Equal(Enumerable.Range(0, rounds).Select(EventOf), await application.RecoverAsync($"{number}"));
+        }
+
+        async Task WriteUntilAsync(Func<PartitionMap, bool> holds)
+        {
+            using var limit = new CancellationTokenSource(EntityGroup.Patience);
+            while (!holds(await client.Partitions!.GetMapAsync(limit.Token)))
+            {
+                await Task.WhenAll(entities.Select(entity => entity.WriteAsync(EventOf(rounds))));
+                rounds++;
+            }
+        }
+    }
+
+    [Fact]
+    public async Task A_partition_without_a_majority_holds_up_no_other()
+    {
+        var groups = _group[0].Groups;
+        var map = await groups.Partitions!.GetMapAsync();
+        var lost = map.Partitions.First(static one => !one.Replicas.Contains("0"));
+        var stopped = lost.Replicas[..2];
+        var living = map.Partitions.First(one => one.Replicas.Count(stopped.Contains) < 2);
+        var waiting = await Task.WhenAll(IdsOf(lost).Take(8).Select(id => _group.Application.StartAsync(id)));
+        await Task.WhenAll(stopped.Select(server => _group[server[0] - '0'].DisposeAsync().AsTask()));
+
+        // The map's group has lost its majority too.
+        var writes = Task.WhenAll(waiting.Select(static entity => entity.WriteAsync("waits")));
+        Assert.Equal(1, await (await _group.Application.StartAsync(IdsOf(living).First())).WriteAsync("goes on"));
+        Assert.Equal(PersistenceHealthStatus.Degraded, (await groups.CheckAsync(default)).Status);
+        Assert.False(writes.IsCompleted);
+
+        _group.Start(stopped[0][0] - '0');
+        Assert.All(await writes, static number => Assert.Equal(1, number));
+
+        IEnumerable<string> IdsOf(Partition partition) => Enumerable.InfiniteSequence(0, 1)
+            .Select(static number => $"{number}").Where(id => map.Owners[Slots.Of(id)] == partition.Id);
+    }
+
+    private static string EventOf(int round) => $"{round} {new string('e', 200)}";
+}

@@ -1,0 +1,268 @@
+using System.Collections.Concurrent;
+using Akka.Configuration;
+using Akka.Persistence;
+using Akka.Persistence.Query;
+using Raft.Actors.Client;
+using Raft.Actors.Settings;
+using Raft.Partitions.Model;
+using Raft.Persistence;
+using Raft.Persistence.Client;
+using Raft.Persistence.Messages;
+using Raft.Persistence.Migration;
+using Raft.Persistence.Query;
+using Raft.Tests.Infrastructure;
+using Raft.Tests.Persistence.Migration;
+using Raft.Tests.Persistence.Plugin;
+
+namespace Raft.Tests.Persistence.Partitions;
+
+/// <summary>Three partitions on one server. Three, because their slots do not come out even.</summary>
+public sealed class ThreePartitions : IAsyncLifetime, IDisposable
+{
+    public const string Settings = "partitions = 3, system.raft.partitions.interval = 100ms";
+
+    public EntityGroup Group { get; } = new(1, Settings);
+
+    public Task InitializeAsync() => Group.InitializeAsync();
+
+    public Task DisposeAsync() => Group.DisposeAsync();
+
+    public void Dispose() => Group.Dispose();
+}
+
+/// <summary>Entities, queries, backups and copies with <c>akka.persistence.raft.partitions</c>.</summary>
+public sealed class PartitionedEntitiesTests(ThreePartitions partitions) : IClassFixture<ThreePartitions>
+{
+    private readonly EntityGroup _group = partitions.Group;
+    private readonly Application _application = partitions.Group.Application;
+
+    [Fact]
+    public void The_slots_of_a_place_are_those_that_the_map_gives_it()
+    {
+        foreach (var count in Enumerable.Range(1, PartitionMap.MaxPartitions))
+        {
+            var places =
+                from place in Enumerable.Range(0, count)
+                let slots = SlotRange.Of(place, count)
+                from slot in Enumerable.Range(slots.First, slots.Count)
+                select (slot, place);
+            Assert.True(places.SequenceEqual(Enumerable.Range(0, 1024).Select(slot => (slot, SlotRange.PlaceOf(slot, count)))));
+        }
+    }
+
+    [Fact]
+    public async Task An_entity_lives_in_the_partition_of_its_slot_alone()
+    {
+        // Its slot is 982.
+        var apples = await _application.StartAsync("apples");
+        await apples.WriteAsync("a", "b");
+        await apples.SaveAsync(new string('s', 10_000));
+        await apples.WriteAsync("c");
+        await apples.DeleteAsync(2);
+
+        await using var other = new Application(null, _group.Contacts);
+        Assert.Equal([new string('s', 10_000), "c"], await other.RecoverAsync("apples"));
+        var states = await Task.WhenAll(
+            _group[0].Groups.All.Select(static one => one.ReadAsync<EntityState>(new ReadEntity("apples"))));
+        Assert.Equal([(0, 0), (0, 0), (3, 2)], states.Select(static state => ((int)state.Highest, (int)state.DeletedTo)));
+
+        await (await other.StartAsync("apples")).WriteAsync("d");
+        Assert.True((await apples.FailedAsync("late")).IsConflict);
+    }
+
+    [Fact]
+    public async Task A_projection_that_goes_on_from_any_offset_sees_each_event_once()
+    {
+        var (tag, seen) = (Application.NewId(), new ConcurrentQueue<EventEnvelope>());
+        var query = _application.Queries.EventsByTag(tag, Offset.NoOffset());
+        _ = query.RunForeach(seen.Enqueue, _application.System);
+        var ids = await WriteAsync(_application, tag);
+        await EntityGroup.EventuallyAsync(() => seen.Count >= 3 * ids.Length);
+
+        var all = seen.ToArray();
+        Assert.Equal(ids.Order(), all.Select(static one => one.PersistenceId).Distinct().Order());
+        Assert.All(
+            all.GroupBy(static one => one.PersistenceId, static one => (int)one.SequenceNr),
+            static numbers => Assert.Equal([1, 2, 3], numbers));
+        for (var place = 0; place < all.Length; place++)
+        {
+            var offset = RaftOffset.Parse($"{all[place].Offset}");
+            var rest = await _application.AllAsync(_application.Queries.CurrentEventsByTag(tag, offset));
+            Assert.Equal(all[(place + 1)..].Select(NameOf).Order(), rest.Select(NameOf).Order());
+            Assert.All(rest, later => Assert.True(later.Offset.CompareTo(offset) > 0));
+        }
+
+        var shares = await Task.WhenAll(_application.Queries.ByPartition()
+            .Select(one => _application.AllAsync(one.CurrentEventsByTag(tag, Offset.NoOffset()))));
+        Assert.Equal(all.Select(NameOf).Order(), shares.SelectMany(static share => share).Select(NameOf).Order());
+        Assert.Equal(((RaftOffset)all[^1].Offset).Positions, shares.Select(static share => ((Sequence)share[^1].Offset).Value));
+        Assert.Superset(ids.ToHashSet(), (await _application.AllAsync(_application.Queries.CurrentPersistenceIds())).ToHashSet());
+        Assert.Equal(3, (await _application.AllAsync(_application.Queries.CurrentEventsByPersistenceId(ids[0], 0, 9))).Count);
+    }
+
+    [Fact]
+    public async Task A_query_fails_at_an_event_that_it_cannot_read()
+    {
+        await using var group = await StartAsync(ThreePartitions.Settings);
+        await (await group.Application.StartAsync("one")).WriteAsync(Named.Unreadable);
+
+        await Assert.ThrowsAsync<RaftPersistenceException>(
+            () => group.Application.AllAsync(group.Application.Queries.CurrentAllEvents(Offset.NoOffset())));
+    }
+
+    [Fact]
+    public void An_offset_of_another_journal_is_refused()
+    {
+        Offset[] offsets = [Offset.Sequence(1), Offset.FromEnd(1), new RaftOffset([1, 2])];
+
+        Assert.All(offsets, offset => Assert.Contains(
+            "names no place in 3 partitions",
+            Assert.Throws<ArgumentException>(() => _application.Queries.AllEvents(offset)).Message));
+        Assert.All(["", "1,", "-1", "1, 2"], static text => Assert.Throws<FormatException>(() => RaftOffset.Parse(text)));
+    }
+
+    [Fact]
+    public async Task An_entity_may_keep_an_offset_in_its_events()
+    {
+        var id = Application.NewId();
+        await (await _application.StartAsync(id)).WriteAsync(new RaftOffset([1, 0, long.MaxValue]));
+
+        Assert.Equal([RaftOffset.Parse($"1,0,{long.MaxValue}")], await _application.RecoverAsync(id));
+    }
+
+    [Theory]
+    [InlineData(0, "holds the map of a partitioned state")]
+    [InlineData(1, "has 3 fixed partitions")]
+    [InlineData(6, "has 3 fixed partitions")]
+    public async Task A_process_with_another_number_of_partitions_reads_and_writes_nothing(int count, string words)
+    {
+        await using var wrong = EntitySystem.Start($"{_group.Contacts}\nakka.persistence.raft.partitions = {count}");
+        var before = await _group[0].Groups.ReadStatisticsAsync(default);
+        var write = new AppendEvents([new EntityWrite("pears", "writer", 0, [new EventData(1, 0, 1, "", "", new byte[1], [])])]);
+
+        foreach (var group in wrong.Groups.All)
+        {
+            await Assert.ThrowsAsync<RaftPersistenceException>(() => group.ApplyAsync<EventsAppended>(write));
+        }
+
+        var health = await wrong.Groups.CheckAsync(default);
+        Assert.Equal(PersistenceHealthStatus.Unhealthy, health.Status);
+        Assert.Contains(words, health.Description);
+        var after = await _group[0].Groups.ReadStatisticsAsync(default);
+        Assert.Equal(before.Select(static one => one.LastPosition), after.Select(static one => one.LastPosition));
+    }
+
+    [Fact]
+    public async Task Partitions_of_entities_neither_split_nor_merge()
+    {
+        var split = await Assert.ThrowsAsync<RaftRequestException>(() => _group[0].Partitions!.SplitAsync(1));
+        var merge = await Assert.ThrowsAsync<RaftRequestException>(() => _group[0].Partitions!.MergeAsync(1, 2));
+
+        Assert.All([split, merge], static refusal => Assert.Contains("these partitions are fixed", refusal.Message));
+    }
+
+    [Theory]
+    [InlineData(0, 2, "it holds a group 'entities' without partitions")]
+    [InlineData(2, 0, "it holds 'entities' in partitions; set akka.persistence.raft.partitions as it was")]
+    public async Task A_server_does_not_start_on_the_data_of_the_other_kind(int before, int now, string words)
+    {
+        await using var group = await StartAsync($"{ThreePartitions.Settings}, partitions = {before}");
+        await (await group.Application.StartAsync("one")).WriteAsync("kept");
+        await group[0].DisposeAsync();
+
+        var changed = ConfigurationFactory.ParseString($"akka.persistence.raft.partitions = {now}")
+            .WithFallback(group.ConfigOf(0));
+        Assert.Contains(words, Assert.Throws<RaftConfigurationException>(() => EntitySystem.Start(changed)).Message);
+
+        group.Start(0);
+        await using var again = new Application(group[0]);
+        Assert.Equal(["kept"], await again.RecoverAsync("one"));
+    }
+
+    [Fact]
+    public async Task A_restore_takes_one_backup_of_each_partition_and_keeps_the_offsets()
+    {
+        var ids = await WriteAsync(_application, "kept");
+        using var directory = new TemporaryDirectory();
+        string[] files = [directory["3.db"], directory["1.db"], directory["2.db"]];
+        var written = await Task.WhenAll(Enumerable.Range(1, 3).Select(id =>
+            EntityBackup.WriteAsync(_group[0], _group.StateDirectoryOf(0, $"entities.p{id}"), directory[$"{id}.db"])));
+        await using var group = await StartAsync(ThreePartitions.Settings);
+        await using var whole = new LoneServer();
+
+        await RefusedAsync(group[0], files[..2], "No file has group 'entities' (partition 2 of 3)");
+        await RefusedAsync(group[0], [.. files, files[0]], "is the second backup of group 'entities' (partition 3 of 3)");
+        await RefusedAsync(whole.System, files[..1], "has a partition with 341 of the 1,024 slots");
+        Assert.Equal(written, await EntityBackup.RestoreAsync(group[0], files));
+
+        Assert.Equal([1, 2, 3], written.Select(static report => report.Partition));
+        Assert.Equal(await _application.RecoverAsync(ids[0]), await group.Application.RecoverAsync(ids[0]));
+        Assert.Equal(await EventsAsync(_application), await EventsAsync(group.Application));
+
+        static async Task RefusedAsync(EntitySystem target, string[] some, string words) => Assert.Contains(
+            words, (await Assert.ThrowsAsync<RaftPersistenceException>(() => EntityBackup.RestoreAsync(target, some))).Message);
+
+        static async Task<IEnumerable<string>> EventsAsync(Application application) =>
+            (await Task.WhenAll(application.Queries.ByPartition().Select(
+                one => application.AllAsync(one.CurrentEventsByTag("kept", Offset.NoOffset())))))
+            .SelectMany(static share => share).Select(static one => $"{one}");
+    }
+
+    [Fact]
+    public async Task A_copy_takes_entities_from_one_group_into_partitions_and_back()
+    {
+        await using var first = await StartAsync(string.Empty);
+        await using var second = await StartAsync(ThreePartitions.Settings);
+        await using var third = await StartAsync(string.Empty);
+        var ids = await WriteAsync(first.Application, "copied");
+        var shortened = await first.Application.StartAsync(ids[0]);
+        await shortened.SaveAsync(new string('s', 10_000));
+        await shortened.DeleteAsync(3);
+        await (await first.Application.StartAsync(ids[1])).WriteAsync([.. Enumerable.Repeat(new string('e', 1000), 20)]);
+
+        var report = await JournalImport.CopyAsync(first[0], second[0]);
+        var again = await JournalImport.CopyAsync(first[0], second[0]);
+        var back = await JournalImport.CopyAsync(second[0], third[0]);
+
+        Assert.Equal((ids.Length, (3 * ids.Length) + 17, 1), (report.Copied, report.Events, report.Snapshots));
+        Assert.Equal((ids.Length, report.LastOffsets), (again.Unchanged, again.LastOffsets));
+        Assert.Equal(report with { LastOffsets = null }, back);
+        Assert.Empty(await second.Application.AllAsync(second.Application.Queries.CurrentAllEvents(report.LastOffsets!)));
+        foreach (var application in new[] { second.Application, third.Application })
+        {
+            foreach (var id in ids)
+            {
+                Assert.Equal(await first.Application.RecoverAsync(id), await application.RecoverAsync(id));
+            }
+
+            var tagged = await application.AllAsync(application.Queries.CurrentEventsByTag("copied", Offset.NoOffset()));
+            Assert.Equal(3 * (ids.Length - 1), tagged.Count);
+            Assert.Equal(4, await (await application.StartAsync(ids[0])).WriteAsync("next"));
+        }
+    }
+
+    private static string NameOf(EventEnvelope envelope) => $"{envelope.PersistenceId} {envelope.SequenceNr}";
+
+    private static async Task<EntityGroup> StartAsync(string settings)
+    {
+        var group = new EntityGroup(1, settings);
+        await group.InitializeAsync();
+        return group;
+    }
+
+    /// <summary>Two new entities for each of three partitions write three events with a tag.</summary>
+    private static async Task<string[]> WriteAsync(Application application, string tag)
+    {
+        var ids = Enumerable.Range(0, 3).SelectMany(static place => Enumerable.InfiniteSequence(0, 1)
+            .Select(static _ => Application.NewId()).Where(id => SlotRange.PlaceOf(Slots.Of(id), 3) == place).Take(2)).ToArray();
+        await Task.WhenAll(ids.Select(async id =>
+        {
+            var entity = await application.StartAsync(id);
+            for (var round = 0; round < 3; round++)
+            {
+                await entity.WriteAsync(new Words(tag));
+            }
+        }));
+        return ids;
+    }
+}
