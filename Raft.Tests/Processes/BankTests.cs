@@ -11,18 +11,22 @@ namespace Raft.Tests.Processes;
 
 /// <summary>
 /// The bank of samples/bank in three processes, under load and faults. <c>RAFT_TEST_BANK_KILLS</c> sets how often a random
-/// process is killed.
+/// process is killed, and <c>RAFT_TEST_BANK_PARTITIONS</c> spreads the accounts over so many partitions.
 /// </summary>
 [Collection(ProcessGroup.WaitingLane)]
 [Trait("Category", ProcessGroup.Category)]
 public sealed class BankTests : IDisposable
 {
     private const int Accounts = 1000;
+    private const string PartitionsVariable = "RAFT_TEST_BANK_PARTITIONS";
 
     // The log is compacted all the time, so a server that comes back needs the leader's state.
     private const string ShortLog = "snapshots { interval = 1s, threshold-entries = 100, trailing-entries = 100 }";
 
     private static readonly TimeSpan PatiencePerStep = TimeSpan.FromMinutes(3);
+
+    private static readonly int Partitions =
+        int.TryParse(Environment.GetEnvironmentVariable(PartitionsVariable), out var count) ? count : 0;
 
     private readonly ITestOutputHelper _output;
     private readonly TemporaryDirectory _directory = new();
@@ -50,6 +54,7 @@ public sealed class BankTests : IDisposable
                 Program = AppContext.BaseDirectory,
                 Assembly = "Raft.Tests.dll",
                 Command = "bank",
+                Environment = ImmutableDictionary<string, string>.Empty.Add(PartitionsVariable, $"{Partitions}"),
             })),
         ];
         _customers = new Customers(_branches, Accounts, _giveUp.Token);
@@ -65,6 +70,7 @@ public sealed class BankTests : IDisposable
             akka { actor.provider = remote, remote.dot-netty.tcp { hostname = 127.0.0.1, port = 0 } }
             akka.persistence.raft {
               contacts = {{JsonSerializer.Serialize(_branches.Select(AddressOf))}}
+              partitions = {{Partitions}}
               system.akka.remote.dot-netty.tcp.hostname = 127.0.0.1
             }
             """);
@@ -87,12 +93,16 @@ public sealed class BankTests : IDisposable
         }
 
         var lost = random.Next(3);
-        await StepAsync("all logs are compacted", Task.WhenAll(_branches.Select(branch => StatusAsync(auditor, branch, 1))));
-        var before = await StatusAsync(auditor, _branches[lost], 1);
+        var map = Partitions > 0 ? await RaftPersistence.Get(auditor.System).Partitions!.GetMapAsync() : null;
+        string[] groups = [.. map?.Partitions.Select(static one => $"entities.p{one.Id}") ?? ["entities"]];
+        var compacted = _branches.SelectMany(branch => groups.Select(group => StatusAsync(auditor, branch, group, 1)));
+        await StepAsync("all logs are compacted", Task.WhenAll(compacted));
+        var before = await Task.WhenAll(groups.Select(group => StatusAsync(auditor, _branches[lost], group, 1)));
         _processes[lost].Kill();
         Directory.Delete(_processes[lost].Options.DataDirectory, recursive: true);
         await StepAsync($"{lost} has lost its disk", MoreTransfersAsync());
-        await StepAsync($"{lost} votes again", StatusAsync(auditor, _branches[lost], before.CommitIndex));
+        var filled = groups.Zip(before, (group, status) => StatusAsync(auditor, _branches[lost], group, status.CommitIndex));
+        await StepAsync($"{lost} votes again", Task.WhenAll(filled));
 
         // All accounts recover afterwards, a third of them from the state that was streamed.
         Array.ForEach(_processes, static process => process.Send(Signal.Kill));
@@ -134,15 +144,18 @@ public sealed class BankTests : IDisposable
     internal static int RunBranch(string file)
     {
         var branches = JsonSerializer.Deserialize<Branch[]>(File.ReadAllText(file))!;
-        branches[0].Build(branches[1..], ShortLog).Run();
+        branches[0].Build(branches[1..], $"akka.persistence.raft {{ partitions = {Partitions}, system.raft.{ShortLog} }}")
+            .Run();
         return 0;
     }
 
     private static string AddressOf(Branch branch) => $"akka.tcp://raft@{branch.Host}:{branch.RaftPort}";
 
-    private static IEnumerable<(Offset Offset, string Account, object Event)> Bookings(IEnumerable<EventEnvelope> all) => all
+    // Two queries of partitions agree only in each account's order.
+    private static IEnumerable<(Offset? Offset, string Account, object Event)> Bookings(IEnumerable<EventEnvelope> all) => all
         .Where(static one => one.PersistenceId.StartsWith("account-", StringComparison.Ordinal))
-        .Select(static one => (one.Offset, one.PersistenceId, one.Event));
+        .OrderBy(static one => Partitions > 0 ? one.PersistenceId : null, StringComparer.Ordinal)
+        .Select(static one => (Partitions > 0 ? null : one.Offset, one.PersistenceId, one.Event));
 
     /// <summary>Waits for a step, and meanwhile starts each process that is not running: the cluster may down one too.</summary>
     private async Task StepAsync(string what, Task step)
@@ -172,10 +185,10 @@ public sealed class BankTests : IDisposable
     }
 
     /// <summary>Waits until a server votes, and its log begins after an index.</summary>
-    private async Task<RaftStatus> StatusAsync(Application auditor, Branch branch, long index)
+    private async Task<RaftStatus> StatusAsync(Application auditor, Branch branch, string group, long index)
     {
         var system = (ExtendedActorSystem)RaftPersistence.Get(auditor.System).ActorSystem;
-        var server = system.Provider.ResolveActorRef($"{AddressOf(branch)}/user/raft-entities");
+        var server = system.Provider.ResolveActorRef($"{AddressOf(branch)}/user/raft-{group}");
         while (true)
         {
             var answer = await Task.WhenAny(server.Ask(new GetStatus(), TimeSpan.FromSeconds(1)));

@@ -29,7 +29,7 @@ public sealed record Branch(string Id, string Host, int ClusterPort, int RaftPor
 
     public Uri Http => new($"http://{Host}:{HttpPort}");
 
-    public WebApplication Build(IReadOnlyList<Branch> all, string? raftSettings = null)
+    public WebApplication Build(IReadOnlyList<Branch> all, string hocon = "")
     {
         var builder = WebApplication.CreateSlimBuilder();
         builder.WebHost.UseUrls(Http.ToString());
@@ -37,13 +37,12 @@ public sealed record Branch(string Id, string Host, int ClusterPort, int RaftPor
         builder.Services.AddHealthChecks();
         builder.Services.AddAkka("bank", akka => akka
             .ConfigureLoggers(static loggers => loggers.ClearLoggers().AddLoggerFactory())
-            .AddHocon(Times, HoconAddMode.Prepend)
+            .AddHocon($"{Times}\n{hocon}", HoconAddMode.Prepend)
             .WithRaftPersistence(new RaftOptions // This call stands in the place of a database.
             {
                 ServerId = Id,
                 Servers = all.ToDictionary(static one => one.Id, static one => $"akka.tcp://raft@{one.Host}:{one.RaftPort}"),
                 Directory = "data",
-                Hocon = raftSettings,
             })
             .WithRemoting(Host, ClusterPort)
             .WithClustering(new ClusterOptions
