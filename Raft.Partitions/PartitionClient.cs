@@ -21,7 +21,7 @@ public sealed class PartitionClient
     private PartitionClient(RaftClient router, GroupAccess groups)
     {
         (MapGroup, _groups) = (router, groups);
-        _slots = [.. Enumerable.Range(0, Slots.Count).Select(slot => ClientOf(slot, count: null))];
+        _slots = [.. Enumerable.Range(0, Slots.Count).Select(ClientOf)];
     }
 
     /// <summary>A client of the map's group. Add or remove a member there, and all partitions follow.</summary>
@@ -98,9 +98,6 @@ public sealed class PartitionClient
             RaftExtension.NewSeed());
     }
 
-    /// <summary>The client of a fixed partition. Its requests fail if the partition has other slots than these.</summary>
-    internal RaftClient For(SlotRange slots) => ClientOf(slots.First, slots.Count);
-
     /// <summary>Stands for a replica of a slot's partition, by its place in the map. It is silent while there is none.</summary>
     internal IActorRef ReplicaOf(int slot, int place) =>
         new SlotRef(MapGroup.Actor, $"slot-{slot}-replica-{place}", question => new ReplicaQuestion(slot, place, question));
@@ -111,10 +108,8 @@ public sealed class PartitionClient
         var answer => answer.Map!,
     };
 
-    private RaftClient ClientOf(int slot, int? count) => new(MapGroup, new SlotRef(
-        MapGroup.Actor,
-        $"slot-{slot}",
-        sent => sent is ClientRequest request ? new SlotRequest(slot, request) { Count = count } : sent));
+    private RaftClient ClientOf(int slot) => new(MapGroup, new SlotRef(
+        MapGroup.Actor, $"slot-{slot}", sent => sent is ClientRequest request ? new SlotRequest(slot, request) : sent));
 
     private async Task<PartitionMap> ChangeAsync(MapCommand command, CancellationToken cancellation) =>
         MapOf((await MapGroup.ApplyAsync(PartitionJson.Write(command), cancellation: cancellation).ConfigureAwait(false)).Result);

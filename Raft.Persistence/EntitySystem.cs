@@ -10,6 +10,7 @@ using Raft.Actors.Watching;
 using Raft.Hosting;
 using Raft.Partitions;
 using Raft.Partitions.Hosting;
+using Raft.Partitions.Model;
 using Raft.Partitions.Serving;
 using Raft.Partitions.State;
 using Raft.Persistence.Client;
@@ -77,18 +78,29 @@ public sealed class EntitySystem : Setup, IAsyncDisposable
     private static EntitySystem StartServer(EntitySettings settings, ILoggerFactory? loggers)
     {
         var server = RaftSettings.Create(settings.System);
-        var planned = settings.Partitions > 0 ? PlanPartitions(settings, server) : PlanGroup(settings, server);
+        RefuseOtherPartitions(settings, server);
+        var planned = settings.Partitions > 0 ? PlanPartitions(settings, server) : PlanGroup(server);
         var (system, clients) = OwnSystemServer.Start(settings.System, [planned], loggers);
         var contacts = ListeningAddress.ContactsOf(system, server);
         return new EntitySystem(system, clients[server.Group], EntityGroups.Start(system, settings, contacts));
     }
 
-    private static PlannedServer PlanGroup(EntitySettings settings, RaftSettings server)
+    /// <summary>Another number of partitions is another group. It would begin empty, beside the entities' events.</summary>
+    private static void RefuseOtherPartitions(EntitySettings settings, RaftSettings server)
     {
-        var storage = GroupSections.Read(settings.System, server.Group, RaftStorageSettings.Read);
-        RaftSettings.Check(
-            !new ReplicaDirectories(server, storage).HasFixedMap(), "raft.storage.directory", storage.Directory,
-            $"it holds '{server.Group}' in partitions; set {EntitySettings.Path}.partitions as it was");
+        var root = GroupSections.Read(settings.System, server.Group, RaftStorageSettings.Read).Directory;
+        foreach (var count in Enumerable.Range(0, PartitionMap.MaxPartitions + 1).Where(count => count != settings.Partitions))
+        {
+            var other = Path.Combine(root, EntitySettings.GroupOf(settings.Name, count), server.ServerId.Value);
+            RaftSettings.Check(
+                !(count == 0 ? Directory.Exists(other) : ReplicaDirectories.HasFixedMap(other)), "raft.storage.directory", root,
+                $"{other} is from a start with {EntitySettings.Path}.partitions = {count}, and now it is {settings.Partitions}. "
+                + "Set it back. Move that directory away only if that start was the mistake");
+        }
+    }
+
+    private static PlannedServer PlanGroup(RaftSettings server)
+    {
         var changes = new ChangeFeed(server.Watch.MaxBytes);
         return new(server, () => new EntityLog(changes), changes);
     }

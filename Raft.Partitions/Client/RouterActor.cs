@@ -6,11 +6,7 @@ using Raft.Partitions.Model;
 namespace Raft.Partitions.Client;
 
 /// <summary>A request for a slot. A <see cref="ClientRequest"/> without one goes to the map's group.</summary>
-internal sealed record SlotRequest(int Slot, ClientRequest Request) : INoSerializationVerificationNeeded
-{
-    /// <summary>For a fixed partition: how many slots it has from this one on. Otherwise null.</summary>
-    public int? Count { get; init; }
-}
+internal sealed record SlotRequest(int Slot, ClientRequest Request) : INoSerializationVerificationNeeded;
 
 /// <summary>A question for one replica of a slot's partition, by its place in the map. Nobody answers if there is none.</summary>
 internal sealed record ReplicaQuestion(int Slot, int Place, object Question) : INoSerializationVerificationNeeded;
@@ -39,7 +35,7 @@ internal sealed class RouterActor(GroupAccess groups, PayloadCodec codec) : MapA
                 Sender.Tell(new Overloaded(_open, Groups.Client.MinBackoff));
                 break;
             case SlotRequest request:
-                Begin(request.Slot, request.Count, request.Request);
+                Begin(request.Slot, request.Request);
                 break;
             case ReplicaQuestion question:
                 Forward(question);
@@ -69,16 +65,12 @@ internal sealed class RouterActor(GroupAccess groups, PayloadCodec codec) : MapA
         }
     }
 
-    private void Begin(int slot, int? count, ClientRequest request)
+    private void Begin(int slot, ClientRequest request)
     {
         try
         {
             IRaftRequest wrapped = request.Request switch
             {
-                Apply { Session: null } apply when count is { } slots =>
-                    apply with { Extensions = SlotEnvelope.Wrap(slot, SlotEnvelope.Wrap(slots, apply.Extensions.Span)) },
-                Read read when count is { } slots =>
-                    read with { Query = SlotEnvelope.Wrap(slot, SlotEnvelope.WrapQuery(slots, codec.Encode(read.Query))) },
                 Apply { Session: null } apply => apply with { Extensions = SlotEnvelope.Wrap(slot, apply.Extensions.Span) },
                 Read read => read with { Query = SlotEnvelope.WrapQuery(slot, codec.Encode(read.Query)) },
                 ReadChanges watch => new Read(
@@ -91,7 +83,6 @@ internal sealed class RouterActor(GroupAccess groups, PayloadCodec codec) : MapA
             Send(new Call(slot, request with { Request = wrapped }, Sender, Now, deadline)
             {
                 Watch = request.Request as ReadChanges,
-                IsFixed = count is not null,
             });
         }
         catch (PayloadException invalid)
@@ -122,7 +113,7 @@ internal sealed class RouterActor(GroupAccess groups, PayloadCodec codec) : MapA
     {
         if (SlotEnvelope.IsRefusal((answer as Applied)?.Result ?? (answer as ReadResult)?.Result))
         {
-            OnRefused(call);
+            Wait(call with { Refusals = call.Refusals + 1 });
             return;
         }
 
@@ -138,20 +129,6 @@ internal sealed class RouterActor(GroupAccess groups, PayloadCodec codec) : MapA
             ReadResult read => read with { Result = SlotEnvelope.ResultOf(read.Result) },
             _ => answer,
         });
-    }
-
-    private void OnRefused(Call call)
-    {
-        if (call.IsFixed || Map.IsFixed)
-        {
-            // No slot will come or go, so waiting would not help.
-            Finish(call, new InvalidRequest(
-                $"'{Name}' has {Map.Owners.Distinct().Count()} fixed partitions, and the request was made for another number"));
-        }
-        else
-        {
-            Wait(call with { Refusals = call.Refusals + 1 });
-        }
     }
 
     /// <summary>An answer without news waits until the slot gets a command. The watcher then asks again.</summary>
@@ -218,9 +195,6 @@ internal sealed class RouterActor(GroupAccess groups, PayloadCodec codec) : MapA
     private sealed record Call(int Slot, ClientRequest Request, IActorRef User, TimeSpan Began, TimeSpan Deadline)
     {
         public int Refusals { get; init; }
-
-        /// <summary>Whether it is for all slots of a fixed partition.</summary>
-        public bool IsFixed { get; init; }
 
         /// <summary>The user's request, if it is one for changes.</summary>
         public ReadChanges? Watch { get; init; }

@@ -11,7 +11,12 @@ namespace Raft.Partitions.Messages;
 internal abstract record PartitionCommand;
 
 /// <summary>Gives a new partition its first slots, without any state.</summary>
-internal sealed record OpenPartition(ImmutableArray<int> Slots) : PartitionCommand;
+internal sealed record OpenPartition(ImmutableArray<int> Slots) : PartitionCommand
+{
+    /// <summary>For a fixed partition: the map's identity, which tells its backups from those of another state.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public string? Map { get; init; }
+}
 
 /// <summary>The source serves these slots no more, until the move is concluded.</summary>
 internal sealed record FreezeSlots(long Move, ImmutableArray<int> Slots) : PartitionCommand;

@@ -1,6 +1,5 @@
 using System.Buffers.Binary;
 using Raft.Actors.Serialization;
-using Raft.Partitions.Model;
 
 namespace Raft.Partitions.Messages;
 
@@ -26,12 +25,6 @@ internal static class SlotEnvelope
         bytes is [OfApplication, _, _, ..] ? BinaryPrimitives.ReadUInt16LittleEndian(bytes[1..]) : null;
 
     public static byte[] WrapQuery(int slot, EncodedPayload query) => Wrap(slot, [(byte)query.Format, .. query.Bytes.Span]);
-
-    /// <summary>The slots of a request to a fixed partition: one envelope has the first, and a second one their count.</summary>
-    public static SlotRange? RangeOf(ReadOnlySpan<byte> bytes) =>
-        SlotOf(bytes) is { } first && SlotOf(bytes[Length..]) is { } count ? new SlotRange(first, count) : null;
-
-    public static ReadOnlyMemory<byte> AfterRange(ReadOnlyMemory<byte> bytes) => bytes[(2 * Length)..];
 
     public static object QueryOf(ReadOnlyMemory<byte> bytes, PayloadCodec codec) =>
         codec.Decode(new EncodedPayload((PayloadFormat)bytes.Span[Length], bytes[(Length + 1)..]))

@@ -158,9 +158,9 @@ internal sealed class PlannerActor(ServerEnvironment environment) : MapActor(env
             }
             else if (survey.LeaderOf(id) is not null)
             {
+                var open = new OpenPartition(Map.SlotsOf(id)) { Map = Map.IsFixed ? Map.Identity : null };
                 Run("founding", id, job => Command(
-                    id, new OpenPartition(Map.SlotsOf(id)), _ => Change(new ConfirmFounding(id, changed), job.End, job.Fail),
-                    job.Fail));
+                    id, open, _ => Change(new ConfirmFounding(id, changed), job.End, job.Fail), job.Fail));
             }
             else if (Now - since >= RoundsToFound * Settings.Interval)
             {

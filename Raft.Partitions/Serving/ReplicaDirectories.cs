@@ -14,6 +14,9 @@ internal sealed class ReplicaDirectories(RaftSettings server, RaftStorageSetting
 
     private readonly string _root = Path.GetFullPath(storage.Directory);
 
+    /// <summary>Whether a server's directory of a group holds the map of fixed partitions.</summary>
+    public static bool HasFixedMap(string directory) => File.Exists(Path.Combine(directory, OfFixedMap));
+
     /// <summary>Call it before the map's node starts: that would pass over an ordinary group's log, and compact it.</summary>
     /// <exception cref="RaftConfigurationException">The storage is of another kind, or holds another kind of group.</exception>
     public void ClaimMap(bool isFixed)
@@ -33,9 +36,6 @@ internal sealed class ReplicaDirectories(RaftSettings server, RaftStorageSetting
             $"it holds a group '{server.Group}' without partitions; give the partitioned state another name, and copy the data");
         Mark(directory, mark);
     }
-
-    /// <summary>Whether the server has run this group with fixed partitions.</summary>
-    public bool HasFixedMap() => File.Exists(Path.Combine(DirectoryOf(Partition.OfMap), OfFixedMap));
 
     public void RequireOwn(PartitionMap map)
     {

@@ -7,8 +7,8 @@ using Raft.Partitions.Model;
 namespace Raft.Partitions.State;
 
 /// <summary>
-/// The state machine of a fixed partition: one state on disk for all of its slots, which never move. A request may be about any
-/// of them, so it names them all. Its own little state goes in front of the bookmark, and of each snapshot.
+/// The state machine of a fixed partition: one state on disk for all of its slots, which never move. A request names one of
+/// them, and may be about any. The machine's own little state goes in front of the bookmark, and of each snapshot.
 /// </summary>
 internal sealed class FixedPartitionMachine(IDurableStateMachine state, PayloadCodec codec)
     : IDurableStateMachine, IConfigurationObserver, IVersionedStateMachine, IRestoreObserver
@@ -21,8 +21,8 @@ internal sealed class FixedPartitionMachine(IDurableStateMachine state, PayloadC
 
     public int SupportedVersion => (state as IVersionedStateMachine)?.SupportedVersion ?? 0;
 
-    /// <summary>The slots of the state that has stored a bookmark; null if it is of an ordinary group, or not open yet.</summary>
-    public static SlotRange? SlotsOf(ReadOnlyMemory<byte> bookmark) => HeadOf(ref bookmark)?.Slots;
+    /// <summary>The partition that has stored a bookmark; null if it is of an ordinary group, or not open yet.</summary>
+    public static FixedPartition? PartitionOf(ReadOnlyMemory<byte> bookmark) => HeadOf(ref bookmark)?.Partition;
 
     public ReadOnlyMemory<byte> Open(string directory)
     {
@@ -38,19 +38,17 @@ internal sealed class FixedPartitionMachine(IDurableStateMachine state, PayloadC
 
     public object? Apply(in Command command)
     {
-        if (SlotEnvelope.RangeOf(command.Extensions.Span) is { } slots)
+        if (Serves(command.Extensions.Span))
         {
-            return slots == _head.Slots
-                ? SlotEnvelope.WrapResult(state.Apply(command with { Extensions = SlotEnvelope.AfterRange(command.Extensions) }))
-                : SlotEnvelope.Refusal;
+            return SlotEnvelope.WrapResult(state.Apply(command with { Extensions = command.Extensions[SlotEnvelope.Length..] }));
         }
 
-        if (PartitionJson.TryRead<PartitionCommand>(command.Bytes) is not OpenPartition { Slots: [var first, ..] } open)
+        if (PartitionJson.TryRead<PartitionCommand>(command.Bytes) is not OpenPartition { Slots: [_, ..], Map: not null } open)
         {
             return SlotEnvelope.Refusal;
         }
 
-        _head = _head with { Slots = _head.Slots ?? new SlotRange(first, open.Slots.Length) };
+        _head = _head with { Partition = _head.Partition ?? new(open.Map, new SlotRange(open.Slots[0], open.Slots.Length)) };
         return PartitionJson.Write(new StepAnswer(IsDone: true));
     }
 
@@ -103,13 +101,14 @@ internal sealed class FixedPartitionMachine(IDurableStateMachine state, PayloadC
         return head;
     }
 
-    /// <summary>The application's query; null if it is none, or one for other slots.</summary>
-    private object? Unwrap(object query) =>
-        SlotEnvelope.BytesOf(query) is { } bytes && SlotEnvelope.RangeOf(bytes.Span) is { } slots && slots == _head.Slots
-            ? SlotEnvelope.QueryOf(bytes[SlotEnvelope.Length..], codec)
-            : null;
+    private bool Serves(ReadOnlySpan<byte> envelope) =>
+        SlotEnvelope.SlotOf(envelope) is { } slot && _head.Partition?.Slots.Contains(slot) == true;
 
-    private sealed record Head(SlotRange? Slots, Members Members);
+    /// <summary>The application's query; null if it is none, or one for another partition.</summary>
+    private object? Unwrap(object query) =>
+        SlotEnvelope.BytesOf(query) is { } bytes && Serves(bytes.Span) ? SlotEnvelope.QueryOf(bytes, codec) : null;
+
+    private sealed record Head(FixedPartition? Partition, Members Members);
 
     private sealed class Restore(FixedPartitionMachine machine, IStateMachineRestore state) : IStateMachineRestore
     {

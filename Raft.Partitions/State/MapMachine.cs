@@ -21,9 +21,8 @@ internal sealed class MapMachine : IStateMachine, IConfigurationObserver, IVersi
 
     public void OnConfiguration(long index, Configuration configuration) => Map = MapRules.Follow(Map, configuration);
 
-    public object? Query(object query) => PartitionJson.TryRead<ReadMap>(query) is { } read
-        ? PartitionJson.Write(new MapAnswer(Map.Generation > read.Known ? Map : null))
-        : throw new InvalidDataException("this group holds the map of a partitioned state; give its client the partitions too");
+    public object? Query(object query) =>
+        PartitionJson.Write(new MapAnswer(Map.Generation > PartitionJson.Read<ReadMap>(query).Known ? Map : null));
 
     public IStateMachineSnapshot TakeSnapshot() => new BlockSnapshot([PartitionJson.Write(Map)]);
 

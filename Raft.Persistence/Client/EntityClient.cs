@@ -34,7 +34,7 @@ internal sealed class EntityClient
     {
         Settings = settings;
         Slots = settings.Partitions > 0 ? SlotRange.Of(place, settings.Partitions) : null;
-        Name = Slots is null ? $"'{settings.Group}'" : $"'{settings.Group}' (partition {place + 1} of {settings.Partitions})";
+        Name = Slots is null ? $"'{settings.Group}'" : $"'{settings.Group}' (partition {place + 1})";
         Metrics = new EntityMetrics(settings.Group);
         Changes = new ChangeSignal(servers);
         (_client, _clock) = (client, clock);
@@ -76,10 +76,7 @@ internal sealed class EntityClient
         catch (MalformedMessageException error)
         {
             throw new RaftPersistenceException(
-                $"The group's answer cannot be read: {error.Message}. Its servers must run EntityLog, with the same "
-                + $"{EntitySettings.Path}.partitions as this process.",
-                Outcome.Unknown,
-                error);
+                $"The group's answer cannot be read: {error.Message}. Its servers must run EntityLog.", Outcome.Unknown, error);
         }
     }
 

@@ -58,7 +58,7 @@ internal sealed class EntityGroups(ImmutableArray<EntityClient> all, PartitionCl
         {
             var slots = SlotRange.Of(place, settings.Partitions);
             var replicas = Enumerable.Range(0, ReplicasToListenTo).Select(replica => router.ReplicaOf(slots.First, replica));
-            return new EntityClient(settings, router.For(slots), [.. replicas], system.Scheduler, place);
+            return new EntityClient(settings, router.ForSlot(slots.First), [.. replicas], system.Scheduler, place);
         }
     }
 

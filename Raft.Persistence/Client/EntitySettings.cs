@@ -1,3 +1,4 @@
+using System.Text.Json;
 using Akka.Actor;
 using Akka.Configuration;
 using Raft.Actors.Settings;
@@ -23,10 +24,13 @@ internal sealed class EntitySettings
         }
 
         _section = config.WithFallback(Reference).GetConfig(Path);
-        System = _section.GetConfig("system").WithFallback($"akka.loglevel = {config.GetString("akka.loglevel", "INFO")}");
-        Group = System.GetString("raft.group");
+        var system = _section.GetConfig("system").WithFallback($"akka.loglevel = {config.GetString("akka.loglevel", "INFO")}");
+        (Name, Partitions) = (system.GetString("raft.group"), Read("partitions", key => _section.GetInt(key)));
+
+        // Servers with different numbers must never form one group: some would acknowledge events that they do not store.
+        Group = GroupOf(Name, Partitions);
+        System = ConfigurationFactory.ParseString($"raft.group = {JsonSerializer.Serialize(Group)}").WithFallback(system);
         Contacts = [.. Read("contacts", key => _section.GetStringList(key))];
-        Partitions = Read("partitions", key => _section.GetInt(key));
         WriteTimeout = Duration("write-timeout");
         ReadTimeout = Duration("read-timeout");
         ResendAfter = Duration("resend-after");
@@ -64,6 +68,10 @@ internal sealed class EntitySettings
     /// <summary>The configuration of the actor system that talks to the group.</summary>
     public Config System { get; }
 
+    /// <summary><c>raft.group</c> as the user has set it.</summary>
+    public string Name { get; }
+
+    /// <summary>The only group, or the map's group with the number of partitions, such as <c>entities-16</c>.</summary>
     public string Group { get; }
 
     public ImmutableArray<string> Contacts { get; }
@@ -89,6 +97,8 @@ internal sealed class EntitySettings
     public int MaxWaitingBytes { get; }
 
     public int PageBytes { get; }
+
+    public static string GroupOf(string name, int partitions) => partitions > 0 ? $"{name}-{partitions}" : name;
 
     private static void Check(bool holds, string key, object value, string rule) =>
         RaftSettings.Check(holds, $"{Path}.{key}", value, rule);

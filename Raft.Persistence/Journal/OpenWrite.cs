@@ -51,6 +51,9 @@ internal sealed class OpenWrite : INoSerializationVerificationNeeded
     /// <summary>The persistence id; null if the request has only deferred handlers.</summary>
     public string? Entity { get; set; }
 
+    /// <summary>The place of the entity's group in <see cref="EntityGroups.All"/>.</summary>
+    public int Place { get; set; }
+
     /// <summary>The first number, rejected or not; 0 if there is no event.</summary>
     public long FirstNumber { get; }
 

@@ -27,7 +27,7 @@ internal sealed class WriteActor(EntityGroups groups) : UntypedActor
     private readonly Dictionary<string, Queue<object>?> _lines = [];
     private readonly Dictionary<IActorRef, OpenWrite> _latest = new(ReferenceEqualityComparer.Instance);
     private readonly Lanes[] _lanes = [.. groups.All.Select(static group => new Lanes(group))];
-    private long _bytes;
+    private readonly WaitingBytes _waiting = new(groups);
 
     protected override void OnReceive(object message)
     {
@@ -61,7 +61,8 @@ internal sealed class WriteActor(EntityGroups groups) : UntypedActor
         // Deferred handlers must not overtake their actor's events.
         write.Entity ??= _latest.GetValueOrDefault(write.Actor)?.Entity ?? string.Empty;
         _latest[write.Actor] = write;
-        _bytes += write.Bytes;
+        write.Place = groups.PlaceOf(write.Entity);
+        _waiting.Add(write.Place, write.Bytes);
         Join(write.Entity, write);
     }
 
@@ -87,8 +88,8 @@ internal sealed class WriteActor(EntityGroups groups) : UntypedActor
         }
 
         write.After = _incarnations.AfterOf(write);
-        var failure = _incarnations.EarlierFailureOf(write) ?? (write.Bytes > 0 && _bytes > _settings.MaxWaitingBytes
-            ? FailureOf(write, $"{_bytes} bytes wait for it ({EntitySettings.Path}.max-waiting-bytes)")
+        var failure = _incarnations.EarlierFailureOf(write) ?? (write.Bytes > 0 && _waiting.IsOver(write.Place)
+            ? FailureOf(write, $"{_waiting.Of(write.Place)} bytes wait for it ({EntitySettings.Path}.max-waiting-bytes)")
             : null);
         if (failure is null && write.NextPiece())
         {
@@ -102,7 +103,7 @@ internal sealed class WriteActor(EntityGroups groups) : UntypedActor
 
     private void MakeReady(OpenWrite write)
     {
-        var lanes = _lanes[groups.PlaceOf(write.Entity!)];
+        var lanes = _lanes[write.Place];
         lanes.Ready.Enqueue(write);
         FlushSoon(lanes);
     }
@@ -231,7 +232,7 @@ internal sealed class WriteActor(EntityGroups groups) : UntypedActor
 
     private void Answer(OpenWrite write, RaftPersistenceException? failure)
     {
-        _bytes -= write.Bytes;
+        _waiting.Add(write.Place, -write.Bytes);
         if (_latest.GetValueOrDefault(write.Actor) == write)
         {
             _latest.Remove(write.Actor);
@@ -270,7 +271,7 @@ internal sealed class WriteActor(EntityGroups groups) : UntypedActor
     }
 
     private RaftPersistenceException FailureOf(OpenWrite write, string reason) => new(
-        $"Group {groups.For(write.Entity!).Name} {(write.Outcome == Outcome.NotDone ? "has not" : "may or may not have")} stored "
+        $"Group {groups.All[write.Place].Name} {(write.Outcome == Outcome.NotDone ? "has not" : "may or may not have")} stored "
         + $"the events of '{write.Entity}' after {write.After}: {reason}.",
         write.Outcome);
 

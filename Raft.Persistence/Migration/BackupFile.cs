@@ -38,7 +38,7 @@ internal sealed class BackupFile : IDisposable
 
             // The bookmark names the group and the place in its log.
             var bookmark = StateRow.ReadBookmark(database);
-            (Id, Slots) = (new Guid(SHA256.HashData(bookmark).AsSpan(0, 16)), FixedPartitionMachine.SlotsOf(bookmark));
+            (Id, Partition) = (new Guid(SHA256.HashData(bookmark).AsSpan(0, 16)), FixedPartitionMachine.PartitionOf(bookmark));
         }
         catch
         {
@@ -49,8 +49,8 @@ internal sealed class BackupFile : IDisposable
 
     public Guid Id { get; }
 
-    /// <summary>The slots of its partition; null if it is of an ordinary group.</summary>
-    public SlotRange? Slots { get; }
+    /// <summary>Its partition; null if it is of an ordinary group.</summary>
+    public FixedPartition? Partition { get; }
 
     public Totals Totals => _rows.Totals;
 

@@ -29,7 +29,7 @@ public static class EntityBackup
     /// </summary>
     /// <param name="group">The way to the group, which must have a leader.</param>
     /// <param name="stateDirectory">The server's <c>{raft.storage.directory}/{group}/{server}/state</c>. With partitions it is a
-    /// replica's, such as <c>data/entities.p3/a/state</c>, and the backup has that partition.</param>
+    /// replica's, such as <c>data/entities-16.p3/a/state</c>, and the backup has that partition.</param>
     /// <param name="file">The backup's path. Its directory must exist, and the file must not.</param>
     /// <param name="cancellation">Interrupts it. No file is left.</param>
     /// <exception cref="IOException">A file cannot be read or written.</exception>
@@ -99,9 +99,11 @@ public static class EntityBackup
                 throw new RaftPersistenceException($"No file has group {missing.Name}. Name one backup of each partition.");
             }
 
+            // Items out of their turn change nothing, but a partition in use refuses them. Then no other one is closed in vain.
+            await AskAllAsync(after: int.MaxValue).ConfigureAwait(false);
+
             // All begin first, so that no partition looks empty to its entities while another is filled.
-            var begun = await Task.WhenAll(groups.All.Select(one => one.ApplyAsync<RestoreProgress>(
-                new RestoreItems(backups[one].Id, 0, [], [], [], -1), null, cancellation))).ConfigureAwait(false);
+            var begun = await AskAllAsync(after: 0).ConfigureAwait(false);
             foreach (var (one, progress) in groups.All.Zip(begun))
             {
                 await FillAsync(one, backups[one], progress, cancellation).ConfigureAwait(false);
@@ -113,6 +115,9 @@ public static class EntityBackup
         {
             backups.Values.ToList().ForEach(static backup => backup.Dispose());
         }
+
+        Task<RestoreProgress[]> AskAllAsync(long after) => Task.WhenAll(groups.All.Select(one =>
+            one.ApplyAsync<RestoreProgress>(new RestoreItems(backups[one].Id, after, [], [], [], -1), null, cancellation)));
     }
 
     private static BackupReport ReportOf(EntityGroups groups, EntityClient group, Totals totals) =>
@@ -129,7 +134,12 @@ public static class EntityBackup
         var backup = new BackupFile(path);
         try
         {
-            var group = GroupOf(groups, backup.Slots, path);
+            var group = GroupOf(groups, backup.Partition?.Slots, path);
+            if (backups.Values.Any(other => other.Partition?.Map != backup.Partition?.Map))
+            {
+                throw new RaftPersistenceException($"{path} is from other servers than the files before it. Name one set.");
+            }
+
             if (!backups.TryAdd(group, backup))
             {
                 throw new RaftPersistenceException($"{path} is the second backup of group {group.Name}. Name only one.");
@@ -175,7 +185,7 @@ public static class EntityBackup
 
         return GroupOf(groups, SlotsOf(), source.Path);
 
-        SlotRange? SlotsOf() => FixedPartitionMachine.SlotsOf(StateRow.ReadBookmark(source));
+        SlotRange? SlotsOf() => FixedPartitionMachine.PartitionOf(StateRow.ReadBookmark(source))?.Slots;
     }
 
     /// <summary>A server applies only what is committed, so a later read of its own group shows all that it has.</summary>

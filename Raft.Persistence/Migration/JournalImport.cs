@@ -3,7 +3,6 @@ using System.Runtime.CompilerServices;
 using Akka.Actor;
 using Akka.Streams;
 using Raft.Persistence.Client;
-using Raft.Persistence.Query;
 
 namespace Raft.Persistence.Migration;
 
@@ -98,7 +97,7 @@ public static class JournalImport
         }
 
         var last = (await target.ReadStatisticsAsync(cancellation).ConfigureAwait(false)).Select(static one => one.LastPosition);
-        return report with { LastOffset = last.Sum(), LastOffsets = target.Partitions is null ? null : new RaftOffset(last) };
+        return report with { LastOffset = last.Sum(), LastOffsets = target.Partitions is null ? null : new([.. last]) };
 
         async ValueTask ImportAsync(string entity, CancellationToken stop)
         {

@@ -14,7 +14,7 @@ public sealed class RaftOffset : Offset, IEquatable<RaftOffset>
     /// <summary>Makes one.</summary>
     /// <param name="positions">For each partition, in their order, the offset of the last event read; 0: none.</param>
     /// <exception cref="ArgumentException">There is no position, or one is negative.</exception>
-    public RaftOffset(IEnumerable<long> positions)
+    public RaftOffset(IReadOnlyList<long> positions)
     {
         ArgumentNullException.ThrowIfNull(positions);
         _positions = [.. positions];
@@ -32,9 +32,11 @@ public sealed class RaftOffset : Offset, IEquatable<RaftOffset>
     public static RaftOffset Parse(string text)
     {
         ArgumentNullException.ThrowIfNull(text);
-        return new(text.Split(',').Select(part => long.TryParse(part, NumberStyles.None, CultureInfo.InvariantCulture, out var at)
-            ? at
-            : throw new FormatException($"'{text}' is no offset; it must be whole numbers with commas, such as 4711,4690,0.")));
+        return new(Array.ConvertAll(text.Split(','), PositionOf));
+
+        long PositionOf(string part) => long.TryParse(part, NumberStyles.None, CultureInfo.InvariantCulture, out var position)
+            ? position
+            : throw new FormatException($"'{text}' is no offset; it must be whole numbers with commas, such as 4711,4690,0.");
     }
 
     /// <summary>Orders the offsets of one query, also over its restarts. Those of different queries have no true order.</summary>

@@ -18,9 +18,13 @@ internal sealed class RaftSnapshotStore : UntypedActor
 
     // The first of each line is under way.
     private readonly Dictionary<string, Queue<Work>> _lines = [];
-    private long _bytes;
+    private readonly WaitingBytes _waiting;
 
-    public RaftSnapshotStore(Config config) => _payloads = new Payloads(Context.System, config);
+    public RaftSnapshotStore(Config config)
+    {
+        _payloads = new Payloads(Context.System, config);
+        _waiting = new WaitingBytes(_groups);
+    }
 
     private TimeSpan Deadline => _groups.Now + _groups.Settings.WriteTimeout;
 
@@ -86,10 +90,11 @@ internal sealed class RaftSnapshotStore : UntypedActor
 
             // At once, and not in its turn: many actors hand over a state that they go on changing.
             var (serializer, manifest, bytes) = _payloads.Write(save.Snapshot);
-            if (_bytes + bytes.Length > _groups.Settings.MaxWaitingBytes)
+            var place = _groups.PlaceOf(entity);
+            if (_waiting.IsOver(place, bytes.Length))
             {
                 throw new RaftPersistenceException(
-                    $"The snapshot of '{entity}' has {bytes.Length} bytes, and {_bytes} wait already; "
+                    $"The snapshot of '{entity}' has {bytes.Length} bytes, and {_waiting.Of(place)} wait already; "
                     + $"{EntitySettings.Path}.max-waiting-bytes allows {_groups.Settings.MaxWaitingBytes}.");
             }
 
@@ -152,7 +157,7 @@ internal sealed class RaftSnapshotStore : UntypedActor
 
     private void Join(Work work)
     {
-        _bytes += work.Bytes;
+        _waiting.Add(_groups.PlaceOf(work.Entity), work.Bytes);
         if (!_lines.TryGetValue(work.Entity, out var line))
         {
             _lines[work.Entity] = line = new Queue<Work>(1);
@@ -164,7 +169,7 @@ internal sealed class RaftSnapshotStore : UntypedActor
 
     private void OnEnded(Work work, object answer)
     {
-        _bytes -= work.Bytes;
+        _waiting.Add(_groups.PlaceOf(work.Entity), -work.Bytes);
         work.Asker.Tell(answer);
         var line = _lines[work.Entity];
         line.Dequeue();

@@ -33,12 +33,15 @@ public sealed class FormatTests
         """{"$type":"moved","Move":1}""");
 
     [Fact]
-    public void A_beginning_is_of_partitions_that_split_unless_it_says_otherwise() =>
+    public void Commands_for_partitions_that_split_say_nothing_of_fixed_ones()
+    {
         Assert.Equal("""{"$type":"begin","Partitions":1}"""u8, PartitionJson.Write<MapCommand>(new BeginState(1)));
+        Assert.Equal("""{"$type":"open","Slots":[1]}"""u8, PartitionJson.Write<PartitionCommand>(new OpenPartition([1])));
+    }
 
     [Fact]
     public void The_commands_of_a_partition_keep_their_bytes() => Keep<PartitionCommand>(
-        """{"$type":"open","Slots":[1]}""",
+        """{"$type":"open","Slots":[1],"Map":"ab"}""",
         """{"$type":"freeze","Move":1,"Slots":[2]}""",
         """{"$type":"take","Piece":{"Copy":{"Move":1,"Length":2,"Hash":"AB","Version":3},"Offset":1,"Bytes":"AQ=="}}""",
         """{"$type":"conclude","Move":1,"IsCommitted":true}""",
@@ -81,13 +84,12 @@ public sealed class FormatTests
     [Fact]
     public void The_snapshot_and_the_bookmark_of_a_fixed_partition_keep_their_bytes()
     {
-        const string Head =
-            """{"Slots":{"First":1,"Count":2},"Members":{"Index":3,"All":[{"Id":"a","Address":"b","IsVoter":true}]}}""";
+        const string Head = """{"Partition":{"Map":"ab","Slots":{"First":1,"Count":2}},"Members":{"Index":3,"All":[]}}""";
         var disk = new OneBlockOnDisk();
         using var machine = new FixedPartitionMachine(disk, new PayloadCodec([]));
         KeepSnapshot(machine, Head, "the state");
         machine.Commit("bookmark"u8.ToArray());
-        Assert.Equal($"\u00F7e\0\0\0{Head}bookmark", Encoding.Latin1.GetString(disk.Bookmark.Span));
+        Assert.Equal($"\u00F7W\0\0\0{Head}bookmark", Encoding.Latin1.GetString(disk.Bookmark.Span));
 
         using var next = new FixedPartitionMachine(disk, new PayloadCodec([]));
         Assert.Equal("bookmark"u8, next.Open("anywhere").Span);

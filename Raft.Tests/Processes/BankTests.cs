@@ -94,7 +94,7 @@ public sealed class BankTests : IDisposable
 
         var lost = random.Next(3);
         var map = Partitions > 0 ? await RaftPersistence.Get(auditor.System).Partitions!.GetMapAsync() : null;
-        string[] groups = [.. map?.Partitions.Select(static one => $"entities.p{one.Id}") ?? ["entities"]];
+        string[] groups = [.. map?.Partitions.Select(static one => $"entities-{Partitions}.p{one.Id}") ?? ["entities"]];
         var compacted = _branches.SelectMany(branch => groups.Select(group => StatusAsync(auditor, branch, group, 1)));
         await StepAsync("all logs are compacted", Task.WhenAll(compacted));
         var before = await Task.WhenAll(groups.Select(group => StatusAsync(auditor, _branches[lost], group, 1)));

@@ -15,6 +15,7 @@ public sealed class MovingEntitiesTests : IAsyncLifetime, IDisposable
     // The logs are so short that a new replica needs the state.
     private readonly EntityGroup _group = new(4, """
         partitions = 4
+        max-waiting-bytes = 1MiB
         system.raft.partitions.interval = 300ms
         system.raft.snapshots { threshold-bytes = 16KiB, trailing-bytes = 0, trailing-entries = 0 }
         """);
@@ -39,7 +40,7 @@ public sealed class MovingEntitiesTests : IAsyncLifetime, IDisposable
         await client.Partitions!.SetUseAsync("1", ServerUse.None);
         await WriteUntilAsync(static map => map.Partitions.All(static one => !one.Replicas.Contains("1"))
             && map.FindServer("1")!.Discards.IsEmpty);
-        Assert.All(Enumerable.Range(1, 4), id => Assert.False(Directory.Exists(_group.StateDirectoryOf(1, $"entities.p{id}"))));
+        Assert.Equal((false, true), (HasState(1), HasState(0)));
 
         // The members that the planner reads from here on come from the bookmarks and the streams.
         await Task.WhenAll(Enumerable.Range(0, 4).Select(server => _group[server].DisposeAsync().AsTask()));
@@ -70,6 +71,9 @@ public sealed class MovingEntitiesTests : IAsyncLifetime, IDisposable
             Assert.Equal(Enumerable.Range(0, rounds).Select(EventOf), await application.RecoverAsync($"{number}"));
         }
 
+        bool HasState(int server) =>
+            Enumerable.Range(1, 4).Any(id => Directory.Exists(_group.StateDirectoryOf(server, $"entities-4.p{id}")));
+
         async Task WriteUntilAsync(Func<PartitionMap, bool> holds)
         {
             using var limit = new CancellationTokenSource(EntityGroup.Patience);
@@ -93,8 +97,11 @@ public sealed class MovingEntitiesTests : IAsyncLifetime, IDisposable
         await Task.WhenAll(stopped.Select(server => _group[server[0] - '0'].DisposeAsync().AsTask()));
 
         // The map's group has lost its majority too.
-        var writes = Task.WhenAll(waiting.Select(static entity => entity.WriteAsync("waits")));
-        Assert.Equal(1, await (await _group.Application.StartAsync(IdsOf(living).First())).WriteAsync("goes on"));
+        var writes = Task.WhenAll(waiting[1..].Select(static entity => entity.WriteAsync(new string('w', 140_000))));
+        var other = await _group.Application.StartAsync(IdsOf(living).First());
+        await Task.WhenAll(waiting[1..].Select(static entity => entity.Actor.Ask(new Identify(0), EntityGroup.Patience)));
+        Assert.Contains("max-waiting-bytes", (await waiting[0].FailedAsync(new string('w', 140_000))).Message);
+        Assert.Equal(1, await other.WriteAsync(new string('g', 140_000)));
         Assert.Equal(PersistenceHealthStatus.Degraded, (await groups.CheckAsync(default)).Status);
         Assert.False(writes.IsCompleted);
 

@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
+using System.Text.Json;
 using Akka.Configuration;
-using Akka.Persistence;
 using Akka.Persistence.Query;
 using Raft.Actors.Client;
 using Raft.Actors.Settings;
@@ -124,32 +124,39 @@ public sealed class PartitionedEntitiesTests(ThreePartitions partitions) : IClas
     [Fact]
     public async Task An_entity_may_keep_an_offset_in_its_events()
     {
-        var id = Application.NewId();
-        await (await _application.StartAsync(id)).WriteAsync(new RaftOffset([1, 0, long.MaxValue]));
+        var (id, offset) = (Application.NewId(), new RaftOffset([1, 0, long.MaxValue]));
+        await (await _application.StartAsync(id)).WriteAsync(offset);
 
         Assert.Equal([RaftOffset.Parse($"1,0,{long.MaxValue}")], await _application.RecoverAsync(id));
+        Assert.Equal(offset, JsonSerializer.Deserialize<RaftOffset>(JsonSerializer.Serialize(offset)));
     }
 
     [Theory]
-    [InlineData(0, "holds the map of a partitioned state")]
-    [InlineData(1, "has 3 fixed partitions")]
-    [InlineData(6, "has 3 fixed partitions")]
-    public async Task A_process_with_another_number_of_partitions_reads_and_writes_nothing(int count, string words)
+    [InlineData(0)]
+    [InlineData(4)]
+    public async Task A_process_with_another_number_of_partitions_reaches_none(int count)
     {
         await using var wrong = EntitySystem.Start($"{_group.Contacts}\nakka.persistence.raft.partitions = {count}");
-        var before = await _group[0].Groups.ReadStatisticsAsync(default);
         var write = new AppendEvents([new EntityWrite("pears", "writer", 0, [new EventData(1, 0, 1, "", "", new byte[1], [])])]);
 
-        foreach (var group in wrong.Groups.All)
-        {
-            await Assert.ThrowsAsync<RaftPersistenceException>(() => group.ApplyAsync<EventsAppended>(write));
-        }
+        await Task.WhenAll(wrong.Groups.All.Select(group => Assert.ThrowsAsync<RaftPersistenceException>(
+            () => group.ApplyAsync<EventsAppended>(write, group.Now + TimeSpan.FromSeconds(1)))));
 
-        var health = await wrong.Groups.CheckAsync(default);
-        Assert.Equal(PersistenceHealthStatus.Unhealthy, health.Status);
-        Assert.Contains(words, health.Description);
-        var after = await _group[0].Groups.ReadStatisticsAsync(default);
-        Assert.Equal(before.Select(static one => one.LastPosition), after.Select(static one => one.LastPosition));
+        Assert.DoesNotContain("pears", await _application.AllAsync(_application.Queries.CurrentPersistenceIds()));
+    }
+
+    /// <summary>In one group, only the server without partitions would store the events that all acknowledge.</summary>
+    [Fact]
+    public async Task Servers_that_differ_in_their_partitions_form_no_group()
+    {
+        using var group = new EntityGroup(2, string.Empty);
+        await using var plain = EntitySystem.Start(group.ConfigOf(0));
+        await using var partitioned = EntitySystem.Start(WithPartitions(2, group.ConfigOf(1)));
+
+        var verdicts = await Task.WhenAll(new[] { plain, partitioned }.Select(static server => Record.ExceptionAsync(
+            () => server.Client.RequestAsync<Applied>(new Apply(new byte[1]), TimeSpan.FromSeconds(5)))));
+
+        Assert.All(verdicts, static verdict => Assert.IsType<RaftRequestException>(verdict));
     }
 
     [Fact]
@@ -162,17 +169,17 @@ public sealed class PartitionedEntitiesTests(ThreePartitions partitions) : IClas
     }
 
     [Theory]
-    [InlineData(0, 2, "it holds a group 'entities' without partitions")]
-    [InlineData(2, 0, "it holds 'entities' in partitions; set akka.persistence.raft.partitions as it was")]
-    public async Task A_server_does_not_start_on_the_data_of_the_other_kind(int before, int now, string words)
+    [InlineData(0, 2)]
+    [InlineData(2, 0)]
+    [InlineData(2, 3)]
+    public async Task A_server_does_not_start_beside_its_data_of_another_number_of_partitions(int before, int now)
     {
         await using var group = await StartAsync($"{ThreePartitions.Settings}, partitions = {before}");
         await (await group.Application.StartAsync("one")).WriteAsync("kept");
         await group[0].DisposeAsync();
 
-        var changed = ConfigurationFactory.ParseString($"akka.persistence.raft.partitions = {now}")
-            .WithFallback(group.ConfigOf(0));
-        Assert.Contains(words, Assert.Throws<RaftConfigurationException>(() => EntitySystem.Start(changed)).Message);
+        var refusal = Assert.Throws<RaftConfigurationException>(() => EntitySystem.Start(WithPartitions(now, group.ConfigOf(0))));
+        Assert.Contains($"akka.persistence.raft.partitions = {before}, and now it is {now}", refusal.Message);
 
         group.Start(0);
         await using var again = new Application(group[0]);
@@ -186,13 +193,19 @@ public sealed class PartitionedEntitiesTests(ThreePartitions partitions) : IClas
         using var directory = new TemporaryDirectory();
         string[] files = [directory["3.db"], directory["1.db"], directory["2.db"]];
         var written = await Task.WhenAll(Enumerable.Range(1, 3).Select(id =>
-            EntityBackup.WriteAsync(_group[0], _group.StateDirectoryOf(0, $"entities.p{id}"), directory[$"{id}.db"])));
+            EntityBackup.WriteAsync(_group[0], _group.StateDirectoryOf(0, $"entities-3.p{id}"), directory[$"{id}.db"])));
         await using var group = await StartAsync(ThreePartitions.Settings);
         await using var whole = new LoneServer();
 
-        await RefusedAsync(group[0], files[..2], "No file has group 'entities' (partition 2 of 3)");
-        await RefusedAsync(group[0], [.. files, files[0]], "is the second backup of group 'entities' (partition 3 of 3)");
+        await RefusedAsync(group[0], files[..2], "No file has group 'entities-3' (partition 2)");
+        await RefusedAsync(group[0], [.. files, files[0]], "is the second backup of group 'entities-3' (partition 3)");
         await RefusedAsync(whole.System, files[..1], "has a partition with 341 of the 1,024 slots");
+        await using var used = await StartAsync(ThreePartitions.Settings);
+        await (await used.Application.StartAsync("apples")).WriteAsync("in partition 3");
+        await EntityBackup.WriteAsync(used[0], used.StateDirectoryOf(0, "entities-3.p2"), directory["other.db"]);
+        await RefusedAsync(group[0], [.. files[..2], directory["other.db"]], "is from other servers");
+        await RefusedAsync(used[0], files, "not of this backup");
+        await WriteAsync(used.Application, "goes-on");
         Assert.Equal(written, await EntityBackup.RestoreAsync(group[0], files));
 
         Assert.Equal([1, 2, 3], written.Select(static report => report.Partition));
@@ -240,6 +253,9 @@ public sealed class PartitionedEntitiesTests(ThreePartitions partitions) : IClas
             Assert.Equal(4, await (await application.StartAsync(ids[0])).WriteAsync("next"));
         }
     }
+
+    private static Config WithPartitions(int count, Config config) =>
+        ConfigurationFactory.ParseString($"akka.persistence.raft.partitions = {count}").WithFallback(config);
 
     private static string NameOf(EventEnvelope envelope) => $"{envelope.PersistenceId} {envelope.SequenceNr}";
 
