@@ -130,9 +130,10 @@ internal sealed class Client : ISimulatedClient
     private void Ask(long id, IRaftRequest request, Action<object, Arrival> onAnswer)
     {
         var isForAny = request is Read { Consistency: ReadConsistency.Follower or ReadConsistency.Bounded };
-        var server = isForAny
-            ? _group.ServerFor(default, 0, _reads)
-            : _group.ServerFor(_hint, _load.FollowsHintRate, _random);
+
+        // A slow client that asks at random may miss a healthy leader for a whole minute (seed 1000026122702525).
+        var followsHint = _isFinishing ? Math.Max(_load.FollowsHintRate, 0.9) : _load.FollowsHintRate;
+        var server = isForAny ? _group.ServerFor(default, 0, _reads) : _group.ServerFor(_hint, followsHint, _random);
         _waitingFor = id;
         var answers = 0;
         var arrival = default(Arrival);
