@@ -69,7 +69,7 @@ internal sealed class EntityGroups(ImmutableArray<EntityClient> all, PartitionCl
 
     /// <summary>What each group holds, by a linearizable read.</summary>
     public Task<EntityStatistics[]> ReadStatisticsAsync(CancellationToken cancellation) =>
-        Task.WhenAll(all.Select(group => group.ReadAsync<EntityStatistics>(new ReadStatistics(), null, cancellation)));
+        Task.WhenAll(BeginStatistics(null, cancellation));
 
     /// <summary>
     /// Healthy if a linearizable read gets through to each group: that takes a leader and a quorum. Degraded if it gets through
@@ -77,8 +77,7 @@ internal sealed class EntityGroups(ImmutableArray<EntityClient> all, PartitionCl
     /// </summary>
     public async Task<PersistenceHealthCheckResult> CheckAsync(CancellationToken cancellation)
     {
-        var (reads, deadline) = (new List<Task<EntityStatistics>>(), Now + HealthPatience);
-        reads.AddRange(all.Select(group => group.ReadAsync<EntityStatistics>(new ReadStatistics(), deadline, cancellation)));
+        var reads = BeginStatistics(Now + HealthPatience, cancellation);
         try
         {
             var held = await Task.WhenAll(reads).ConfigureAwait(false);
@@ -108,4 +107,7 @@ internal sealed class EntityGroups(ImmutableArray<EntityClient> all, PartitionCl
             group.Changes.Close();
         }
     }
+
+    private List<Task<EntityStatistics>> BeginStatistics(TimeSpan? deadline, CancellationToken cancellation) =>
+        [.. all.Select(group => group.ReadAsync<EntityStatistics>(new ReadStatistics(), deadline, cancellation))];
 }

@@ -5,9 +5,6 @@ namespace Raft.Persistence.Migration;
 /// <summary>Where an import reads.</summary>
 internal interface IEntitySource
 {
-    /// <summary>The persistence ids, each once.</summary>
-    IAsyncEnumerable<string> Entities();
-
     /// <summary>The highest number that an entity ever stored.</summary>
     Task<long> HighestAsync(string entity, CancellationToken cancellation);
 

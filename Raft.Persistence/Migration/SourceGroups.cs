@@ -1,13 +1,16 @@
-using System.Runtime.CompilerServices;
+using Akka.Event;
 using Raft.Persistence.Client;
 using Raft.Persistence.Messages;
+using Raft.Persistence.Query;
 
 namespace Raft.Persistence.Migration;
 
 /// <summary>Reads the entities of other groups as bytes, so it needs none of the application's types.</summary>
 internal sealed class SourceGroups(EntityGroups groups) : IEntitySource
 {
-    public IAsyncEnumerable<string> Entities() => groups.All.ToAsyncEnumerable().SelectMany(static group => EntitiesAsync(group));
+    public IAsyncEnumerable<string> Entities() => groups.All.ToAsyncEnumerable()
+        .SelectMany(static group => new PageReader(group, NoLogger.Instance, isLive: false).EntitiesAsync())
+        .SelectMany(static page => page.AsEnumerable());
 
     public async Task<long> HighestAsync(string entity, CancellationToken cancellation) =>
         (await groups.For(entity).ReadAsync<EntityState>(new ReadEntity(entity), null, cancellation).ConfigureAwait(false))
@@ -24,19 +27,4 @@ internal sealed class SourceGroups(EntityGroups groups) : IEntitySource
             ? null
             : await new SnapshotClient(groups.For(entity)).LoadAsync(entity, new SnapshotRange(0, to, 0, long.MaxValue))
                 .WaitAsync(cancellation).ConfigureAwait(false);
-
-    private static async IAsyncEnumerable<string> EntitiesAsync(
-        EntityClient group, [EnumeratorCancellation] CancellationToken cancellation = default)
-    {
-        for (long after = 0, total = 1; after < total;)
-        {
-            var read = new ReadEntities(after, group.Settings.PageBytes);
-            var page = await group.ReadAsync<EntityPage>(read, null, cancellation).ConfigureAwait(false);
-            (after, total) = (after + page.Entities.Length, page.Total);
-            foreach (var entity in page.Entities)
-            {
-                yield return entity;
-            }
-        }
-    }
 }
