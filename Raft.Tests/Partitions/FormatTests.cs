@@ -16,7 +16,7 @@ public sealed class FormatTests
 {
     [Fact]
     public void The_commands_of_the_map_keep_their_bytes() => Keep<MapCommand>(
-        """{"$type":"begin","Partitions":1,"IsFixed":true}""",
+        """{"$type":"begin","Partitions":1}""",
         """{"$type":"split","Id":1}""",
         """{"$type":"merge","From":1,"Into":2}""",
         """{"$type":"cancel"}""",
@@ -40,8 +40,18 @@ public sealed class FormatTests
     }
 
     [Fact]
+    public void The_commands_for_fixed_partitions_keep_their_bytes()
+    {
+        var begin = """{"$type":"begin","Partitions":1,"IsFixed":true}"""u8.ToArray();
+        var open = """{"$type":"open","Slots":[1],"Map":"ab"}"""u8.ToArray();
+
+        Assert.Equal(begin, PartitionJson.Write(PartitionJson.Read<MapCommand>(begin)));
+        Assert.Equal(open, PartitionJson.Write(PartitionJson.Read<PartitionCommand>(open)));
+    }
+
+    [Fact]
     public void The_commands_of_a_partition_keep_their_bytes() => Keep<PartitionCommand>(
-        """{"$type":"open","Slots":[1],"Map":"ab"}""",
+        """{"$type":"open","Slots":[1]}""",
         """{"$type":"freeze","Move":1,"Slots":[2]}""",
         """{"$type":"take","Piece":{"Copy":{"Move":1,"Length":2,"Hash":"AB","Version":3},"Offset":1,"Bytes":"AQ=="}}""",
         """{"$type":"conclude","Move":1,"IsCommitted":true}""",
