@@ -89,7 +89,7 @@ public sealed class MovingEntitiesTests : IAsyncLifetime, IDisposable
     public async Task A_partition_without_a_majority_holds_up_no_other()
     {
         var groups = _group[0].Groups;
-        var map = await groups.Partitions!.GetMapAsync();
+        var map = await EvenMapAsync();
         var lost = map.Partitions.First(static one => !one.Replicas.Contains("0"));
         var stopped = lost.Replicas[..2];
         var living = map.Partitions.First(one => one.Replicas.Count(stopped.Contains) < 2);
@@ -113,4 +113,18 @@ public sealed class MovingEntitiesTests : IAsyncLifetime, IDisposable
     }
 
     private static string EventOf(int round) => $"{round} {new string('e', 200)}";
+
+    /// <summary>The map in which each partition lacks another server. One that answers late gets its replicas later.</summary>
+    private async Task<PartitionMap> EvenMapAsync()
+    {
+        using var patience = new CancellationTokenSource(EntityGroup.Patience);
+        while (true)
+        {
+            var map = (await _group[0].Partitions!.GetStatusAsync(patience.Token)).Map;
+            if (map.Servers.All(server => map.Partitions.Count(one => one.Replicas.Contains(server.Id)) == 3))
+            {
+                return map;
+            }
+        }
+    }
 }
