@@ -80,6 +80,7 @@ public sealed class RaftExtension : IExtension
             Journal = settings.Journal with { Plugin = JournalPluginOf(settings) },
             Snapshots = settings.Snapshots with { Plugin = SnapshotPluginOf(settings) },
         };
+        RaftStorage.RequireKind(_system.Settings.Config, settings);
         var resolver = new DiscoveredPeerResolver(PeersOf(settings.Group));
         Type? made = null;
         var environment = new RaftEnvironment(settings, resolver, Make, _codec, NewSeed())

@@ -155,7 +155,7 @@ public static class RaftHostingExtensions
         return services.AddSingleton(typeof(IRaftGroup<,>), typeof(RaftGroup<,>));
     }
 
-    private static AkkaConfigurationBuilder Start(
+    internal static AkkaConfigurationBuilder Start(
         AkkaConfigurationBuilder builder,
         Config config,
         RaftSettings settings,

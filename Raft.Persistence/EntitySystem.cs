@@ -3,6 +3,7 @@ using Akka.Actor.Setup;
 using Akka.Configuration;
 using Microsoft.Extensions.Logging;
 using Raft.Actors.Client;
+using Raft.Actors.Model;
 using Raft.Actors.Remoting;
 using Raft.Actors.Settings;
 using Raft.Actors.Storage;
@@ -11,7 +12,6 @@ using Raft.Hosting;
 using Raft.Partitions;
 using Raft.Partitions.Hosting;
 using Raft.Partitions.Model;
-using Raft.Partitions.Serving;
 using Raft.Partitions.State;
 using Raft.Persistence.Client;
 
@@ -93,7 +93,7 @@ public sealed class EntitySystem : Setup, IAsyncDisposable
         {
             var other = Path.Combine(root, EntitySettings.GroupOf(settings.Name, count), server.ServerId.Value);
             RaftSettings.Check(
-                !(count == 0 ? Directory.Exists(other) : ReplicaDirectories.HasFixedMap(other)), "raft.storage.directory", root,
+                count == 0 ? !Directory.Exists(other) : KindMark.In(other) != GroupKind.FixedMap, "raft.storage.directory", root,
                 $"{other} is from a start with {EntitySettings.Path}.partitions = {count}, and now it is {settings.Partitions}. "
                 + "Set it back. Move that directory away only if that start was the mistake");
         }
@@ -106,7 +106,7 @@ public sealed class EntitySystem : Setup, IAsyncDisposable
     }
 
     private static PlannedServer PlanPartitions(EntitySettings settings, RaftSettings server) =>
-        new(server, static () => new MapMachine(), Changes: null)
+        new(server with { Kind = GroupKind.FixedMap }, static () => new MapMachine(), Changes: null)
         {
             Prepare = config =>
                 PartitionedServer.Fixed(config, server.Group, settings.Partitions, static feed => new EntityLog(feed)).Start,

@@ -265,6 +265,8 @@ internal sealed partial class StateMachineActor(
 
     private SessionVerdict Decide(LogEntry entry) => entry switch
     {
+        { Kind: EntryKind.Command } when (_stateMachine as ICommandFilter)?.WhyNot(entry.Data) is { } reason =>
+            SessionVerdict.Reply(new InvalidRequest(reason)),
         { Kind: EntryKind.Command, Session: null } => SessionVerdict.Apply,
         { Kind: EntryKind.Command or EntryKind.RegisterSession or EntryKind.KeepSessionAlive or EntryKind.CloseSession } =>
             _sessions.Decide(entry),

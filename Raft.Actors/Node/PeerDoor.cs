@@ -12,7 +12,7 @@ namespace Raft.Actors.Node;
 /// </summary>
 internal sealed class PeerDoor(NodeState state, Outbox outbox)
 {
-    private readonly PeerGate _gate = new(state.Settings.Group, state.Self);
+    private readonly PeerGate _gate = new(state.Settings.Group, state.Self, state.Settings.Kind);
 
     /// <summary>Whether a message is refused. The log says so, once in a while.</summary>
     /// <param name="message">The message.</param>

@@ -17,7 +17,7 @@ namespace Raft.Actors.Node;
 /// The identities say which group of that name a message belongs to, and which data this server has. A server without an
 /// identity may answer questions, because a leader fills it up; it may ask only for the group to begin.
 /// </remarks>
-internal sealed class PeerGate(string group, ServerId self)
+internal sealed class PeerGate(string group, ServerId self, GroupKind groupKind = GroupKind.Ordinary)
 {
     private static readonly string[] Kinds = Enum.GetNames<PeerRefusalKind>();
 
@@ -43,6 +43,14 @@ internal sealed class PeerGate(string group, ServerId self)
         if (header.Group != group)
         {
             return new(PeerRefusalKind.Group, $"it belongs to group '{header.Group}', not to '{group}'");
+        }
+
+        if (header.Identity is { } theirs && IsOfAnotherKind(theirs, own.Group))
+        {
+            return new(
+                PeerRefusalKind.Group,
+                $"its sender runs '{group}' as {theirs.Kind.InWords()}, and this server as {groupKind.InWords()}. "
+                + "Give one of them another name");
         }
 
         if (header.To != self)
@@ -84,6 +92,10 @@ internal sealed class PeerGate(string group, ServerId self)
             : new(PeerRefusalKind.Member, $"server {header.From} is not a member ({configuration})");
     }
 
+    /// <summary>A map's server of version 0.1.0 names no kind. In a group that stands, the identity tells it.</summary>
+    private bool IsOfAnotherKind(PeerIdentity theirs, GroupIdentity own) =>
+        theirs.Kind != groupKind && (theirs.Kind != GroupKind.Ordinary || own.IsNone || theirs.Group != own);
+
     private static string? IdentityRefusal(IPeerMessage message, GroupIdentity own)
     {
         var theirs = message.Header.Identity?.Group ?? default;
@@ -114,7 +126,7 @@ internal enum PeerRefusalKind
     /// <summary>Its version is not known here.</summary>
     Version,
 
-    /// <summary>It is of a group of another name.</summary>
+    /// <summary>It is of a group of another name or kind.</summary>
     Group,
 
     /// <summary>It is meant for another server.</summary>

@@ -25,7 +25,11 @@ internal sealed record PeerHeader(byte Version, string Group, ServerId From, Ser
 /// <param name="Group">The group's identity; none while the sender does not know it for certain.</param>
 /// <param name="Sender">The sender's journal.</param>
 /// <param name="Receiver">The receiver's journal, by the sender's configuration; none if it knows none.</param>
-internal sealed record PeerIdentity(GroupIdentity Group, JournalIdentity Sender, JournalIdentity Receiver);
+internal sealed record PeerIdentity(GroupIdentity Group, JournalIdentity Sender, JournalIdentity Receiver)
+{
+    /// <summary>What the sender's group holds. Version 0.1.0 does not say it, and counts as ordinary.</summary>
+    public GroupKind Kind { get; init; }
+}
 
 /// <summary>Versions of the peer protocol.</summary>
 internal static class ProtocolVersion

@@ -23,16 +23,21 @@ internal static class PeerFormat
         new(reader.Byte(), reader.Name(), reader.Server(), reader.Server(), reader.Index());
 
     /// <summary>
-    /// The identities, after the fields of a message: their length, then group, sender's and receiver's journal.
+    /// The identities, after the fields of a message: their length, then group, sender's and receiver's journal, and
+    /// the group's kind unless that is ordinary.
     /// </summary>
     public static void Write(ref WireWriter writer, PeerIdentity? identity)
     {
         if (identity is not null)
         {
-            writer.Index(IdentitySize);
+            writer.Index(identity.Kind == GroupKind.Ordinary ? IdentitySize : IdentitySize + 1);
             writer.Group(identity.Group);
             writer.Journal(identity.Sender);
             writer.Journal(identity.Receiver);
+            if (identity.Kind != GroupKind.Ordinary)
+            {
+                writer.Byte((byte)identity.Kind);
+            }
         }
     }
 
@@ -45,7 +50,10 @@ internal static class PeerFormat
         }
 
         var identity = new WireReader(reader.Bytes());
-        return new PeerIdentity(identity.Group(), identity.Journal(), identity.Journal());
+        return new PeerIdentity(identity.Group(), identity.Journal(), identity.Journal())
+        {
+            Kind = identity.Remaining > 0 ? (GroupKind)identity.Byte() : GroupKind.Ordinary,
+        };
     }
 
     public static void Write(ref WireWriter writer, RequestPreVote message)

@@ -169,6 +169,9 @@ public sealed record RaftSettings
     /// </summary>
     public TimeSpan StateMachineCommitInterval { get; init; } = TimeSpan.FromMilliseconds(100);
 
+    /// <summary>What the group holds. It follows from the code that starts the server, and is no setting.</summary>
+    internal GroupKind Kind { get; init; }
+
     /// <summary>How often a leader sends heartbeats: a tenth of the heartbeat timeout, as hashicorp/raft does.</summary>
     public TimeSpan HeartbeatInterval => HeartbeatTimeout / 10;
 

@@ -185,6 +185,15 @@ public sealed class RaftStorage : IDisposable
         return DurableDirectory.Create(Path.Combine(Path.GetFullPath(root), group), server.Value, "state");
     }
 
+    /// <exception cref="RaftConfigurationException">The system's storage holds another kind of group of that name.</exception>
+    internal static void RequireKind(Config system, RaftSettings server)
+    {
+        if (system.GetString(PluginId(server.Group, GroupStorage.StateRootKey), null) is { } root)
+        {
+            KindMark.Require(root, server);
+        }
+    }
+
     /// <summary>Opens one group after the other, and none if one fails.</summary>
     /// <param name="groups">The groups' names.</param>
     /// <param name="open">Opens a group with the databases that all of them share.</param>

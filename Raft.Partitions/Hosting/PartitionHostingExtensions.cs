@@ -68,8 +68,11 @@ public static class PartitionHostingExtensions
 
         // Even a single server finds its partitions by its address in the map.
         builder.AddHocon("akka.actor.provider = remote", HoconAddMode.Append);
-        var server = new PartitionedServer(builder.Configuration.Value, name, partitions, _ => stateMachine(), isWatched: false);
-        return builder.WithRaft(name, static () => new MapMachine()).WithActors((system, _) => server.Start(system));
+        var config = builder.Configuration.Value;
+        var server = new PartitionedServer(config, name, partitions, _ => stateMachine(), isWatched: false);
+        return RaftHostingExtensions
+            .Start(builder, config, server.Settings, isUnnamed: false, static () => new MapMachine(), changes: null)
+            .WithActors((system, _) => server.Start(system));
     }
 
     /// <summary>
@@ -88,7 +91,10 @@ public static class PartitionHostingExtensions
         return AddClient(services, name, ConfiguredGroups.AddServer(services, name, types, Plan));
 
         PlannedServer Plan(RaftSettings settings) =>
-            new(settings, static () => new MapMachine(), Changes: null) { Prepare = config => server(config).Start };
+            new(settings with { Kind = GroupKind.Map }, static () => new MapMachine(), Changes: null)
+            {
+                Prepare = config => server(config).Start,
+            };
     }
 
     // The map's own client is not injected: it would answer an application's command as applied, and no slot would have it.

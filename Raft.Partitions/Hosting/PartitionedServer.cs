@@ -22,7 +22,6 @@ internal sealed class PartitionedServer
 
     private readonly RaftSettings _settings;
     private readonly int _partitions;
-    private readonly bool _isFixed;
     private readonly ReplicaFactory _newReplica;
     private readonly ReplicaDirectories _directories;
 
@@ -30,13 +29,13 @@ internal sealed class PartitionedServer
     /// <exception cref="RaftConfigurationException">A setting, the storage or the state machine does not fit.</exception>
     public PartitionedServer(
         Config config, string name, int partitions, Func<ChangeFeed, IStateMachine> stateMachine, bool isWatched)
-        : this(config, name, partitions, isFixed: false, (settings, codec) => InSlots(stateMachine, isWatched, settings, codec))
+        : this(config, name, partitions, GroupKind.Map, (settings, codec) => InSlots(stateMachine, isWatched, settings, codec))
     {
     }
 
-    private PartitionedServer(Config config, string name, int partitions, bool isFixed, ReplicaFactory newReplica)
+    private PartitionedServer(Config config, string name, int partitions, GroupKind kind, ReplicaFactory newReplica)
     {
-        (_settings, _partitions, _isFixed, _newReplica) = (RaftSettings.Create(config, name), partitions, isFixed, newReplica);
+        (_settings, _partitions, _newReplica) = (RaftSettings.Create(config, name) with { Kind = kind }, partitions, newReplica);
         RaftSettings.Check(name.Length <= MaxNameLength, nameof(name), name, $"use at most {MaxNameLength} characters");
         RaftSettings.Check(
             partitions is > 0 and <= PartitionMap.MaxPartitions, nameof(partitions), partitions,
@@ -46,17 +45,20 @@ internal sealed class PartitionedServer
             "partitions need at least 16KiB");
         (newReplica(_settings, new PayloadCodec([])).StateMachine() as IDisposable)?.Dispose();
         _directories = new ReplicaDirectories(_settings, GroupSections.Read(config, name, RaftStorageSettings.Read));
-        _directories.ClaimMap(isFixed);
+        _directories.ClaimMap();
     }
 
     private delegate (Func<IStateMachine> StateMachine, ChangeFeed? Changes) ReplicaFactory(
         RaftSettings settings, PayloadCodec codec);
 
+    /// <summary>The settings of the map's node.</summary>
+    public RaftSettings Settings => _settings;
+
     /// <summary>A server of fixed partitions: each has one state on disk, and one feed.</summary>
     /// <exception cref="RaftConfigurationException">A setting or the storage does not fit.</exception>
     public static PartitionedServer Fixed(
         Config config, string name, int partitions, Func<ChangeFeed, IDurableStateMachine> stateMachine) =>
-        new(config, name, partitions, isFixed: true, (settings, codec) =>
+        new(config, name, partitions, GroupKind.FixedMap, (settings, codec) =>
         {
             var changes = new ChangeFeed(settings.Watch.MaxBytes);
             return (() => new FixedPartitionMachine(stateMachine(changes), codec), changes);
@@ -76,7 +78,7 @@ internal sealed class PartitionedServer
             new LocalReplicas(system, _settings, _directories, () => _newReplica(_settings, codec)),
             Math.Min(MaxPieceBytes, _settings.Intake.MaxCommandBytes / 2))
         {
-            IsFixed = _isFixed,
+            IsFixed = _settings.Kind == GroupKind.FixedMap,
         };
         system.ActorOf(
             Props.Create(() => new KeeperActor(environment)).WithDispatcher("raft.disk-dispatcher"), $"partition-keeper-{name}");

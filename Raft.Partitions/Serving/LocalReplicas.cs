@@ -32,6 +32,7 @@ internal sealed class LocalReplicas : IReplicas
         (_system, _directories, _newReplica) = (system, directories, newReplica);
         _settings = settings with
         {
+            Kind = GroupKind.Ordinary,
             ShutdownOnRemove = false,
             AcceptRemoteShutdown = false,
             Membership = settings.Membership with { CatchUpBytesPerSecond = settings.Partitions.MaxBytesPerSecond },

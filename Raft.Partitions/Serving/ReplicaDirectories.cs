@@ -8,33 +8,20 @@ namespace Raft.Partitions.Serving;
 /// <summary>The directories of one server of a partitioned state. Empty files in them say whose data they hold.</summary>
 internal sealed class ReplicaDirectories(RaftSettings server, RaftStorageSettings storage)
 {
-    private const string OfMap = "map-of-partitions";
-    private const string OfFixedMap = "map-of-fixed-partitions";
     private const string OfPartition = "partition-of-";
 
     private readonly string _root = Path.GetFullPath(storage.Directory);
 
-    /// <summary>Whether a server's directory of a group holds the map of fixed partitions.</summary>
-    public static bool HasFixedMap(string directory) => File.Exists(Path.Combine(directory, OfFixedMap));
-
     /// <summary>Call it before the map's node starts: that would pass over an ordinary group's log, and compact it.</summary>
     /// <exception cref="RaftConfigurationException">The storage is of another kind, or holds another kind of group.</exception>
-    public void ClaimMap(bool isFixed)
+    public void ClaimMap()
     {
         RaftSettings.Check(
             storage.Provider == StorageProvider.Files, "raft.storage.provider", storage.Provider, "partitions need files");
         RaftSettings.Check(storage.Journal != JournalKind.Sql, "raft.storage.journal", "sql", "partitions need segments");
         using var opened = RaftStorage.Open(storage, server.ServerId, server.Group);
-        var (directory, mark) = (DirectoryOf(Partition.OfMap), isFixed ? OfFixedMap : OfMap);
-        RaftSettings.Check(
-            !File.Exists(Path.Combine(directory, isFixed ? OfMap : OfFixedMap)), "raft.storage.directory", storage.Directory,
-            $"it holds another kind of partitioned state '{server.Group}'; give this one another name");
-        RaftSettings.Check(
-            File.Exists(Path.Combine(directory, mark))
-                || !(KeptJournal.Has(directory, JournalKind.Segments) || KeptJournal.Has(directory, JournalKind.Sql)),
-            "raft.storage.directory", storage.Directory,
-            $"it holds a group '{server.Group}' without partitions; give the partitioned state another name, and copy the data");
-        Mark(directory, mark);
+        KindMark.Require(storage.Directory, server);
+        Mark(DirectoryOf(Partition.OfMap), KindMark.NameOf(server.Kind));
     }
 
     public void RequireOwn(PartitionMap map)

@@ -5,12 +5,16 @@ using Raft.Partitions.Model;
 namespace Raft.Partitions.State;
 
 /// <summary>The state machine of the map's group.</summary>
-internal sealed class MapMachine : IStateMachine, IConfigurationObserver, IVersionedStateMachine
+internal sealed class MapMachine : IStateMachine, IConfigurationObserver, IVersionedStateMachine, ICommandFilter
 {
     /// <summary>Above 0, so that a release with an ordinary state machine of this name leaves the map alone.</summary>
     public int SupportedVersion => 1;
 
     public PartitionMap Map { get; private set; } = new();
+
+    public string? WhyNot(EncodedPayload command) => command.IsObject || PartitionJson.TryRead<MapCommand>(command.Bytes) is null
+        ? "this group holds the map of a partitioned state; send commands through a PartitionClient"
+        : null;
 
     public object? Apply(in Command command)
     {

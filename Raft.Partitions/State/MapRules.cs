@@ -33,7 +33,6 @@ internal static class MapRules
             DecideMove decide when map.Move is { IsCommitted: null } move && move.Id == decide.Move =>
                 new((decide.Commits ? Commit(map, move) : map) with { Move = move with { IsCommitted = decide.Commits } }),
             EndMove end when map.Move is { IsCommitted: not null } move && move.Id == end.Move => new(map with { Move = null }),
-            null => Refuse("this group holds the map of a partitioned state; send commands through a PartitionClient"),
             _ => Outdated,
         };
     }

@@ -96,6 +96,7 @@ internal sealed class SimulatedProcess(PartitionedState state, ServerId id, stri
         var settings = new RaftSettings
         {
             Group = Partition.GroupOf(PartitionedState.Name, partition),
+            Kind = partition == Partition.OfMap ? GroupKind.Map : GroupKind.Ordinary,
             ServerId = id,
             InitialConfiguration = founders,
             Membership = new() { CatchUpBytesPerSecond = state.Plan.Settings.MaxBytesPerSecond },

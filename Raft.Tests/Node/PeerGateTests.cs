@@ -135,6 +135,25 @@ public sealed class PeerGateTests
         }
     }
 
+    /// <summary>Kinds by their numbers on the wire: ordinary, map, fixed map. 0 is also what 0.1.0 says of a map.</summary>
+    [Theory]
+    [InlineData(0, 1, true, false)]
+    [InlineData(0, 1, false, false)]
+    [InlineData(1, 2, true, false)]
+    [InlineData(1, 0, false, false)]
+    [InlineData(1, 0, true, true)]
+    [InlineData(1, 1, false, true)]
+    public void A_server_of_another_kind_is_refused(byte own, byte theirs, bool isOfGroup, bool passes)
+    {
+        var header = Proper with { Identity = Proper.Identity! with { Kind = (GroupKind)theirs } };
+        var entries = new AppendEntries(header, 1, 0, 0, [], 0);
+        var local = new LocalIdentity(isOfGroup ? Proper.Identity.Group : default, HasEntries: isOfGroup);
+
+        var refusal = new PeerGate("test", Server1, (GroupKind)own).Refusal(entries, Members, default, false, local);
+
+        Assert.Equal(passes ? null : PeerRefusalKind.Group, refusal?.Kind);
+    }
+
     /// <summary>
     /// A leader fills up an empty server, which therefore may answer. It leads nobody, and nobody votes for it.
     /// </summary>

@@ -82,13 +82,71 @@ public sealed class PartitionHostingTests : IAsyncLifetime, IDisposable
     [Fact]
     public async Task The_data_of_an_ordinary_group_is_not_taken_for_a_map()
     {
-        await StartAllAsync(1, static services => services.AddRaftGroup("counts", static () => new Counters(), typeof(Count)));
+        await StartAllAsync(1, AddGroup);
         await _hosts[0].Services.GetRequiredService<RaftClient>().ApplyAsync(new Count("a"), Patience);
         await DisposeAsync();
 
         var refusal = await Assert.ThrowsAsync<RaftConfigurationException>(() => StartAllAsync(1, AddPartitions));
 
         Assert.Contains("without partitions", refusal.Message);
+    }
+
+    [Fact]
+    public async Task The_data_of_a_map_is_not_taken_for_an_ordinary_group()
+    {
+        await StartAllAsync(1, AddPartitions);
+        await CountAsync(1);
+        await DisposeAsync();
+
+        var refusal = await Assert.ThrowsAsync<RaftConfigurationException>(() => StartAllAsync(1, AddGroup));
+
+        Assert.Contains("'counts' is the map of a partitioned state", refusal.Message);
+    }
+
+    [Fact]
+    public async Task The_map_of_fixed_partitions_is_not_taken_for_one_that_splits()
+    {
+        Directory.CreateDirectory(_directory["data/counts/n0"]);
+        await File.WriteAllBytesAsync(_directory["data/counts/n0/map-of-fixed-partitions"], []);
+
+        var refusal = await Assert.ThrowsAsync<RaftConfigurationException>(() => StartAllAsync(1, AddPartitions));
+
+        Assert.Contains("'counts' is the map of fixed partitions", refusal.Message);
+    }
+
+    /// <summary>The map's servers would confirm the group's commands, and keep none of them in a snapshot.</summary>
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1)]
+    public async Task An_ordinary_group_and_a_map_of_one_name_never_begin_together(int ordinary)
+    {
+        using var log = new AwaitedLog("Give one of them another name", Patience);
+        await StartAllAsync(2, services =>
+            (_hosts.Count == ordinary ? AddGroup : (Action<IServiceCollection>)AddPartitions)(
+                services.AddSingleton<ILoggerProvider>(log)));
+
+        var client = _hosts[ordinary].Services.GetRequiredService<RaftClient>();
+        using var giveUp = new CancellationTokenSource();
+        var (applied, refused) = (client.ApplyAsync(new Count("a"), Patience, giveUp.Token), log.NextAsync());
+
+        Assert.Same(refused, await Task.WhenAny(applied, refused));
+        Assert.Contains("refused RequestPledge", await refused);
+        await giveUp.CancelAsync();
+    }
+
+    [Fact]
+    public async Task The_map_does_not_acknowledge_the_command_of_an_application()
+    {
+        await StartAllAsync(1, AddPartitions);
+        var (system, settings, _, _) = HostedServers.Of(_hosts[0].Services).First();
+        var contacts = ListeningAddress.ContactsOf(system, settings);
+        var client = RaftClient.Start(system, new() { Group = "counts", Contacts = contacts }, "stray");
+
+        foreach (var command in new object[] { new Count("a"), "a"u8.ToArray() })
+        {
+            var refusal = await Assert.ThrowsAsync<RaftRequestException>(() => client.ApplyAsync(command, Patience));
+            Assert.Contains("PartitionClient", Assert.IsType<InvalidRequest>(refusal.Failure).Reason);
+        }
     }
 
     [Fact]
@@ -210,6 +268,9 @@ public sealed class PartitionHostingTests : IAsyncLifetime, IDisposable
     }
 
     public void Dispose() => _directory.Dispose();
+
+    private static void AddGroup(IServiceCollection services) =>
+        services.AddRaftGroup("counts", static () => new Counters(), typeof(Count));
 
     private static void AddPartitions(IServiceCollection services) =>
         services.AddRaftPartitions("counts", 1, static () => new Counters(), typeof(Count));

@@ -6,7 +6,7 @@ namespace Raft.Actors.Node.State;
 /// The identities of this server's group and of its journal (docs/architecture.md, Identity). A member of a group is a server
 /// with its journal. With an empty disk it is another member, which counts for nothing until it is made a voter again.
 /// </summary>
-internal sealed class NodeIdentity(JournalQueue queue)
+internal sealed class NodeIdentity(JournalQueue queue, GroupKind kind)
 {
     // Most messages in a row go to the same server.
     private PeerIdentity? _latest;
@@ -58,6 +58,6 @@ internal sealed class NodeIdentity(JournalQueue queue)
         var theirs = receiver?.Journal ?? default;
         return _latest is { } latest && latest.Group == Group && latest.Receiver == theirs
             ? latest
-            : _latest = new PeerIdentity(Group, Journal, theirs);
+            : _latest = new PeerIdentity(Group, Journal, theirs) { Kind = kind };
     }
 }

@@ -20,7 +20,7 @@ internal sealed class NodeState
     {
         (Settings, Metrics, _clock, Random) = (settings, metrics, clock, random);
         Journal = new JournalQueue(settings.Journal.MaxEntriesPerEvent, settings.Journal.MaxBytesPerEvent, metrics);
-        Identity = new NodeIdentity(Journal);
+        Identity = new NodeIdentity(Journal, settings.Kind);
         Leader = new LeaderSeen(startedAt: Now);
     }
 
