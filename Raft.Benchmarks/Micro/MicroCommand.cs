@@ -10,7 +10,7 @@ using Raft.Benchmarks.Processes;
 
 namespace Raft.Benchmarks.Micro;
 
-/// <summary>The benchmarks of parts that need no disk and no network, run by BenchmarkDotNet in this process.</summary>
+/// <summary>The benchmarks of parts that need no sync and no network, run by BenchmarkDotNet in this process.</summary>
 internal static class MicroCommand
 {
     public static int Run(string[] options)
@@ -25,9 +25,12 @@ internal static class MicroCommand
             .AddExporter(MarkdownExporter.GitHub)
             .AddLogger(ConsoleLogger.Default)
             .WithArtifactsPath(line.Directory("micro"));
-        var summaries = BenchmarkSwitcher
-            .FromTypes([typeof(SerializerBenchmarks), typeof(LogBenchmarks), typeof(BatchBenchmarks), typeof(QuorumBenchmarks)])
-            .Run(["--filter", line.Text("filter", "*")], config);
+        Type[] benchmarks =
+        [
+            typeof(SerializerBenchmarks), typeof(LogBenchmarks), typeof(BatchBenchmarks), typeof(QuorumBenchmarks),
+            typeof(EntityLogBenchmarks),
+        ];
+        var summaries = BenchmarkSwitcher.FromTypes(benchmarks).Run(["--filter", line.Text("filter", "*")], config);
         return summaries.Any(
             static summary => summary.HasCriticalValidationErrors || summary.Reports.Any(static report => !report.Success))
             ? 1
