@@ -6,13 +6,20 @@ namespace Raft.Actors.Node;
 /// The steps that may be due after a message, in their order. A handler changes only the state and its own part; the
 /// consequences follow here. Each step looks at the state and does nothing where it is not due, so no handler has to know it.
 /// </summary>
-/// <remarks>This runs after every message: on a healthy server, a step that is not due may cost only comparisons.</remarks>
+/// <remarks>This runs after each message: on a healthy server, a step that is not due may cost only comparisons.</remarks>
 internal sealed partial class RaftNode
 {
     /// <inheritdoc />
     protected override bool AroundReceive(Receive receive, object message)
     {
+        // A read that joins others makes nothing due that the first has not. The list would take a twentieth of its time.
+        var joinsOthers = message is Read && _leader is { Reads.AreGathering: true };
         var handled = base.AroundReceive(receive, message);
+        if (joinsOthers)
+        {
+            return handled;
+        }
+
         if (_state.Role != RaftRole.Recovering && !_lastWords.HasFailed)
         {
             Settle();

@@ -17,6 +17,9 @@ internal sealed class LeaderReads(
     /// <summary>The reads that wait for this leader to be confirmed.</summary>
     public int Count => _waiting.Count;
 
+    /// <summary>Whether some of them wait for a round that has not begun.</summary>
+    public bool AreGathering => _waiting is { Count: > 0, NeedsRound: true };
+
     /// <summary>Rises with each read that comes, whether it waits or not.</summary>
     public long Asked { get; private set; }
 

@@ -116,7 +116,7 @@ internal sealed class MachineState(NodeState state, Outbox outbox, VersionSuppor
     /// <param name="staleness">How old this server's knowledge of the log may be; null where it does not know.</param>
     public void Answer(IReadOnlyList<PendingRead> confirmed, TimeSpan? staleness)
     {
-        var queries = ImmutableArray.CreateBuilder<ClientQuery>();
+        var queries = ImmutableArray.CreateBuilder<ClientQuery>(confirmed.Count);
         foreach (var read in confirmed)
         {
             switch (read)
