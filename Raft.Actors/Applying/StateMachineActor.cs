@@ -125,7 +125,7 @@ internal sealed partial class StateMachineActor(
                 var answer = _answers[index - _lastApplied - 1] ?? Complete(entry, _batch.Results[result++]);
                 if (reply < committed.Replies.Length && committed.Replies[reply].Index == index)
                 {
-                    committed.Replies[reply++].Client.Tell(_reading.Readable(answer, entry));
+                    committed.Replies[reply++].Client.Tell(RefusalOf(entry) ?? _reading.Readable(answer, entry));
                 }
             }
 
@@ -265,8 +265,6 @@ internal sealed partial class StateMachineActor(
 
     private SessionVerdict Decide(LogEntry entry) => entry switch
     {
-        { Kind: EntryKind.Command } when (_stateMachine as ICommandFilter)?.WhyNot(entry.Data) is { } reason =>
-            SessionVerdict.Reply(new InvalidRequest(reason)),
         { Kind: EntryKind.Command, Session: null } => SessionVerdict.Apply,
         { Kind: EntryKind.Command or EntryKind.RegisterSession or EntryKind.KeepSessionAlive or EntryKind.CloseSession } =>
             _sessions.Decide(entry),
@@ -274,6 +272,11 @@ internal sealed partial class StateMachineActor(
             SessionVerdict.Reply(_replacement.Take(entry, _sessions.Time)),
         _ => SessionVerdict.Reply(new Applied(entry.Index, entry.Term, null)),
     };
+
+    private InvalidRequest? RefusalOf(LogEntry entry) =>
+        _stateMachine is ICommandFilter filter && entry.Kind == EntryKind.Command && filter.WhyNot(entry.Data) is { } reason
+            ? new InvalidRequest(reason)
+            : null;
 
     private Applied Complete(LogEntry entry, object? result)
     {

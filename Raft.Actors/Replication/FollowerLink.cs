@@ -23,10 +23,11 @@ internal sealed record FollowerLink(string Group, ServerId Leader, ServerId Foll
 
     /// <summary>
     /// Whether a message is an answer of this follower to this leader. A follower that is being filled up may not know its
-    /// group yet.
+    /// group yet. A map's server that version 0.1.0 let into an ordinary group follows, and must not count.
     /// </summary>
     public bool IsAnswer(PeerHeader header) =>
         ProtocolVersion.IsSupported(header.Version) && header.Group == Group && header.From == Follower && header.To == Leader
+        && (header.Identity is not { Kind: not GroupKind.Ordinary and var kind } || kind == Identity?.Kind)
         && (Identity is not { Group: { IsNone: false } own }
             || header.Identity is not { Group: { IsNone: false } theirs }
             || own == theirs);

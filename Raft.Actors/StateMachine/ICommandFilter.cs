@@ -4,8 +4,8 @@ namespace Raft.Actors.StateMachine;
 internal interface ICommandFilter
 {
     /// <summary>
-    /// Why a command is not applied, and is answered by <see cref="Protocol.InvalidRequest"/>; null if it is applied. The bytes
-    /// alone decide, so that all servers and all copies of the command agree.
+    /// Why a command changes nothing, whatever the state; null for the state machine's own commands. Its client then hears
+    /// <see cref="Protocol.InvalidRequest"/>. It is still applied, so that sessions go on as on a server of version 0.1.0.
     /// </summary>
     string? WhyNot(EncodedPayload command);
 }

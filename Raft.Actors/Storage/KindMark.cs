@@ -24,7 +24,8 @@ internal static class KindMark
         {
             throw new RaftConfigurationException(
                 $"raft.storage.directory = '{root}': its '{server.Group}' is {kept.InWords()}, and this server runs "
-                + $"{server.Kind.InWords()}; give this one another name, and copy the data");
+                + $"{server.Kind.InWords()}; give this one another name, and copy the data. "
+                + "Move that directory away only if the start that made it was the mistake");
         }
     }
 }

@@ -12,9 +12,8 @@ internal sealed class MapMachine : IStateMachine, IConfigurationObserver, IVersi
 
     public PartitionMap Map { get; private set; } = new();
 
-    public string? WhyNot(EncodedPayload command) => command.IsObject || PartitionJson.TryRead<MapCommand>(command.Bytes) is null
-        ? "this group holds the map of a partitioned state; send commands through a PartitionClient"
-        : null;
+    public string? WhyNot(EncodedPayload command) =>
+        command.IsObject || PartitionJson.TryRead<MapCommand>(command.Bytes) is null ? MapRules.NoMapCommand : null;
 
     public object? Apply(in Command command)
     {

@@ -6,6 +6,8 @@ namespace Raft.Partitions.State;
 /// <summary>The effect of each command on the map.</summary>
 internal static class MapRules
 {
+    public const string NoMapCommand = "this group holds the map of a partitioned state; send commands through a PartitionClient";
+
     private static readonly MapAnswer Outdated = Refuse("the map has changed meanwhile");
 
     /// <summary>The next map, or a refusal without one.</summary>
@@ -33,6 +35,7 @@ internal static class MapRules
             DecideMove decide when map.Move is { IsCommitted: null } move && move.Id == decide.Move =>
                 new((decide.Commits ? Commit(map, move) : map) with { Move = move with { IsCommitted = decide.Commits } }),
             EndMove end when map.Move is { IsCommitted: not null } move && move.Id == end.Move => new(map with { Move = null }),
+            null => Refuse(NoMapCommand),
             _ => Outdated,
         };
     }

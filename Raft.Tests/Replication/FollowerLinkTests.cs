@@ -27,6 +27,19 @@ public sealed class FollowerLinkTests
     public void An_answer_of_another_group_counts_for_nothing() =>
         Assert.False(_link.IsAnswer(Header(Follower, Leader, new GroupIdentity(8))));
 
+    /// <summary>Version 0.1.0 let such a server in. Its snapshots keep none of the commands that it confirms.</summary>
+    [Fact]
+    public void An_answer_of_a_map_counts_for_nothing_in_an_ordinary_group()
+    {
+        var ordinary = Header(Follower, Leader, Own);
+        var ofMap = ordinary with { Identity = ordinary.Identity! with { Kind = GroupKind.Map } };
+        var mapsLink = _link with { Identity = _link.Identity! with { Kind = GroupKind.Map } };
+
+        Assert.False(_link.IsAnswer(ofMap));
+        Assert.True(mapsLink.IsAnswer(ofMap));
+        Assert.True(mapsLink.IsAnswer(ordinary));
+    }
+
     [Fact]
     public void A_follower_that_is_being_filled_up_need_not_know_its_group() =>
         Assert.True(_link.IsAnswer(Header(Follower, Leader, default)));
