@@ -15,6 +15,9 @@ internal sealed class Progress
     private long _firstValid;
     private long _lastSent;
 
+    // The first probe at the present index that counted as lost. All messages since then have asked the same.
+    private Message? _lostProbe;
+
     /// <summary>Begins to probe a follower of which nothing is known.</summary>
     /// <param name="nextIndex">Where to begin; a leader begins after its last entry.</param>
     /// <param name="maxInFlight">How many messages may be unanswered while the logs agree.</param>
@@ -81,6 +84,7 @@ internal sealed class Progress
         }
 
         var rose = matchIndex > MatchIndex;
+        _lostProbe = null;
         MatchIndex = Math.Max(MatchIndex, matchIndex);
         NextIndex = Math.Max(NextIndex, MatchIndex + 1);
         if (State == ProgressState.Probe && _inFlight.Count == 0)
@@ -97,33 +101,28 @@ internal sealed class Progress
     /// </summary>
     public Rejection Rejected(long sequence, LogView log, long conflictTerm, long conflictIndex)
     {
-        foreach (var message in _inFlight)
+        if (Find(sequence) is not { } message)
         {
-            if (message.Sequence != sequence)
-            {
-                continue;
-            }
-
-            // Before this message was sent, the follower had confirmed the place at which it now finds no match.
-            var hasLost = message.PrevLogIndex <= message.MatchIndex;
-            if (hasLost)
-            {
-                MatchIndex = 0;
-                _firstValid = _sequence + 1;
-            }
-
-            var next = LogMatching.NextIndexAfterConflict(log, message.PrevLogIndex, conflictTerm, conflictIndex);
-            Probe(Math.Max(next, MatchIndex + 1));
-            return hasLost ? Rejection.EntriesLost : Rejection.Conflict;
+            return Rejection.Stale;
         }
 
-        return Rejection.Stale;
+        // Before this message was sent, the follower had confirmed the place at which it now finds no match.
+        var hasLost = message.PrevLogIndex <= message.MatchIndex;
+        if (hasLost)
+        {
+            MatchIndex = 0;
+            _firstValid = _sequence + 1;
+        }
+
+        var next = LogMatching.NextIndexAfterConflict(log, message.PrevLogIndex, conflictTerm, conflictIndex);
+        Probe(Math.Max(next, MatchIndex + 1));
+        return hasLost ? Rejection.EntriesLost : Rejection.Conflict;
     }
 
     /// <summary>No entries any more: the follower needs a snapshot first.</summary>
     public void NeedsSnapshot()
     {
-        State = ProgressState.Snapshot;
+        (State, _lostProbe) = (ProgressState.Snapshot, null);
         _inFlight.Clear();
     }
 
@@ -150,8 +149,23 @@ internal sealed class Progress
         }
     }
 
-    /// <summary>The messages under way count as lost: probes again from the last index that is known to match.</summary>
-    public void Lost() => Probe(MatchIndex + 1);
+    /// <summary>
+    /// The messages under way count as lost: probes again from the last index that is known to match. A lost probe is sent again
+    /// as it was. A new leader knows of no match, and would send a snapshot to a follower that has all of the log.
+    /// </summary>
+    public void Lost()
+    {
+        if (State != ProgressState.Probe)
+        {
+            Probe(MatchIndex + 1);
+            return;
+        }
+
+        if (_inFlight.TryDequeue(out var probe) && probe.PrevLogIndex == NextIndex - 1)
+        {
+            _lostProbe ??= probe;
+        }
+    }
 
     /// <summary>
     /// The follower has another journal than the one that is known. Nothing counts any more, not even answers under way.
@@ -164,9 +178,23 @@ internal sealed class Progress
         Probe(nextIndex);
     }
 
+    /// <summary>A lost probe's answer counts too: on a slow link each comes after its time, and the search must go on.</summary>
+    private Message? Find(long sequence)
+    {
+        foreach (var message in _inFlight)
+        {
+            if (message.Sequence == sequence)
+            {
+                return message;
+            }
+        }
+
+        return sequence >= _lostProbe?.Sequence ? _lostProbe : null;
+    }
+
     private void Probe(long nextIndex)
     {
-        State = ProgressState.Probe;
+        (State, _lostProbe) = (ProgressState.Probe, null);
         NextIndex = nextIndex;
         _inFlight.Clear();
     }

@@ -126,6 +126,30 @@ public sealed class ProgressTests
     }
 
     [Fact]
+    public void A_lost_probe_is_sent_again_as_it_was()
+    {
+        var progress = new Progress(nextIndex: 56, maxInFlight: 4);
+        progress.Sent(56, default);
+        progress.Lost();
+
+        Assert.Equal((ProgressState.Probe, 56, true), (progress.State, progress.NextIndex, progress.CanSend));
+    }
+
+    [Fact]
+    public void The_late_rejection_of_a_lost_probe_leads_further_back_once()
+    {
+        var (progress, log) = (new Progress(nextIndex: 21, maxInFlight: 4), LogOf(Times(30, 1)).View);
+        var first = progress.Sent(30, default);
+        progress.Lost();
+        var second = progress.Sent(30, default);
+        progress.Lost();
+
+        Assert.Equal(Rejection.Conflict, progress.Rejected(first, log, 0, 8));
+        Assert.Equal(Rejection.Stale, progress.Rejected(second, log, 0, 3));
+        Assert.Equal(8, progress.NextIndex);
+    }
+
+    [Fact]
     public void A_follower_that_denies_what_it_confirmed_counts_for_nothing_until_it_is_filled_up_again()
     {
         Agree(upTo: 15);
