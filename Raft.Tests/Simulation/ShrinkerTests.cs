@@ -91,8 +91,14 @@ public sealed class ShrinkerTests(ITestOutputHelper output)
 
     private static (ulong Seed, int Faults) FirstWith(int faults)
     {
-        for (var seed = 1UL; seed < 100; seed++)
+        for (var seed = 1UL; seed < 1000; seed++)
         {
+            // The shrinker leaves all servers in. Among ten, a second vote in one term needs many faults.
+            if (Buggy.SwarmOf(seed).AllServers > 3)
+            {
+                continue;
+            }
+
             var result = Run.Run(seed, Buggy);
             var count = Buggy.ScheduleOf(seed).Faults.Count(fault => fault.At < result.VirtualTime);
 
