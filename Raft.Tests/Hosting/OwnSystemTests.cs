@@ -26,6 +26,7 @@ public sealed class OwnSystemTests
         using var peer = new TcpListener(IPAddress.Loopback, 0);
         peer.Start();
         var attempts = 0;
+        using var stop = new CancellationTokenSource();
         var serving = ServeAsync();
         using var host = Microsoft.Extensions.Hosting.Host.CreateDefaultBuilder().ConfigureServices(
             services => services.AddAkka("raft", akka =>
@@ -80,7 +81,7 @@ public sealed class OwnSystemTests
         Assert.False(system.WhenTerminated.IsCompleted);
         Assert.Null(CoordinatedShutdown.Get(system).ShutdownReason);
         await host.StopAsync();
-        peer.Stop();
+        await stop.CancelAsync();
         await serving;
 
         async Task ServeAsync()
@@ -89,12 +90,12 @@ public sealed class OwnSystemTests
             {
                 while (true)
                 {
-                    using var socket = await peer.AcceptSocketAsync();
+                    using var socket = await peer.AcceptSocketAsync(stop.Token);
                     _ = await socket.ReceiveAsync(new byte[4096]);
                     attempts++;
                 }
             }
-            catch (Exception stopped) when (stopped is SocketException or ObjectDisposedException)
+            catch (OperationCanceledException)
             {
                 // The test is over.
             }

@@ -199,6 +199,7 @@ public sealed class TlsFaultTests(ITestOutputHelper output)
     {
         private readonly TcpListener _listener;
         private readonly string _behaviour;
+        private readonly CancellationTokenSource _stop = new();
         private readonly Task _serving;
         private ImmutableList<Socket> _silent = [];
 
@@ -212,8 +213,11 @@ public sealed class TlsFaultTests(ITestOutputHelper output)
 
         public async ValueTask DisposeAsync()
         {
-            _listener.Stop();
+            // The loop ends first: a listener that has stopped throws at the next accept.
+            await _stop.CancelAsync();
             await _serving;
+            _listener.Stop();
+            _stop.Dispose();
             _silent.ForEach(static socket => socket.Dispose());
         }
 
@@ -224,9 +228,9 @@ public sealed class TlsFaultTests(ITestOutputHelper output)
                 Socket socket;
                 try
                 {
-                    socket = await _listener.AcceptSocketAsync();
+                    socket = await _listener.AcceptSocketAsync(_stop.Token);
                 }
-                catch (Exception stopped) when (stopped is SocketException or ObjectDisposedException)
+                catch (OperationCanceledException)
                 {
                     return;
                 }
