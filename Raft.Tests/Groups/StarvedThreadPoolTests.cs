@@ -3,18 +3,11 @@ using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Groups;
 
-/// <summary>Tests that take away what all others in the process need; they run when no other does.</summary>
-[CollectionDefinition(Name, DisableParallelization = true)]
-public sealed class ProcessWideFault
-{
-    public const string Name = "process-wide fault";
-}
-
 /// <summary>
 /// Code that blocks .NET's thread pool, which every program may have somewhere, costs no election where the node and the
 /// scheduler have threads of their own.
 /// </summary>
-[Collection(ProcessWideFault.Name)]
+[Collection(Alone.Name)]
 public sealed class StarvedThreadPoolTests(ITestOutputHelper output) : GroupTest(output, TestTime.Real)
 {
     protected override RaftSettings SettingsOf(int number, int size) =>

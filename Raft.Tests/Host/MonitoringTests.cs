@@ -3,11 +3,17 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Raft.Host.Telemetry;
 using Raft.Tests.Documentation;
+using Raft.Tests.Infrastructure;
 using Raft.Tests.Telemetry;
 
 namespace Raft.Tests.Host;
 
 /// <summary>What the host shows at <c>/metrics</c>, and the files in <c>monitoring</c> that ask for it.</summary>
+/// <remarks>
+/// It runs alone. When any web application of the process ends, OpenTelemetry 1.21 drops the HTTP metrics of all others
+/// (opentelemetry-dotnet, issue 6412). A host has only one.
+/// </remarks>
+[Collection(Alone.Name)]
 public sealed partial class MonitoringTests
 {
     [Fact]

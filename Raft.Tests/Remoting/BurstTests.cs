@@ -1,10 +1,9 @@
-using Raft.Tests.Groups;
 using Raft.Tests.Infrastructure;
 using Remoting.Sockets;
 
 namespace Raft.Tests.Remoting;
 
-[Collection(ProcessWideFault.Name)]
+[Collection(Alone.Name)]
 public sealed class BurstTests : TransportTests
 {
     [Fact]

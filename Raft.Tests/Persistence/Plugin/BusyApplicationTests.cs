@@ -1,12 +1,11 @@
 using System.Collections.Concurrent;
 using Raft.Persistence.Messages;
-using Raft.Tests.Groups;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Persistence.Plugin;
 
 /// <summary>The entities' server lives in the application's process, whatever that does to .NET's thread pool.</summary>
-[Collection(ProcessWideFault.Name)]
+[Collection(Alone.Name)]
 public sealed class BusyApplicationTests(EntityGroup group) : IClassFixture<EntityGroup>
 {
     private const string Server = "/user/raft-entities";
