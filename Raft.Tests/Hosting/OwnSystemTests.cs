@@ -95,9 +95,9 @@ public sealed class OwnSystemTests
                     attempts++;
                 }
             }
-            catch (OperationCanceledException)
+            catch (Exception stopped) when (stopped is OperationCanceledException or SocketException)
             {
-                // The test is over.
+                // The test is over. A host that stops may reset its last connection.
             }
         }
     }
