@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using Akka.Actor;
 using Akka.Persistence;
 using Raft.Actors.Protocol;
@@ -28,14 +29,19 @@ internal sealed class OpenWrite : INoSerializationVerificationNeeded
     {
         (Actor, Instance, Arrival, _maxSize) = (request.PersistentActor, request.ActorInstanceId, arrival, maxSize);
         _envelopes = request.Messages as IReadOnlyList<IPersistentEnvelope> ?? [.. request.Messages];
-        foreach (var atom in _envelopes.OfType<AtomicWrite>())
+        for (var place = 0; place < _envelopes.Count; place++)
         {
+            if (_envelopes[place] is not AtomicWrite atom)
+            {
+                continue;
+            }
+
             if (Entity is null)
             {
                 // Akka's actors always name their writer. Two tools that name none must not count as the same one.
-                _writer = EventsOf(atom)[0].WriterGuid is { Length: > 0 } writer ? writer : Guid.NewGuid().ToString();
+                _writer = EventOf(atom, 0).WriterGuid is { Length: > 0 } writer ? writer : Guid.NewGuid().ToString();
                 (Entity, FirstNumber) = (atom.PersistenceId, Math.Max(1, atom.LowestSequenceNr));
-                _headSize = new EntityWrite(Entity, _writer, 0, []).Size;
+                _headSize = EntityWrite.SizeWithoutEvents(Entity, _writer);
             }
 
             Add(atom, encode);
@@ -98,8 +104,9 @@ internal sealed class OpenWrite : INoSerializationVerificationNeeded
     {
         Actor.Tell(failure is null ? WriteMessagesSuccessful.Instance : new WriteMessagesFailed(failure, _atoms.Count), journal);
         var place = 0;
-        foreach (var envelope in _envelopes)
+        for (var next = 0; next < _envelopes.Count; next++)
         {
+            var envelope = _envelopes[next];
             if (envelope is not AtomicWrite atom)
             {
                 Actor.Tell(new LoopMessageSuccess(envelope.Payload, Instance), envelope.Sender);
@@ -111,8 +118,9 @@ internal sealed class OpenWrite : INoSerializationVerificationNeeded
             metrics.Answered(
                 atom.Size,
                 failed is not null ? (failed.IsConflict ? "conflict" : "failed") : rejection is null ? "stored" : "rejected");
-            foreach (var written in EventsOf(atom))
+            for (var number = 0; number < atom.Size; number++)
             {
+                var written = EventOf(atom, number);
                 Actor.Tell(
                     failed is not null ? new WriteMessageFailure(written, failed, Instance)
                     : rejection is not null ? new WriteMessageRejected(written, rejection, Instance)
@@ -122,14 +130,21 @@ internal sealed class OpenWrite : INoSerializationVerificationNeeded
         }
     }
 
-    private static IImmutableList<IPersistentRepresentation> EventsOf(AtomicWrite atom) =>
-        (IImmutableList<IPersistentRepresentation>)atom.Payload;
+    // By place: most of these lists have one event, and an immutable list's enumerator costs more than that event's encoding.
+    private static IPersistentRepresentation EventOf(AtomicWrite atom, int place) =>
+        ((IImmutableList<IPersistentRepresentation>)atom.Payload)[place];
 
     private void Add(AtomicWrite atom, Func<IPersistentRepresentation, EventData> encode)
     {
         try
         {
-            var write = new EntityWrite(Entity!, _writer, LastNumber, [.. EventsOf(atom).Select(encode)]);
+            var events = new EventData[atom.Size];
+            for (var place = 0; place < events.Length; place++)
+            {
+                events[place] = encode(EventOf(atom, place));
+            }
+
+            var write = new EntityWrite(Entity!, _writer, LastNumber, ImmutableCollectionsMarshal.AsImmutableArray(events));
             var size = write.Size;
             var problem = atom.PersistenceId != Entity ? $"the same request has events of '{Entity}'"
                 : size > _maxSize ? $"it has {size} bytes, and a command has room for {_maxSize} (raft.intake.max-command-bytes)"

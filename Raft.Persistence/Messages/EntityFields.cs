@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using Raft.Actors.Serialization;
 
 namespace Raft.Persistence.Messages;
@@ -26,13 +27,13 @@ internal static class EntityFields
             return [];
         }
 
-        var values = ImmutableArray.CreateBuilder<T>(count);
-        while (values.Count < count)
+        var values = new T[count];
+        foreach (ref var value in values.AsSpan())
         {
-            values.Add(read(ref reader));
+            value = read(ref reader);
         }
 
-        return values.MoveToImmutable();
+        return ImmutableCollectionsMarshal.AsImmutableArray(values);
     }
 
     public static void Id(this ref WireWriter writer, Guid id) => writer.Bytes(id == Guid.Empty ? [] : id.ToByteArray());

@@ -25,7 +25,7 @@ internal static class EntityLimits
     public const int AppendOverhead = 8;
 
     /// <summary>A text takes at most this many bytes in a message.</summary>
-    public static int SizeOf(string text) => 3 + Encoding.UTF8.GetByteCount(text);
+    public static int SizeOf(string text) => 3 + (text.Length == 0 ? 0 : Encoding.UTF8.GetByteCount(text));
 
     /// <summary>What is wrong with a persistence id; null if nothing is.</summary>
     public static string? ProblemOfEntity(string entity) =>

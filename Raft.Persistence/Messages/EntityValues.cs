@@ -52,7 +52,23 @@ internal sealed record StoredEvent(long Position, string Entity, string Writer, 
 internal sealed record EntityWrite(string Entity, string Writer, long After, ImmutableArray<EventData> Events)
 {
     /// <summary>It takes at most this many bytes in a command.</summary>
-    public int Size => 14 + EntityLimits.SizeOf(Entity) + EntityLimits.SizeOf(Writer) + Events.Sum(data => data.Size);
+    public int Size
+    {
+        get
+        {
+            var size = SizeWithoutEvents(Entity, Writer);
+            foreach (var data in Events)
+            {
+                size = checked(size + data.Size);
+            }
+
+            return size;
+        }
+    }
+
+    /// <summary>A write takes at most this many bytes beside its events.</summary>
+    public static int SizeWithoutEvents(string entity, string writer) =>
+        14 + EntityLimits.SizeOf(entity) + EntityLimits.SizeOf(writer);
 }
 
 /// <summary>All about an entity's snapshot but its bytes.</summary>

@@ -33,8 +33,9 @@ internal static class Topics
             return default;
         }
 
-        var topics = new HashSet<int> { Any };
-        foreach (var write in (command as AppendEvents)?.Writes ?? [])
+        var writes = (command as AppendEvents)?.Writes ?? [];
+        var topics = new HashSet<int>(1 + writes.Length) { Any };
+        foreach (var write in writes)
         {
             topics.Add(Of(write.Entity));
             foreach (var data in write.Events)

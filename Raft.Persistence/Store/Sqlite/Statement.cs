@@ -19,7 +19,11 @@ internal sealed class Statement(Database database, sqlite3_stmt handle) : IDispo
 
     public Statement With(scoped ReadOnlySpan<byte> value) => Bound(raw.sqlite3_bind_blob(handle, ++_bound, value));
 
-    public Statement With(Guid value) => With(value == Guid.Empty ? [] : value.ToByteArray());
+    public Statement With(Guid value)
+    {
+        Span<byte> bytes = stackalloc byte[16];
+        return With(value != Guid.Empty && value.TryWriteBytes(bytes) ? bytes : []);
+    }
 
     /// <summary>Goes to the next row, if there is one.</summary>
     public bool Next() => raw.sqlite3_step(handle) switch
