@@ -74,6 +74,13 @@ internal sealed class LockRules(Action<string> report)
                 report($"{what} ends a hold, but it may be a late release of an earlier one");
             }
 
+            if (asked is Release { Token: > 0 } release && IsAlive(release.Owner, command.LogTime)
+                && before[place].Holders.Except(after[place].Holders).FirstOrDefault(
+                    holder => holder.Claim.Owner == release.Owner && holder.Token != release.Token) is { } other)
+            {
+                report($"{what} ends the hold with token {other.Token}, which it does not name");
+            }
+
             foreach (var ended in ClaimsOf(before[place]).Except(ClaimsOf(after[place])))
             {
                 if (!MayEnd(ended, LockTable.Names[place], asked, command.LogTime))
