@@ -74,16 +74,9 @@ internal sealed class LockRules(Action<string> report)
                 report($"{what} ends a hold, but it may be a late release of an earlier one");
             }
 
-            if (asked is Release { Token: > 0 } release && IsAlive(release.Owner, command.LogTime)
-                && before[place].Holders.Except(after[place].Holders).FirstOrDefault(
-                    holder => holder.Claim.Owner == release.Owner && holder.Token != release.Token) is { } other)
-            {
-                report($"{what} ends the hold with token {other.Token}, which it does not name");
-            }
-
             foreach (var ended in ClaimsOf(before[place]).Except(ClaimsOf(after[place])))
             {
-                if (!MayEnd(ended, LockTable.Names[place], asked, command.LogTime))
+                if (!MayEnd(ended, LockTable.Names[place], before[place], asked, command.LogTime))
                 {
                     report($"{what} takes '{LockTable.Names[place]}' from {ended}, which lives and has not released it");
                 }
@@ -138,10 +131,11 @@ internal sealed class LockRules(Action<string> report)
         }
     }
 
-    private bool MayEnd(Claim claim, string name, CoordinationCommand asked, long now) => asked switch
+    private bool MayEnd(Claim claim, string name, ResourceInfo before, CoordinationCommand asked, long now) => asked switch
     {
         _ when !IsAlive(claim.Owner, now) => true,
-        Release release => release.Name == name && release.Owner == claim.Owner && release.Ticket == claim.Ticket,
+        Release release => release.Name == name && release.Owner == claim.Owner && release.Ticket == claim.Ticket
+            && (release.Token == 0 || before.Holders.Any(holder => holder.Claim == claim && holder.Token == release.Token)),
         Leave leave => leave.Owner == claim.Owner,
         Acquire acquire => acquire.Name == name && Succeeds(acquire.Owner, claim.Owner),
         _ => false,
