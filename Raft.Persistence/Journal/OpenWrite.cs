@@ -118,9 +118,9 @@ internal sealed class OpenWrite : INoSerializationVerificationNeeded
             metrics.Answered(
                 atom.Size,
                 failed is not null ? (failed.IsConflict ? "conflict" : "failed") : rejection is null ? "stored" : "rejected");
-            for (var number = 0; number < atom.Size; number++)
+            for (var inAtom = 0; inAtom < atom.Size; inAtom++)
             {
-                var written = EventOf(atom, number);
+                var written = EventOf(atom, inAtom);
                 Actor.Tell(
                     failed is not null ? new WriteMessageFailure(written, failed, Instance)
                     : rejection is not null ? new WriteMessageRejected(written, rejection, Instance)
@@ -130,7 +130,7 @@ internal sealed class OpenWrite : INoSerializationVerificationNeeded
         }
     }
 
-    // By place: most of these lists have one event, and an immutable list's enumerator costs more than that event's encoding.
+    // By place: most of these lists have one event, and an enumerator for each would be garbage.
     private static IPersistentRepresentation EventOf(AtomicWrite atom, int place) =>
         ((IImmutableList<IPersistentRepresentation>)atom.Payload)[place];
 
