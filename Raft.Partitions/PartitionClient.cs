@@ -100,7 +100,7 @@ public sealed class PartitionClient
 
     /// <summary>Stands for a replica of a slot's partition, by its place in the map. It is silent while there is none.</summary>
     internal IActorRef ReplicaOf(int slot, int place) =>
-        new SlotRef(MapGroup.Actor, $"slot-{slot}-replica-{place}", question => new ReplicaQuestion(slot, place, question));
+        new WrappingRef(MapGroup.Actor, $"slot-{slot}-replica-{place}", question => new ReplicaQuestion(slot, place, question));
 
     private static PartitionMap MapOf(object? result) => PartitionJson.Read<MapAnswer>(result) switch
     {
@@ -108,19 +108,9 @@ public sealed class PartitionClient
         var answer => answer.Map!,
     };
 
-    private RaftClient ClientOf(int slot) => new(MapGroup, new SlotRef(
+    private RaftClient ClientOf(int slot) => new(MapGroup, new WrappingRef(
         MapGroup.Actor, $"slot-{slot}", sent => sent is ClientRequest request ? new SlotRequest(slot, request) : sent));
 
     private async Task<PartitionMap> ChangeAsync(MapCommand command, CancellationToken cancellation) =>
         MapOf((await MapGroup.ApplyAsync(PartitionJson.Write(command), cancellation: cancellation).ConfigureAwait(false)).Result);
-
-    /// <summary>Adds its slot to each request. References with the same name count as equal.</summary>
-    private sealed class SlotRef(IActorRef router, string name, Func<object, object> wrap) : MinimalActorRef
-    {
-        public override ActorPath Path => router.Path / name;
-
-        public override IActorRefProvider Provider => ((IInternalActorRef)router).Provider;
-
-        protected override void TellInternal(object message, IActorRef sender) => router.Tell(wrap(message), sender);
-    }
 }
