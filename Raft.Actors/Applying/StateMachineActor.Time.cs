@@ -5,9 +5,7 @@ namespace Raft.Actors.Applying;
 /// <summary>Commands that no client sends: the state machine says which one is due, and when.</summary>
 internal sealed partial class StateMachineActor
 {
-    // A timer takes no longer one.
-    private static readonly TimeSpan LongestWait = TimeSpan.FromDays(1);
-    private static readonly TimeSpan UntilAskedAgain = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1);
 
     private void WaitForTimedCommand()
     {
@@ -22,19 +20,29 @@ internal sealed partial class StateMachineActor
             return;
         }
 
-        // No time passes in the log before the next entry, and what passes until then counts.
-        var wait = TimeSpan.FromMilliseconds(Math.Max(1, next.LogTime - _sessions.Time));
-        Timers.StartSingleTimer(Tick.CommandDue, Tick.CommandDue, wait < LongestWait ? wait : LongestWait);
+        // Log time stands still until the next entry, which then accounts for all of the wait.
+        var wait = IsDueWithinInterval(next)
+            ? TimeSpan.FromMilliseconds(Math.Max(1, next.LogTime - _sessions.Time))
+            : settings.LogTimeInterval;
+        Timers.StartSingleTimer(Tick.CommandDue, Tick.CommandDue, wait);
     }
 
-    /// <summary>Until the command is applied, it is asked for again: the leader may have no room, or there may be none.</summary>
+    /// <summary>
+    /// Proposes the timed command, or a barrier while that is far off: the next leader continues from the log time of the last
+    /// entry. The proposal is repeated until an entry is applied, because the leader may be full or there may be none.
+    /// </summary>
     private void OnCommandDue()
     {
         if (_fault is null && _fetch is null && _stateMachine is ITimedStateMachine { Next: { } next })
         {
-            var command = new Apply(next.Bytes) { EnqueueTimeout = TimeSpan.Zero };
-            Context.Parent.Tell(new CommandDue(command), ActorRefs.Nobody);
-            Timers.StartSingleTimer(Tick.CommandDue, Tick.CommandDue, UntilAskedAgain);
+            IRaftRequest request = IsDueWithinInterval(next)
+                ? new Apply(next.Bytes) { EnqueueTimeout = TimeSpan.Zero }
+                : new ApplyBarrier { EnqueueTimeout = TimeSpan.Zero };
+            Context.Parent.Tell(new CommandDue(request), ActorRefs.Nobody);
+            Timers.StartSingleTimer(Tick.CommandDue, Tick.CommandDue, RetryInterval);
         }
     }
+
+    private bool IsDueWithinInterval(TimedCommand next) =>
+        next.LogTime <= _sessions.Time + (long)settings.LogTimeInterval.TotalMilliseconds;
 }

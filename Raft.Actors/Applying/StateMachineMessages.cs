@@ -58,10 +58,10 @@ internal sealed record TellVersion
 }
 
 /// <summary>
-/// To the node: the time of a command that no client sends has come. Only a leader heeds it, as if a client had sent it that
-/// waits for no answer.
+/// To the node: a timed command is due, or a barrier that records the log time until then. Only a leader handles it, like the
+/// request of a client that waits for no response.
 /// </summary>
-internal sealed record CommandDue(Apply Command);
+internal sealed record CommandDue(IRaftRequest Command);
 
 /// <summary>To the node: the state machine threw, and its state can be trusted no more.</summary>
 /// <param name="Index">The entry at which it threw, or the first one of the batch.</param>

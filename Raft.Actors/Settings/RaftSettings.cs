@@ -169,6 +169,13 @@ public sealed record RaftSettings
     /// </summary>
     public TimeSpan StateMachineCommitInterval { get; init; } = TimeSpan.FromMilliseconds(100);
 
+    /// <summary>
+    /// <c>raft.log-time-interval</c>: while a timed command is pending (<see cref="StateMachine.ITimedStateMachine"/>), the
+    /// leader appends an entry at least this often. A change of leader delays the command by at most this time plus the time
+    /// without a leader. From 10 ms to a day; 2 seconds by default.
+    /// </summary>
+    public TimeSpan LogTimeInterval { get; init; } = TimeSpan.FromSeconds(2);
+
     /// <summary>What the group holds. It follows from the code that starts the server, and is no setting.</summary>
     internal GroupKind Kind { get; init; }
 
@@ -271,6 +278,9 @@ public sealed record RaftSettings
         Check(
             StateMachineCommitInterval > TimeSpan.Zero && StateMachineCommitInterval <= TimeSpan.FromMinutes(1),
             "raft.state-machine.commit-interval", StateMachineCommitInterval, "must be above zero and at most a minute");
+        Check(
+            LogTimeInterval >= TimeSpan.FromMilliseconds(10) && LogTimeInterval <= TimeSpan.FromDays(1),
+            "raft.log-time-interval", LogTimeInterval, "must be between 10 ms and a day");
         return this;
     }
 

@@ -146,6 +146,7 @@ internal static class RaftSettingsReader
             StateMachineDispatcher = Text(raft, "state-machine.dispatcher"),
             StateMachineMaxBatchSize = Number(raft, "state-machine.max-batch-size"),
             StateMachineCommitInterval = Duration(raft, "state-machine.commit-interval"),
+            LogTimeInterval = Duration(raft, "log-time-interval"),
         }.Validate();
     }
 

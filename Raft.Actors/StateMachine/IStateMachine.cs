@@ -29,7 +29,9 @@ public readonly record struct Command(
     /// <summary>
     /// How long the group has had a leader, in milliseconds: the clock for whatever ends after a while. It goes on by the
     /// leaders' monotonic clocks and stands still between them, so no wall clock moves it. It is the same on each replica and
-    /// never falls. Other groups have other times: think of it if your state may be restored by hand into another group.
+    /// never falls. A change of leader loses the time since the last entry; while an <see cref="ITimedStateMachine"/> has a
+    /// pending command, that is at most <c>raft.log-time-interval</c>.
+    /// Other groups have other times, which matters if your state may be imported into another group.
     /// </summary>
     public long LogTime { get; init; }
 }

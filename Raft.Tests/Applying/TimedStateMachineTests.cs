@@ -27,6 +27,26 @@ public sealed class TimedStateMachineTests
     }
 
     [Fact]
+    public void A_timer_in_a_quiet_group_loses_a_bounded_time_to_each_leader_change_and_never_fires_early()
+    {
+        var group = new RaftTestGroup(3, static () => new Alarm());
+        var sentAt = group.Time;
+        group.Apply("60000");
+        for (var restart = 0; restart < 4; restart++)
+        {
+            group.Advance(TimeSpan.FromSeconds(10));
+            group.Restart(group.Leader);
+        }
+
+        group.Advance(sentAt + TimeSpan.FromSeconds(59) - group.Time);
+        Assert.Equal(0L, group.Read("rung"));
+
+        // Each restart may cost raft.log-time-interval and an election.
+        group.Advance(4 * TimeSpan.FromSeconds(2 + 3));
+        Assert.Equal(1L, group.Read("rung"));
+    }
+
+    [Fact]
     public void A_holder_that_has_died_is_gone_when_its_time_is_over()
     {
         var group = new RaftTestGroup(3, static () => new Coordinator());
