@@ -60,18 +60,23 @@ public interface IReplicatedDictionary<TKey, TValue>
     Task<bool> TryCommitAsync(Action<DictionaryTransaction<TKey, TValue>> build, CancellationToken cancellation = default);
 
     /// <summary>
-    /// Tells every key that exists, and then each change, once and in order. It goes on when servers fail, and waits while none
-    /// answers. If no server remembers the next changes, it tells how the dictionary differs from what it has told, and goes on
-    /// from there. For that it holds a copy of the dictionary.
+    /// Tells every key that exists, and then each change, once and in order. It continues when servers fail or are replaced. If
+    /// no server remembers the next changes, it reports how the dictionary differs from what it has reported, and continues from
+    /// there. For that it holds a copy of the dictionary, which it reads whole before it reports the first key.
     /// </summary>
-    /// <exception cref="RaftRequestException">The client has stopped.</exception>
+    /// <exception cref="RaftRequestException">
+    /// The client has stopped; or, for <see cref="Raft.Actors.Client.RaftClientSettings.WatchTimeout"/>, no server with a leader
+    /// has responded or the dictionary has changed faster than it could be read.
+    /// </exception>
     IAsyncEnumerable<DictionaryChange<TKey, TValue>> WatchAsync(CancellationToken cancellation = default);
 
     /// <summary>Tells each change after a version, once and in order, and skips none. It goes on when servers fail.</summary>
     /// <param name="version">Of a write, of <see cref="GetAllAsync"/>, or of a change that was the last of its version.</param>
     /// <param name="cancellation">Ends it.</param>
     /// <exception cref="RaftRequestException">
-    /// No server remembers the next changes (<see cref="ChangesForgotten"/>), or the client has stopped.
+    /// No server remembers the next changes (<see cref="ChangesForgotten"/>); no server with a leader has responded for
+    /// <see cref="Raft.Actors.Client.RaftClientSettings.WatchTimeout"/> (<see cref="DeadlinePassed"/>); or the client has
+    /// stopped.
     /// </exception>
     IAsyncEnumerable<DictionaryChange<TKey, TValue>> WatchAfterAsync(long version, CancellationToken cancellation = default);
 }

@@ -35,7 +35,7 @@ public sealed class PartitionClient
     {
         var (groups, codec) = (GroupsOf(system, settings), RaftSerialization.CodecOf(system));
         var props = Props.Create(() => new RouterActor(groups, codec)).On(system.Settings.Config.GetString("raft.dispatcher"));
-        return new(new RaftClient(system.ActorOf(props, $"partition-client-{settings.Group}"), settings.Timeout), groups);
+        return new(new RaftClient(system.ActorOf(props, $"partition-client-{settings.Group}"), settings), groups);
     }
 
     /// <summary>

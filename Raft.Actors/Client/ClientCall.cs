@@ -43,6 +43,18 @@ internal sealed class ClientCall(long number, IRaftRequest request, CallWay way,
     /// <summary>Whether nobody but a leader does what it asks for.</summary>
     public bool ProvesLeader => _rules.Answerer == Answerer.Log;
 
+    /// <summary>Set if the request belongs to a watch.</summary>
+    public WatchPoll? Poll { get; init; }
+
+    /// <summary>How long the request allows the server to wait before it responds.</summary>
+    public TimeSpan ServerWait => _request is ReadChanges read ? read.Wait : TimeSpan.Zero;
+
+    /// <summary>Whether the last attempt has had no response yet.</summary>
+    public bool IsAwaitingResponse => Sent > 0 && !IsPausing && !IsWaiting;
+
+    /// <summary>When the last attempt was sent.</summary>
+    public TimeSpan SentAt { get; private set; }
+
     /// <summary>Where its answers come in; null once it has its answer.</summary>
     public AnswerRef? Answers { get; set; }
 
@@ -70,9 +82,9 @@ internal sealed class ClientCall(long number, IRaftRequest request, CallWay way,
     private bool MayBeDone => (_isOpen || _unanswered > 0) && _rules.Effect != Effect.None;
 
     /// <summary>A copy was sent.</summary>
-    public void OnSent(string address)
+    public void OnSent(string address, TimeSpan now)
     {
-        Address = address;
+        (Address, SentAt) = (address, now);
         IsPausing = false;
         Sent++;
         _unanswered++;

@@ -13,4 +13,33 @@ public sealed record ClientRequest(IRaftRequest Request, TimeSpan? Timeout = nul
     /// waits: a renewal that stands behind thousands of commands comes too late.
     /// </summary>
     internal bool IsIdempotent { get; init; }
+
+    /// <summary>Set if the request is a <see cref="ReadChanges"/> of a watch.</summary>
+    internal WatchPoll? Poll { get; init; }
+
+    /// <summary>Whether it is accepted beyond <see cref="RaftClientSettings.MaxRequests"/>; its sender has own limits.</summary>
+    internal bool BypassesLimit => IsIdempotent || Poll is not null;
+
+    /// <summary>Refuses a watch that began in another incarnation of the group, because its index means nothing here.</summary>
+    /// <param name="identity">The group's current identity; null if it is not known.</param>
+    internal ChangesForgotten? RefusalBy(string? identity) =>
+        Poll?.GroupIdentity is { } known && identity is not null && known != identity
+            ? new ChangesForgotten(((ReadChanges)Request).From)
+            : null;
 }
+
+/// <summary>One request of a watch.</summary>
+/// <param name="Number">Counts the watch's requests, which go to the servers in turn.</param>
+/// <param name="GroupIdentity">The identity of the group that the watch's index belongs to; null if it is not known.</param>
+internal sealed record WatchPoll(long Number, string? GroupIdentity)
+{
+    /// <summary>Adds the group's identity to a response with changes.</summary>
+    public static object Stamp(object response, string? identity) =>
+        response is ChangesRead read ? read with { GroupIdentity = identity } : response;
+}
+
+/// <summary>
+/// Sends a request once to one of the client's current servers, which responds to the sender directly. It is dropped if there
+/// is no server at that position (<see cref="KnownServers.At"/>).
+/// </summary>
+internal sealed record ServerRequest(int Position, object Request) : INoSerializationVerificationNeeded;

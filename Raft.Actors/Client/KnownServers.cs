@@ -1,25 +1,45 @@
 namespace Raft.Actors.Client;
 
-/// <summary>A group's servers, as far as a client knows them, and which of them leads.</summary>
-/// <param name="contacts">The servers that can be asked now.</param>
-/// <param name="next">Which of them is asked first.</param>
+/// <summary>A client's view of its group: the servers, the leader, and the servers that have stopped responding.</summary>
+/// <param name="contacts">The servers to use until the leader has reported the members.</param>
+/// <param name="next">The position of the server that gets the first request.</param>
 /// <param name="own">The address of the client's own actor system, which may have a server of the group.</param>
 internal sealed class KnownServers(Func<ImmutableArray<string>> contacts, int next, Address own)
 {
-    // A silent server costs whoever asks it the time of an attempt, and a watcher asks all servers in turn.
+    // Each request to an unresponsive server costs an attempt timeout, and a watch polls all servers in turn.
     private static readonly TimeSpan Avoidance = TimeSpan.FromSeconds(30);
 
     private readonly Dictionary<string, TimeSpan> _avoidedUntil = [];
     private readonly string _own = own.ToString();
+    private ImmutableArray<string> _members = [];
+    private long _term;
     private int _next = next;
+
+    /// <summary>
+    /// Whether the leader's configuration replaces the contacts. False where the contacts are kept current from outside, by
+    /// Akka.Cluster or by the map of a partitioned state.
+    /// </summary>
+    public bool FollowsMembership { get; init; } = true;
 
     /// <summary>The leader's address; null: it is not known.</summary>
     public string? Leader { get; private set; }
 
-    /// <summary>The server to ask; null: no server is known.</summary>
+    /// <summary>The group's identity, which changes when it is bootstrapped again; null until a leader has reported it.</summary>
+    public string? Identity { get; private set; }
+
+    /// <summary>The servers that get requests.</summary>
+    public ImmutableArray<string> Current => _members.IsEmpty ? contacts() : _members;
+
+    /// <summary>The servers to probe for the leader. The contacts stay among them: their names may lead to new servers.</summary>
+    public IEnumerable<string> All => _members.Append(Leader).OfType<string>().Union(contacts());
+
+    /// <summary>Whether the client's own process has a member of the group.</summary>
+    public bool IsOwnServerMember => _members.Contains(_own);
+
+    /// <summary>Chooses the server for a call's next attempt; null if no server is known.</summary>
     public string? For(ClientCall call, TimeSpan now)
     {
-        if (call is { Sent: 0, IsLocalRead: true } && !IsAvoided(_own, now) && contacts().Contains(_own))
+        if (call is { Sent: 0, IsLocalRead: true } && !IsAvoided(_own, now) && Current.Contains(_own))
         {
             return _own;
         }
@@ -29,23 +49,30 @@ internal sealed class KnownServers(Func<ImmutableArray<string>> contacts, int ne
             return Leader;
         }
 
-        var all = contacts();
+        var all = Current;
         if (all.IsEmpty)
         {
             return null;
         }
 
-        // Only first attempts avoid a server: it may be back, and the only one that can answer.
-        for (var passed = 0; call.Sent == 0 && passed < all.Length && IsAvoided(all[_next % all.Length], now); passed++)
+        // A watch has its own rotation. In a shared one, three watches on three servers would each keep polling the same server.
+        var position = (int)((call.Poll is { } poll ? poll.Number + call.Sent : _next) % all.Length);
+
+        // Only first attempts avoid a server: it may be back, and the only one that can respond.
+        for (var skipped = 0; call.Sent == 0 && skipped < all.Length && IsAvoided(all[position], now); skipped++)
         {
-            _next++;
+            position = (position + 1) % all.Length;
         }
 
-        _next %= all.Length;
-        return all[_next++];
+        _next = call.Poll is null ? position + 1 : _next;
+        return all[position];
     }
 
-    /// <summary>A server has not answered in time.</summary>
+    /// <summary>The server at a position in this order: the own server, the leader, the others. Null beyond the last.</summary>
+    public string? At(int position) =>
+        Current.OrderBy(address => address == _own ? 0 : address == Leader ? 1 : 2).ElementAtOrDefault(position);
+
+    /// <summary>Records that a server has not responded within the attempt timeout.</summary>
     public void LearnFromSilence(string address, TimeSpan now)
     {
         foreach (var over in _avoidedUntil.Keys.Where(known => !IsAvoided(known, now)).ToArray())
@@ -55,6 +82,39 @@ internal sealed class KnownServers(Func<ImmutableArray<string>> contacts, int ne
 
         _avoidedUntil[address] = now + Avoidance;
         LearnFromFailure(address, null);
+    }
+
+    /// <summary>Records a server's status. Only a leader's configuration counts: a follower may be replaying old ones.</summary>
+    public void LearnFromStatus(string address, RaftStatus status)
+    {
+        _avoidedUntil.Remove(address);
+        if (status.Role != RaftRole.Leader)
+        {
+            LearnFromFailure(address, null);
+            return;
+        }
+
+        // A deposed leader that has just resumed from a pause still reports its old term and configuration.
+        var identity = status.Identity.IsNone ? Identity : status.Identity.ToString();
+        if (identity == Identity && status.Term < _term && address != Leader)
+        {
+            return;
+        }
+
+        (Leader, Identity, _term) = (address, identity, status.Term);
+        if (FollowsMembership)
+        {
+            // A nonvoter may be far behind or far away, so it gets requests only if the user has listed it.
+            var listed = contacts();
+            _members =
+            [
+                address,
+                .. status.Configuration.Servers
+                    .Where(server => server.Id != status.ServerId && server.Address != address)
+                    .Where(server => server.Suffrage == Suffrage.Voter || listed.Contains(server.Address))
+                    .Select(static server => server.Address),
+            ];
+        }
     }
 
     /// <summary>A server that does what only a leader can is the leader, whichever server was asked.</summary>
@@ -72,9 +132,9 @@ internal sealed class KnownServers(Func<ImmutableArray<string>> contacts, int ne
         }
     }
 
-    /// <summary>A server has not done what it was asked, or is silent.</summary>
+    /// <summary>Records that a server has refused a request, or has not responded.</summary>
     /// <param name="address">The server.</param>
-    /// <param name="failure">Its answer; null: nothing.</param>
+    /// <param name="failure">Its response; null if there was none.</param>
     public void LearnFromFailure(string address, RaftFailure? failure)
     {
         if (failure is ChangesForgotten)

@@ -5,10 +5,6 @@ namespace Raft.Actors.Client;
 /// <summary>Watching keys: in order, without gaps, whichever server is asked and whichever is gone.</summary>
 public sealed partial class RaftClient
 {
-    // Below the time after which a client takes a server for silent (RaftClientSettings.AttemptTimeout).
-    private static readonly TimeSpan ChangesWait = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan ChangesPause = TimeSpan.FromMilliseconds(50);
-
     /// <summary>
     /// Tells an actor of committed changes by <see cref="KeysChanged"/>, until it stops or <see cref="WatchEnded"/> comes. It
     /// answers each by <see cref="ContinueWatch"/>. The same as sending <see cref="Client.Watch"/> to <see cref="Actor"/>.
@@ -24,13 +20,14 @@ public sealed partial class RaftClient
     /// <param name="prefix">The prefix of the wanted keys; empty: all.</param>
     /// <param name="cancellation">Ends it.</param>
     /// <exception cref="RaftRequestException">
-    /// The changes are forgotten (<see cref="ChangesForgotten"/>), or the group tells none (<see cref="InvalidRequest"/>).
-    /// While no server answers, it waits.
+    /// The changes are no longer available, or the group was bootstrapped again (<see cref="ChangesForgotten"/>); the state
+    /// machine has no change feed (<see cref="InvalidRequest"/>); or no server with a leader has responded for
+    /// <see cref="RaftClientSettings.WatchTimeout"/> (<see cref="DeadlinePassed"/>).
     /// </exception>
     public async IAsyncEnumerable<KeyChange> WatchAsync(
         long from, ReadOnlyMemory<byte> prefix = default, [EnumeratorCancellation] CancellationToken cancellation = default)
     {
-        await foreach (var read in ReadChangesAsync(from, prefix, cancellation).ConfigureAwait(false))
+        await foreach (var read in ReadChangesAsync(from, prefix, Settings.WatchWait, cancellation).ConfigureAwait(false))
         {
             foreach (var change in read.Changes)
             {
@@ -39,26 +36,29 @@ public sealed partial class RaftClient
         }
     }
 
-    /// <summary>The same as the servers' answers, the empty ones too. The first does not wait for a change.</summary>
+    /// <summary>Returns the servers' responses, including empty ones. A server waits for a change up to a given time.</summary>
     internal async IAsyncEnumerable<ChangesRead> ReadChangesAsync(
-        long from, ReadOnlyMemory<byte> prefix, [EnumeratorCancellation] CancellationToken cancellation)
+        long from, ReadOnlyMemory<byte> prefix, TimeSpan wait, [EnumeratorCancellation] CancellationToken cancellation)
     {
-        for (var (forgotten, wait) = (0, TimeSpan.Zero); ;)
+        for (var cursor = new WatchCursor(from, prefix, Settings.WatchTimeout); ;)
         {
             ChangesRead read;
             try
             {
-                var next = new ReadChanges(from, prefix) { Wait = wait };
-                read = await RequestAsync<ChangesRead>(next, null, cancellation).ConfigureAwait(false);
+                read = await AskAsync<ChangesRead>(cursor.NextRequest(wait), cancellation).ConfigureAwait(false);
             }
-            catch (RaftRequestException failed) when (failed.Failure is DeadlinePassed or Overloaded
-                || (failed.Failure is ChangesForgotten && ++forgotten < RetryRule.ServersToAskForChanges))
+            catch (RaftRequestException failed)
             {
-                await Task.Delay(ChangesPause, cancellation).ConfigureAwait(false);
+                if (cursor.OnFailure(failed.Failure) is { } final)
+                {
+                    throw new RaftRequestException(final, failed.InnerException);
+                }
+
+                await Task.Delay(Settings.MinBackoff, cancellation).ConfigureAwait(false);
                 continue;
             }
 
-            (from, forgotten, wait) = (read.Next, 0, ChangesWait);
+            cursor.Advance(read);
             yield return read;
         }
     }

@@ -19,7 +19,6 @@ public sealed partial class RaftClient
     // The actor keeps the time; this is for when it is gone.
     private static readonly TimeSpan Grace = TimeSpan.FromSeconds(5);
 
-    private readonly TimeSpan _timeout;
     private readonly Lazy<CancellationToken> _stopped;
     private readonly StrongBox<int> _awaited = new();
 
@@ -27,15 +26,20 @@ public sealed partial class RaftClient
     /// <param name="actor">The actor.</param>
     /// <param name="timeout">How long a request may take that names no timeout; null: 10 seconds.</param>
     public RaftClient(IActorRef actor, TimeSpan? timeout = null)
+        : this(actor, new RaftClientSettings { Group = string.Empty, Timeout = timeout ?? TimeSpan.FromSeconds(10) })
     {
-        Actor = actor;
-        _timeout = timeout ?? TimeSpan.FromSeconds(10);
+    }
+
+    /// <summary>Creates a client for an actor that was started with these settings.</summary>
+    internal RaftClient(IActorRef actor, RaftClientSettings settings)
+    {
+        (Actor, Settings) = (actor, settings);
         _stopped = new(() => StoppedOf(actor));
     }
 
     /// <summary>Makes the front of a slot, whose requests reach the actor of another front by a detour.</summary>
     internal RaftClient(RaftClient other, IActorRef detour) =>
-        (Actor, _timeout, _stopped, _awaited, IsOfSlot) = (detour, other._timeout, other._stopped, other._awaited, true);
+        (Actor, Settings, _stopped, _awaited, IsOfSlot) = (detour, other.Settings, other._stopped, other._awaited, true);
 
     /// <summary>Whether it is the client of a slot of a partitioned state.</summary>
     internal bool IsOfSlot { get; }
@@ -43,8 +47,11 @@ public sealed partial class RaftClient
     /// <summary>The client's actor.</summary>
     public IActorRef Actor { get; }
 
-    /// <summary>The arguments of <see cref="Start"/>; null for a front that was made otherwise.</summary>
-    internal (ActorSystem System, RaftClientSettings Settings)? Origin { get; private init; }
+    /// <summary>The client's settings; the defaults if it was created from an actor alone.</summary>
+    internal RaftClientSettings Settings { get; }
+
+    /// <summary>The actor system that was passed to <see cref="Start"/>; null if the client was created otherwise.</summary>
+    internal ActorSystem? System { get; private init; }
 
     /// <summary>Starts a client in an actor system.</summary>
     /// <param name="system">The system, which need not have a server of the group.</param>
@@ -64,7 +71,7 @@ public sealed partial class RaftClient
             ContactsOf(system, settings));
         var actor = system.ActorOf(
             props.On(system.Settings.Config.GetString("raft.dispatcher")), name ?? $"raft-client-{settings.Group}");
-        return new RaftClient(actor, settings.Timeout) { Origin = (system, settings) };
+        return new RaftClient(actor, settings) { System = system };
     }
 
     private static Func<ImmutableArray<string>>? ContactsOf(ActorSystem system, RaftClientSettings settings)
@@ -135,7 +142,7 @@ public sealed partial class RaftClient
     /// <exception cref="RaftRequestException">It failed.</exception>
     public Task<T> RequestAsync<T>(
         IRaftRequest request, TimeSpan? timeout = null, CancellationToken cancellation = default) =>
-        AskAsync<T>(new ClientRequest(request, timeout ?? _timeout), cancellation);
+        AskAsync<T>(new ClientRequest(request, timeout ?? Settings.Timeout), cancellation);
 
     /// <summary>
     /// Has a command applied that may be applied twice, such as a renewal. It goes before the commands that wait here.
@@ -143,6 +150,13 @@ public sealed partial class RaftClient
     /// <exception cref="RaftRequestException">It was not applied, or that is not known.</exception>
     internal Task<Applied> ApplyIdempotentAsync(object command, TimeSpan timeout, CancellationToken cancellation) =>
         AskAsync<Applied>(new ClientRequest(new Apply(command), timeout) { IsIdempotent = true }, cancellation);
+
+    /// <summary>
+    /// Returns a reference to whichever server is at a position in the client's current view: the own server, the leader, then
+    /// the others. Requests to it are sent once, and dropped if there is no such server.
+    /// </summary>
+    internal IActorRef ServerAt(int position) =>
+        new WrappingRef(Actor, $"server-{position}", request => new ServerRequest(position, request));
 
     private async Task<T> AskAsync<T>(ClientRequest request, CancellationToken cancellation)
     {

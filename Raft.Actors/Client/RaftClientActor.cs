@@ -37,8 +37,8 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
     /// <param name="settings">Its settings.</param>
     /// <param name="resolve">Finds the actor of the group at a server's address.</param>
     /// <param name="seed">Begins its randomness.</param>
-    /// <param name="contacts">The servers that can be asked now; null: those of the settings. Requests wait while there are
-    /// none.</param>
+    /// <param name="contacts">The current servers, if something else tracks them; requests wait while there are none. Null: the
+    /// client starts with the contacts of the settings and follows the group's membership.</param>
     public RaftClientActor(
         RaftClientSettings settings, Func<string, IActorRef> resolve, int seed, Func<ImmutableArray<string>>? contacts = null)
     {
@@ -48,7 +48,10 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
         _servers = new KnownServers(
             contacts ?? (() => settings.Contacts),
             _random.Next(Math.Max(1, settings.Contacts.Length)),
-            ((ExtendedActorSystem)Context.System).Provider.DefaultAddress);
+            ((ExtendedActorSystem)Context.System).Provider.DefaultAddress)
+        {
+            FollowsMembership = contacts is null,
+        };
     }
 
     /// <inheritdoc />
@@ -66,11 +69,31 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
     {
         switch (message)
         {
-            case ClientRequest request when _calls.All.Count >= _settings.MaxRequests && !request.IsIdempotent:
+            case ClientRequest request when _calls.All.Count >= _settings.MaxRequests && !request.BypassesLimit:
                 Sender.Tell(new Overloaded(_calls.All.Count, _settings.MinBackoff));
                 break;
+            case ClientRequest request when request.RefusalBy(_servers.Identity) is { } forgotten:
+                Sender.Tell(forgotten);
+                break;
             case ClientRequest request:
-                Start(request.Request, WayOf(request), request.Timeout ?? _settings.Timeout, Sender);
+                Start(request.Request, WayOf(request), request.Timeout ?? _settings.Timeout, Sender, request.Poll);
+                break;
+            case ServerRequest request when _servers.At(request.Position) is { } address:
+                _resolve(address).Forward(request.Request);
+                break;
+            case ServerRequest:
+                break;
+            case Answered { Question: Probe probe } answered:
+                OnProbeEnded(probe, answered.Answer);
+                break;
+            case Probe timedOut:
+                OnProbeEnded(timedOut, null);
+                break;
+            case Tick.Check:
+                OnCheck();
+                break;
+            case Tick.Refresh:
+                Refresh();
                 break;
             case Answered answered:
                 OnAnswered((ClientCall)answered.Question, answered.Answer);
@@ -106,6 +129,11 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
             call.Answers?.Close();
         }
 
+        foreach (var probe in _probes.Values)
+        {
+            probe.Responses!.Close();
+        }
+
         if (_session.Id > 0 && _servers.Leader is { } leader)
         {
             _resolve(leader).Tell(new CloseSession(_session.Id), ActorRefs.NoSender);
@@ -124,9 +152,10 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
     /// <param name="way">By which way it goes.</param>
     /// <param name="timeout">How long it may take.</param>
     /// <param name="user">The actor that gets the answer; null: this client.</param>
-    private void Start(IRaftRequest request, CallWay way, TimeSpan timeout, IActorRef? user)
+    /// <param name="poll">Set if the request belongs to a watch.</param>
+    private void Start(IRaftRequest request, CallWay way, TimeSpan timeout, IActorRef? user, WatchPoll? poll = null)
     {
-        var call = new ClientCall(++_lastNumber, request, way, user, Now + timeout);
+        var call = new ClientCall(++_lastNumber, request, way, user, Now + timeout) { Poll = poll };
         if (call.CommandBytes > _frameBytes)
         {
             // Akka.Remote would drop each copy without a word, and the outcome would be unknown.
@@ -134,7 +163,8 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
             return;
         }
 
-        call.Answers = new AnswerRef(Self, call, _name, user as AnswerTask);
+        // The response to a poll must pass through this actor, which adds the group's identity.
+        call.Answers = new AnswerRef(Self, call, _name, poll is null ? user as AnswerTask : null);
         Send(call);
     }
 
@@ -166,7 +196,7 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
 
         var now = Now;
         var address = _servers.For(call, now);
-        call.OnSent(address ?? string.Empty);
+        call.OnSent(address ?? string.Empty, now);
         if (address is null)
         {
             OnFailure(call, new Unavailable("no server of the group is known just now"));
@@ -174,6 +204,7 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
         }
 
         Schedule(call, now + _settings.AttemptTimeout);
+        ScheduleCheck();
         _resolve(address).Tell(call.Request, call.Answers);
     }
 
@@ -229,6 +260,8 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
         {
             if (now >= call.Deadline)
             {
+                // The call may have timed out before any check could find it late.
+                _isViewSuspect |= call.IsAwaitingResponse;
                 Finish(call, call.OnDeadline());
             }
             else if (call.IsPausing)
@@ -273,7 +306,7 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
                 break;
             default:
                 _servers.LearnFromAnswer(call, Sender);
-                Finish(call, answer);
+                Finish(call, call.Poll is null ? answer : WatchPoll.Stamp(answer, _servers.Identity));
                 break;
         }
     }
@@ -287,6 +320,11 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
         }
 
         _servers.LearnFromFailure(call.Address, failure);
+        if (failure is NotLeader or Unavailable or ShuttingDown or LeadershipLost)
+        {
+            SuspectView();
+        }
+
         if (failure is SessionExpired expired && call is { Way: CallWay.InSession, Sent: 1 })
         {
             OnSessionExpired(expired.SessionId);
@@ -352,5 +390,7 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
         Due,
         Register,
         KeepAlive,
+        Check,
+        Refresh,
     }
 }

@@ -9,8 +9,9 @@ public sealed record RaftClientSettings
     public required string Group { get; init; }
 
     /// <summary>
-    /// Addresses of some of the group's servers, such as <c>akka.tcp://raft@10.0.0.1:4053</c>. The leader is learned
-    /// from any of them, and need not be among them. At least one, unless <see cref="ClusterRole"/> finds them.
+    /// Addresses of some of the group's servers, such as <c>akka.tcp://raft@10.0.0.1:4053</c>; at least one, unless
+    /// <see cref="ClusterRole"/> is set. The client finds the leader through them, and then follows the group's membership: it
+    /// uses the current voters, and those nonvoters that are listed here.
     /// </summary>
     public ImmutableArray<string> Contacts { get; init; } = [];
 
@@ -28,7 +29,10 @@ public sealed record RaftClientSettings
     /// <summary>How long a request may take that names no timeout.</summary>
     public TimeSpan Timeout { get; init; } = TimeSpan.FromSeconds(10);
 
-    /// <summary>After this time without an answer from a server another one is asked, if that is safe.</summary>
+    /// <summary>
+    /// The time without a response after which a request is resent to another server, if that is safe. Default: 2 seconds. After
+    /// an eighth of it the client starts probing the servers for a new leader. Requests may have shorter timeouts.
+    /// </summary>
     public TimeSpan AttemptTimeout { get; init; } = TimeSpan.FromSeconds(2);
 
     /// <summary>
@@ -46,6 +50,12 @@ public sealed record RaftClientSettings
     /// </summary>
     public TimeSpan WatchPatience { get; init; } = TimeSpan.FromSeconds(30);
 
+    /// <summary>
+    /// A watch fails if no server that has a leader responds to it for this long. Default: 1 minute, which outlasts elections
+    /// and restarts. A group that merely has no changes does not end a watch.
+    /// </summary>
+    public TimeSpan WatchTimeout { get; init; } = TimeSpan.FromMinutes(1);
+
     /// <summary>How many watches there may be at a time.</summary>
     public int MaxWatches { get; init; } = 256;
 
@@ -55,6 +65,9 @@ public sealed record RaftClientSettings
     /// session <c>raft.sessions.max-answers</c> commands.
     /// </summary>
     public int MaxRequests { get; init; } = 65_536;
+
+    /// <summary>How long a server may hold a watch's request. It responds before the client considers it unresponsive.</summary>
+    internal TimeSpan WatchWait => (AttemptTimeout < WatchTimeout ? AttemptTimeout : WatchTimeout) / 2;
 
     /// <summary>Checks the settings.</summary>
     /// <exception cref="RaftConfigurationException">The message names the setting and what to do.</exception>
@@ -75,6 +88,7 @@ public sealed record RaftClientSettings
         RaftSettings.Positive(MinBackoff, nameof(MinBackoff));
         RaftSettings.Check(MaxBackoff >= MinBackoff, nameof(MaxBackoff), MaxBackoff, $"must not be below {nameof(MinBackoff)}");
         RaftSettings.Positive(WatchPatience, nameof(WatchPatience));
+        RaftSettings.Positive(WatchTimeout, nameof(WatchTimeout));
         RaftSettings.Positive(MaxWatches, nameof(MaxWatches));
         RaftSettings.Positive(MaxRequests, nameof(MaxRequests));
         return this;

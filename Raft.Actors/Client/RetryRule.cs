@@ -3,12 +3,6 @@ namespace Raft.Actors.Client;
 /// <summary>The failures after which a client tries again.</summary>
 internal static class RetryRule
 {
-    /// <summary>
-    /// How many servers are asked in turn for changes that one has forgotten: a server that was sent a snapshot knows less than
-    /// the others. It is more than most groups have, and few enough to be quick.
-    /// </summary>
-    public const int ServersToAskForChanges = 7;
-
     /// <summary>Whether a request that failed so is worth another attempt.</summary>
     public static bool IsWorthARetry(RaftFailure failure, bool isRepeatable) => failure switch
     {

@@ -8,11 +8,10 @@ namespace Raft.Actors.Client;
 internal sealed class WatchActor(Watch watch, RaftClientSettings settings)
     : UntypedActor, IWithTimers
 {
-    private long _next = watch.From;
+    private readonly WatchCursor _cursor = new(watch.From, watch.Prefix, settings.WatchTimeout);
     private long _told = watch.From;
     private bool _isUnanswered;
     private ChangesRead? _held;
-    private int _forgotten;
 
     /// <inheritdoc />
     public ITimerScheduler Timers { get; set; } = null!;
@@ -49,15 +48,8 @@ internal sealed class WatchActor(Watch watch, RaftClientSettings settings)
             case ContinueWatch:
                 OnContinue();
                 break;
-            case ChangesForgotten forgotten when ++_forgotten >= RetryRule.ServersToAskForChanges:
-                End(new WatchEnded(_next, WatchEnd.Forgotten, forgotten.Message) { Forgotten = forgotten.Forgotten });
-                break;
-            case InvalidRequest refused:
-                End(new WatchEnded(_next, WatchEnd.Refused, refused.Reason));
-                break;
             case RaftFailure failure:
-                var pause = failure is ChangesForgotten ? settings.MinBackoff : settings.MaxBackoff;
-                Timers.StartSingleTimer(Tick.Ask, Tick.Ask, pause);
+                OnFailure(failure);
                 break;
             case Tick.Ask:
                 AskNext();
@@ -75,14 +67,30 @@ internal sealed class WatchActor(Watch watch, RaftClientSettings settings)
         }
     }
 
-    // A question is answered before the client takes its server for silent, and asks another one.
-    private void AskNext() => Context.Parent.Tell(
-        new ClientRequest(new ReadChanges(_next, watch.Prefix) { Wait = settings.AttemptTimeout / 2 }), Self);
+    private void AskNext() => Context.Parent.Tell(_cursor.NextRequest(settings.WatchWait), Self);
+
+    private void OnFailure(RaftFailure failure)
+    {
+        switch (_cursor.OnFailure(failure))
+        {
+            case null:
+                Timers.StartSingleTimer(Tick.Ask, Tick.Ask, settings.MinBackoff);
+                break;
+            case ChangesForgotten forgotten:
+                End(new WatchEnded(_cursor.Next, WatchEnd.Forgotten, forgotten.Message) { Forgotten = forgotten.Forgotten });
+                break;
+            case DeadlinePassed late:
+                End(new WatchEnded(_cursor.Next, WatchEnd.TimedOut, late.Reason));
+                break;
+            case var refusal:
+                End(new WatchEnded(_cursor.Next, WatchEnd.Refused, (refusal as InvalidRequest)?.Reason ?? refusal.Message));
+                break;
+        }
+    }
 
     private void OnRead(ChangesRead read)
     {
-        _forgotten = 0;
-        _next = read.Next;
+        _cursor.Advance(read);
         if (read.Changes.IsEmpty)
         {
             AskNext();

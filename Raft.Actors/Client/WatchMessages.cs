@@ -58,4 +58,10 @@ public enum WatchEnd : byte
 
     /// <summary>The group's state machine tells no changes, or what was asked for makes no sense.</summary>
     Refused = 2,
+
+    /// <summary>
+    /// No server with a leader has responded for <see cref="RaftClientSettings.WatchTimeout"/>. Nothing was missed: watch again
+    /// from <see cref="WatchEnded.Next"/>.
+    /// </summary>
+    TimedOut = 3,
 }

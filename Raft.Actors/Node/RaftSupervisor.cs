@@ -170,7 +170,7 @@ internal sealed class RaftSupervisor : UntypedActor, IWithTimers
                 OnReload(reload);
                 break;
             case ReadChanges { From: not 0 } read when _changes is not null && !_isShutDown:
-                _changes.Forward(read);
+                _changes.Forward(_observers.State.LeaderId.IsNone ? new ReadWithoutLeader(read) : read);
                 break;
             case ReadChanges when _changes is null && !_isShutDown:
                 Sender.Tell(new InvalidRequest("the state machine of this server tells no changes (ChangeFeed)"), Self);

@@ -15,14 +15,21 @@ public sealed record ReadChanges(long From, ReadOnlyMemory<byte> Prefix) : IRaft
     /// <summary>Longer waits are cut to this (a minute).</summary>
     public static readonly TimeSpan MaxWait = TimeSpan.FromMinutes(1);
 
-    /// <summary>How long to wait for a change; after that the answer is empty. Zero: do not wait.</summary>
+    /// <summary>
+    /// How long to wait for a change; after that the response is empty. Zero: do not wait. A server without a leader responds
+    /// with <see cref="Unavailable"/> instead of waiting, because the group may be committing changes that it never sees.
+    /// </summary>
     public TimeSpan Wait { get; init; }
 }
 
 /// <summary>The changes.</summary>
 /// <param name="Next">From where to go on: there is nothing more below it.</param>
 /// <param name="Changes">The changes, in the order of their indexes, some at a time; empty if nothing came in time.</param>
-public sealed record ChangesRead(long Next, ImmutableArray<KeyChange> Changes) : IRaftReply;
+public sealed record ChangesRead(long Next, ImmutableArray<KeyChange> Changes) : IRaftReply
+{
+    /// <summary>The identity of the group, as the client knows it. It is not transmitted.</summary>
+    internal string? GroupIdentity { get; init; }
+}
 
 /// <summary>
 /// The server does not know the changes: they were compacted into a snapshot, or are more than it remembers. Another server may

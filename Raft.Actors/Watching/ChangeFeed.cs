@@ -35,6 +35,7 @@ public sealed class ChangeFeed(long maxBytes)
     private long _forgotten;
     private long _last;
     private TaskCompletionSource _more = NewSource();
+    private Action? _onMore;
 
     /// <summary>Everything after this index is remembered.</summary>
     public long Forgotten
@@ -164,6 +165,24 @@ public sealed class ChangeFeed(long maxBytes)
         }
     }
 
+    /// <summary>
+    /// Runs a callback once when a task of <see cref="Take"/> completes, on the writer's thread. A continuation of the task
+    /// would run on the thread pool, which the simulation does not have.
+    /// </summary>
+    internal void WhenMore(Task more, Action callback)
+    {
+        lock (_lock)
+        {
+            if (!more.IsCompleted)
+            {
+                _onMore += callback;
+                return;
+            }
+        }
+
+        callback();
+    }
+
     private static TaskCompletionSource NewSource() => new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     private int Find(long from)
@@ -192,8 +211,9 @@ public sealed class ChangeFeed(long maxBytes)
 
     private void Wake()
     {
-        var woken = _more;
-        _more = NewSource();
+        var (woken, callbacks) = (_more, _onMore);
+        (_more, _onMore) = (NewSource(), null);
         woken.SetResult();
+        callbacks?.Invoke();
     }
 }

@@ -34,11 +34,11 @@ internal sealed class ChangesActor(ChangeFeed feed, WatchSettings settings) : Un
     {
         switch (message)
         {
-            case ReadChanges { From: <= 0 } read:
-                Sender.Tell(new InvalidRequest($"{read.From} is no log index"), Self);
-                break;
             case ReadChanges read:
-                OnRead(read);
+                OnRead(read, hasLeader: true);
+                break;
+            case ReadWithoutLeader leaderless:
+                OnRead(leaderless.Read, hasLeader: false);
                 break;
             case MoreChanges:
                 OnMore();
@@ -70,8 +70,14 @@ internal sealed class ChangesActor(ChangeFeed feed, WatchSettings settings) : Un
         }
     }
 
-    private void OnRead(ReadChanges read)
+    private void OnRead(ReadChanges read, bool hasLeader)
     {
+        if (read.From <= 0)
+        {
+            Sender.Tell(new InvalidRequest($"{read.From} is no log index"), Self);
+            return;
+        }
+
         var waiting = new Waiting(Sender, read.Prefix) { From = read.From };
         if (TryAnswer(waiting, out var more))
         {
@@ -81,6 +87,11 @@ internal sealed class ChangesActor(ChangeFeed feed, WatchSettings settings) : Un
         if (read.Wait <= TimeSpan.Zero)
         {
             Sender.Tell(new ChangesRead(waiting.From, []), Self);
+        }
+        else if (!hasLeader)
+        {
+            // An empty response would keep the watch silent for as long as this server is cut off or removed.
+            Sender.Tell(new Unavailable("it has no leader, so it may be missing changes"), Self);
         }
         else if (_waiting.Count >= settings.MaxWaiting)
         {
@@ -187,7 +198,8 @@ internal sealed class ChangesActor(ChangeFeed feed, WatchSettings settings) : Un
         if (!_isArmed)
         {
             _isArmed = true;
-            more.ContinueWith(static (_, self) => ((IActorRef)self!).Tell(MoreChanges.Instance), Self, TaskScheduler.Default);
+            var self = Self;
+            feed.WhenMore(more, () => self.Tell(MoreChanges.Instance, ActorRefs.NoSender));
         }
     }
 
@@ -209,3 +221,6 @@ internal sealed class ChangesActor(ChangeFeed feed, WatchSettings settings) : Un
 
     private sealed record Patience(LinkedListNode<Waiting> Place);
 }
+
+/// <summary>A request for changes that has arrived while the server knows no leader.</summary>
+internal sealed record ReadWithoutLeader(ReadChanges Read) : INoSerializationVerificationNeeded;

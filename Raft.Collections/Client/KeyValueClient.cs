@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Diagnostics;
 using System.Runtime.CompilerServices;
 using Raft.Actors.Client;
 using Raft.Actors.Model;
@@ -34,23 +35,12 @@ internal sealed class KeyValueClient(RaftClient client)
         return (KeyValueAnswer.Decode(BytesOf(result)) as T ?? throw Foreign(result, Outcome.NotDone), index);
     }
 
-    /// <summary>
-    /// The keys with a prefix at one moment. Each page is of a later moment than the one before, so it plays the changes between
-    /// the first and the last over them. That way servers hold nothing for a reader.
-    /// </summary>
+    /// <summary>Reads the keys with a prefix as of one index. The servers hold no state for the reader.</summary>
     public async Task<KeyValueCopy> CopyAsync(ReadOnlyMemory<byte> prefix, CancellationToken cancellation)
     {
         for (var attempt = 0; attempt < CopyAttempts; attempt++)
         {
-            var copy = new KeyValueCopy();
-            var (page, first) = await AddPageAsync(copy, prefix, default, cancellation).ConfigureAwait(false);
-            while (page.Truncated)
-            {
-                (page, _) = await AddPageAsync(copy, prefix, page.Entries[^1].Key, cancellation).ConfigureAwait(false);
-            }
-
-            var last = Math.Min(page.LastCommand, copy.Index);
-            if (last <= first || await TryCatchUpAsync(copy, prefix, first, last, cancellation).ConfigureAwait(false))
+            if (await TryCopyAsync(prefix, cancellation).ConfigureAwait(false) is { } copy)
             {
                 return copy;
             }
@@ -64,7 +54,8 @@ internal sealed class KeyValueClient(RaftClient client)
     public async IAsyncEnumerable<ImmutableArray<KeyChange>> WatchAsync(
         ReadOnlyMemory<byte> prefix, long after, [EnumeratorCancellation] CancellationToken cancellation)
     {
-        await foreach (var read in client.ReadChangesAsync(after + 1, prefix, cancellation).ConfigureAwait(false))
+        var reads = client.ReadChangesAsync(after + 1, prefix, client.Settings.WatchWait, cancellation);
+        await foreach (var read in reads.ConfigureAwait(false))
         {
             foreach (var step in read.Changes.GroupBy(static change => change.Index))
             {
@@ -79,7 +70,7 @@ internal sealed class KeyValueClient(RaftClient client)
     {
         while (true)
         {
-            yield return copy.Become(await CopyPatientlyAsync(prefix, cancellation).ConfigureAwait(false));
+            yield return copy.Become(await CopyWithRetriesAsync(prefix, cancellation).ConfigureAwait(false));
             var steps = WatchAsync(prefix, copy.Index, cancellation).GetAsyncEnumerator(cancellation);
             await using (steps.ConfigureAwait(false))
             {
@@ -114,22 +105,45 @@ internal sealed class KeyValueClient(RaftClient client)
     private static RaftRequestException Foreign(object? result, Outcome outcome) =>
         new(new WrongResultType($"answer of a {nameof(KeyValueStateMachine)}", result?.GetType().ToString(), outcome));
 
-    private async Task<KeyValueCopy> CopyPatientlyAsync(ReadOnlyMemory<byte> prefix, CancellationToken cancellation)
+    private async Task<KeyValueCopy> CopyWithRetriesAsync(ReadOnlyMemory<byte> prefix, CancellationToken cancellation)
     {
-        while (true)
+        for (var clock = Stopwatch.StartNew(); ;)
         {
             try
             {
                 return await CopyAsync(prefix, cancellation).ConfigureAwait(false);
             }
-            catch (RaftRequestException failed) when (failed.Failure is DeadlinePassed or Overloaded)
+            catch (RaftRequestException failed) when (
+                failed.Failure is DeadlinePassed or Overloaded && clock.Elapsed < client.Settings.WatchTimeout)
             {
                 await Task.Delay(Pause, cancellation).ConfigureAwait(false);
             }
         }
     }
 
-    private async Task<(KeyValueAnswer.Page Page, long Index)> AddPageAsync(
+    /// <summary>
+    /// Each page is of a later index than the one before, so the changes in between are replayed over the copy. That is done
+    /// after every page: a busy server does not remember its changes for as long as a large copy takes.
+    /// </summary>
+    private async Task<KeyValueCopy?> TryCopyAsync(ReadOnlyMemory<byte> prefix, CancellationToken cancellation)
+    {
+        var copy = new KeyValueCopy();
+        var page = await AddPageAsync(copy, prefix, default, cancellation).ConfigureAwait(false);
+        while (page.Truncated)
+        {
+            var before = copy.Index;
+            page = await AddPageAsync(copy, prefix, page.Entries[^1].Key, cancellation).ConfigureAwait(false);
+            var last = Math.Min(page.LastCommand, copy.Index);
+            if (last > before && !await TryCatchUpAsync(copy, prefix, before, last, cancellation).ConfigureAwait(false))
+            {
+                return null;
+            }
+        }
+
+        return copy;
+    }
+
+    private async Task<KeyValueAnswer.Page> AddPageAsync(
         KeyValueCopy copy, ReadOnlyMemory<byte> prefix, ReadOnlyMemory<byte> after, CancellationToken cancellation)
     {
         var read = new Read(KeyValueQuery.Page(prefix, after).Encode());
@@ -142,18 +156,20 @@ internal sealed class KeyValueClient(RaftClient client)
             copy.Apply(new KeyChange(entry.Version, entry.Key, entry.Value));
         }
 
-        return (page, copy.Index);
+        return page;
     }
 
     /// <summary>Plays the changes between two indexes over a copy; false if no server tells them in time.</summary>
     private async Task<bool> TryCatchUpAsync(
         KeyValueCopy copy, ReadOnlyMemory<byte> prefix, long after, long last, CancellationToken cancellation)
     {
-        using var patience = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        patience.CancelAfter(CatchUpTimeout);
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        timeout.CancelAfter(CatchUpTimeout);
         try
         {
-            await foreach (var read in client.ReadChangesAsync(after + 1, prefix, patience.Token).ConfigureAwait(false))
+            // These changes are committed, so another server has them if this one is behind: do not wait for it.
+            var reads = client.ReadChangesAsync(after + 1, prefix, TimeSpan.Zero, timeout.Token);
+            await foreach (var read in reads.ConfigureAwait(false))
             {
                 foreach (var change in read.Changes.TakeWhile(change => change.Index <= last))
                 {
@@ -163,6 +179,11 @@ internal sealed class KeyValueClient(RaftClient client)
                 if (read.Next > last)
                 {
                     break;
+                }
+
+                if (read.Changes.IsEmpty)
+                {
+                    await Task.Delay(client.Settings.MinBackoff, timeout.Token).ConfigureAwait(false);
                 }
             }
 

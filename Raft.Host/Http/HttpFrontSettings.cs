@@ -26,6 +26,9 @@ internal sealed record HttpFrontSettings : EndpointSettings
     /// <summary>How much of this server clients may use.</summary>
     public HttpLimits Limits { get; init; } = new();
 
+    /// <summary>After this time without a change, a watcher gets a comment and the server checks that it has a leader.</summary>
+    public TimeSpan WatchKeepAlive { get; init; } = TimeSpan.FromSeconds(10);
+
     public static HttpFrontSettings Create(NodeConfiguration configuration) => new()
     {
         Endpoint = configuration.Host.Http,

@@ -26,8 +26,6 @@ internal sealed class WatchEndpoint(
     private const string FromParameter = "from";
     private const string PrefixParameter = "prefix";
 
-    private static readonly TimeSpan KeepAlive = TimeSpan.FromSeconds(10);
-
     // A client that takes nothing for this long is cut off.
     private static readonly TimeSpan WriteTimeout = TimeSpan.FromSeconds(30);
 
@@ -148,16 +146,29 @@ internal sealed class WatchEndpoint(
 
     private async Task TellAsync(HttpContext context, Watcher watcher, CancellationToken end)
     {
-        while (true)
+        for (var hadLeader = true; ;)
         {
             switch (Fill(context.Response.BodyWriter, watcher, out var more))
             {
                 case Told.Something:
                     break;
-                case Told.Nothing when await Task.WhenAny(more, Task.Delay(KeepAlive, end)) == more:
+                case Told.Nothing when await Task.WhenAny(more, Task.Delay(settings.WatchKeepAlive, end)) == more:
+                    hadLeader = true;
                     continue;
                 case Told.Nothing:
                     end.ThrowIfCancellationRequested();
+
+                    // Two checks in a row, so that an ordinary election does not end the stream.
+                    var hasLeader = await HasLeaderAsync(end);
+                    if (!hasLeader && !hadLeader)
+                    {
+                        Text(context, "event: unavailable\ndata: {\"reason\":\"this server has no leader, so it may be missing "
+                            + "changes; continue at another server\"}\n\n");
+                        await FlushAsync(context, end);
+                        return;
+                    }
+
+                    hadLeader = hasLeader;
                     Text(context, ": nothing new\n\n");
                     break;
                 default:
@@ -168,6 +179,9 @@ internal sealed class WatchEndpoint(
             await FlushAsync(context, end);
         }
     }
+
+    private async Task<bool> HasLeaderAsync(CancellationToken end) =>
+        await gateway.StatusAsync(Deadline.After(settings.RequestTimeout), end) is ({ LeaderId.IsNone: false }, _);
 
     /// <summary>
     /// Writes about one piece of the next changes into the connection's buffer. It holds no change while it waits for the

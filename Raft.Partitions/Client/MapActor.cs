@@ -21,6 +21,9 @@ internal abstract class MapActor(GroupAccess groups) : UntypedActor, IWithTimers
     /// <summary>The newest map that this actor has seen.</summary>
     protected PartitionMap Map => _map;
 
+    /// <summary>The identity of that map; null before the first one.</summary>
+    protected string? Identity => Map.Identity.Length > 0 ? Map.Identity : null;
+
     protected GroupAccess Groups => groups;
 
     protected string Name => groups.Client.Group;
@@ -31,6 +34,8 @@ internal abstract class MapActor(GroupAccess groups) : UntypedActor, IWithTimers
     protected ActorPath Asker { get; } = AnswerRef.NameClient(Context.Self, "partitions");
 
     protected static TimeSpan Now => Context.System.Scheduler.HighResMonotonicClock;
+
+    private ReadMap Known => new(Map.Generation) { Identity = Identity };
 
     protected override void OnReceive(object message)
     {
@@ -103,8 +108,8 @@ internal abstract class MapActor(GroupAccess groups) : UntypedActor, IWithTimers
         AskFor<MapAnswer>(Partition.OfMap, new Apply(PartitionJson.Write(command)), answer => Learn(answer, then), failed);
 
     /// <summary>Afterwards <see cref="Map"/> has all changes that were done before.</summary>
-    protected void Refresh(Action then, Action<string> failed) => AskFor<MapAnswer>(
-        Partition.OfMap, new Read(PartitionJson.Write(new ReadMap(Map.Generation))), answer => Learn(answer, then), failed);
+    protected void Refresh(Action then, Action<string> failed) =>
+        AskFor<MapAnswer>(Partition.OfMap, new Read(PartitionJson.Write(Known)), answer => Learn(answer, then), failed);
 
     private void AskFor<T>(int partition, IRaftRequest request, Action<T> then, Action<string> failed)
         where T : class => Ask(partition, new ClientRequest(request) { IsIdempotent = true }, answer =>
@@ -122,12 +127,26 @@ internal abstract class MapActor(GroupAccess groups) : UntypedActor, IWithTimers
 
     private void Learn(MapAnswer answer, Action then)
     {
-        if (answer.Map is { } map && map.Generation > Map.Generation)
+        if (answer.Map is { } map && Known.IsReplacedBy(map))
         {
-            _map = map;
-            foreach (var client in _clients.Values.ToList())
+            var isOtherState = Known.IsOtherState(map);
+            if (isOtherState)
             {
-                client.IsRetired = IsRetired(client.Partition);
+                Log.Warning(
+                    "The map of {State} was bootstrapped again: its identity changed from {Old} to {New}",
+                    Name, Map.Identity, map.Identity);
+            }
+
+            _map = map;
+            foreach (var client in _clients.Values.Where(static client => client.Partition != Partition.OfMap).ToList())
+            {
+                // The new state reuses the ids, and a partition of the old state may still have a leader.
+                client.IsRetired = isOtherState || IsRetired(client.Partition);
+                if (isOtherState)
+                {
+                    _clients.Remove(client.Partition);
+                }
+
                 StopIfRetired(client);
             }
         }
@@ -140,21 +159,24 @@ internal abstract class MapActor(GroupAccess groups) : UntypedActor, IWithTimers
     private GroupClient StartClient(int partition)
     {
         var settings = groups.Client with { Group = Partition.GroupOf(Name, partition) };
-        var props = RaftClientActor.Props(
-            settings, address => groups.Resolve(partition, address), _random.Next(), () => ContactsOf(Map, partition));
+        Func<ImmutableArray<string>>? replicas = partition == Partition.OfMap ? null : () => ReplicasOf(Map, partition);
+        var props = RaftClientActor.Props(settings, address => groups.Resolve(partition, address), _random.Next(), replicas);
         var actor = Context.ActorOf(props.WithDispatcher(Context.Props.Dispatcher), $"client-{++_lastClient}");
         return new GroupClient(partition, actor) { IsRetired = IsRetired(partition) };
     }
 
-    private ImmutableArray<string> ContactsOf(PartitionMap map, int partition) => partition == Partition.OfMap
-        ? [.. groups.Client.Contacts.Union(map.Servers.Select(static server => server.Address))]
-        : map.AddressesOf(map.Find(partition)?.Replicas ?? []);
+    private static ImmutableArray<string> ReplicasOf(PartitionMap map, int partition) =>
+        map.AddressesOf(map.Find(partition)?.Replicas ?? []);
 
     private void StopIfRetired(GroupClient client)
     {
         if (client is { IsRetired: true, Open: 0 })
         {
-            _clients.Remove(client.Partition);
+            if (ReferenceEquals(_clients.GetValueOrDefault(client.Partition), client))
+            {
+                _clients.Remove(client.Partition);
+            }
+
             Context.Stop(client.Actor);
         }
     }

@@ -31,8 +31,11 @@ internal sealed class RouterActor(GroupAccess groups, PayloadCodec codec) : MapA
     {
         switch (message)
         {
-            case SlotRequest when _open >= Groups.Client.MaxRequests:
+            case SlotRequest { Request.BypassesLimit: false } when _open >= Groups.Client.MaxRequests:
                 Sender.Tell(new Overloaded(_open, Groups.Client.MinBackoff));
+                break;
+            case SlotRequest request when request.Request.RefusalBy(Identity) is { } forgotten:
+                Sender.Tell(forgotten);
                 break;
             case SlotRequest request:
                 Begin(request.Slot, request.Request);
@@ -80,7 +83,10 @@ internal sealed class RouterActor(GroupAccess groups, PayloadCodec codec) : MapA
             };
             _open++;
             var deadline = Now + (request.Timeout ?? Groups.Client.Timeout);
-            Send(new Call(slot, request with { Request = wrapped }, Sender, Now, deadline)
+
+            // A watch belongs to the map's identity and not to a partition's, because its slot may move.
+            var poll = request.Poll is null ? null : request.Poll with { GroupIdentity = null };
+            Send(new Call(slot, request with { Request = wrapped, Poll = poll }, Sender, Now, deadline)
             {
                 Watch = request.Request as ReadChanges,
             });
@@ -135,6 +141,7 @@ internal sealed class RouterActor(GroupAccess groups, PayloadCodec codec) : MapA
     private void OnChanges(Call call, int partition, ReadChanges watch, ReadResult result)
     {
         var answer = SlotChanges.Read(SlotEnvelope.BytesOf(SlotEnvelope.ResultOf(result.Result))!.Value, codec);
+        answer = WatchPoll.Stamp(answer, Identity);
         var left = call.Deadline - Now;
         if (answer is not ChangesRead read || read.Next != watch.From || watch.Wait <= TimeSpan.Zero || left <= TimeSpan.Zero)
         {
@@ -143,7 +150,10 @@ internal sealed class RouterActor(GroupAccess groups, PayloadCodec codec) : MapA
         }
 
         var signal = new ReadChanges(result.Index + 1, SlotEnvelope.Wrap(call.Slot, [])) { Wait = watch.Wait };
-        Ask(partition, new ClientRequest(signal, left), _ => Finish(call, read));
+
+        // The signal only saves polling. If it fails, the next read finds the changes, or the reason.
+        var timeout = left < 2 * watch.Wait ? left : 2 * watch.Wait;
+        Ask(partition, new ClientRequest(signal, timeout), _ => Finish(call, read));
     }
 
     private void Finish(Call call, object answer)

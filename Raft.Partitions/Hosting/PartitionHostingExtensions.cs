@@ -102,8 +102,8 @@ public static class PartitionHostingExtensions
         IServiceCollection services, string name, Func<IServiceProvider, RaftClient> ofMap) => services
         .AddKeyedSingleton(name, (provider, _) =>
         {
-            var (system, settings) = ofMap(provider).Origin!.Value;
-            return PartitionClient.Start(system, settings);
+            var map = ofMap(provider);
+            return PartitionClient.Start(map.System!, map.Settings);
         })
         .AddKeyedSingleton(name, (provider, _) => new KeyedClients(provider.GetRequiredKeyedService<PartitionClient>(name).For))
         .AddSingleton(static provider => provider.GetKeyedServices<PartitionClient>(KeyedService.AnyKey).ToList() is [var only]

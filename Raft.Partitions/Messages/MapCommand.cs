@@ -65,7 +65,19 @@ internal sealed record DecideMove(long Move, bool Commits) : MapCommand;
 
 internal sealed record EndMove(long Move) : MapCommand;
 
-/// <summary>The only query of the map's group. The answer has the map if it is newer than the known one.</summary>
-internal sealed record ReadMap(long Known);
+/// <summary>The only query of the map's group. The response has the map if it differs from the known one.</summary>
+/// <param name="Known">The generation of the known map.</param>
+internal sealed record ReadMap(long Known)
+{
+    /// <summary>The identity of the known map. Generations start again when a lost map is bootstrapped anew.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Identity { get; init; }
+
+    /// <summary>Whether a map replaces the known one.</summary>
+    public bool IsReplacedBy(PartitionMap map) => map.Generation > Known || IsOtherState(map);
+
+    /// <summary>Whether a map belongs to another incarnation of the state.</summary>
+    public bool IsOtherState(PartitionMap map) => Identity is not null && map.Identity.Length > 0 && map.Identity != Identity;
+}
 
 internal sealed record MapAnswer(PartitionMap? Map, string? Refusal = null);

@@ -26,21 +26,20 @@ internal sealed class EntityClient
 
     /// <param name="settings">The settings.</param>
     /// <param name="client">A client of the group.</param>
-    /// <param name="servers">The group's servers. If this process has one, it is the first.</param>
+    /// <param name="servers">The servers that wake live queries.</param>
     /// <param name="clock">The clock of deadlines.</param>
     /// <param name="place">The group's place among the partitions, from 0 on.</param>
+    /// <param name="ownServer">This process's server, which gets reads first; null sends them to the leader.</param>
     public EntityClient(
-        EntitySettings settings, RaftClient client, ImmutableArray<IActorRef> servers, ITimeProvider clock, int place = 0)
+        EntitySettings settings, RaftClient client, ImmutableArray<IActorRef> servers, ITimeProvider clock, int place = 0,
+        IActorRef? ownServer = null)
     {
         Settings = settings;
         Slots = settings.Partitions > 0 ? SlotRange.Of(place, settings.Partitions) : null;
         Name = Slots is null ? $"'{settings.Group}'" : $"'{settings.Group}' (partition {place + 1})";
         Metrics = new EntityMetrics(settings.Group);
         Changes = new ChangeSignal(servers);
-        (_client, _clock) = (client, clock);
-
-        // A partition's reads go to its leader. The leaders are spread, and this process may have no replica.
-        _ownServer = settings.HasServer && Slots is null ? servers[0] : null;
+        (_client, _clock, _ownServer) = (client, clock, ownServer);
     }
 
     public EntitySettings Settings { get; }

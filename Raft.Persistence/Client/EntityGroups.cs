@@ -46,8 +46,11 @@ internal sealed class EntityGroups(ImmutableArray<EntityClient> all, PartitionCl
         if (settings.Partitions == 0)
         {
             var provider = ((ExtendedActorSystem)system).Provider;
-            var servers = addresses.Select(at => provider.ResolveActorRef($"{at}/user/{RaftSupervisor.NameOf(settings.Group)}"));
-            return new([new(settings, RaftClient.Start(system, client, "entity-client"), [.. servers], system.Scheduler)], null);
+            var path = $"/user/{RaftSupervisor.NameOf(settings.Group)}";
+            var own = settings.HasServer ? provider.ResolveActorRef(addresses[0] + path) : null;
+            var group = RaftClient.Start(system, client, "entity-client");
+            var servers = Enumerable.Range(0, ReplicasToListenTo).Select(group.ServerAt);
+            return new([new(settings, group, [.. servers], system.Scheduler, ownServer: own)], null);
         }
 
         // Only operators' orders take a session. The entities' commands say that a copy does no harm.

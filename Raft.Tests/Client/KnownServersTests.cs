@@ -45,7 +45,7 @@ public sealed class KnownServersTests
         _servers.LearnFromAnswer(Call(new Apply(new byte[1])), At($"{Contacts[0]}/user/raft-g/node"));
 
         Assert.Equal(Contacts[first], _servers.For(read, default));
-        read.OnSent(Contacts[first]);
+        read.OnSent(Contacts[first], default);
         Assert.Equal(Contacts[0], _servers.For(read, default));
     }
 
@@ -53,7 +53,7 @@ public sealed class KnownServersTests
     public void First_attempts_avoid_a_silent_server_for_a_while()
     {
         var (first, second) = (Call(new ReadChanges(1, default)), Call(new ReadChanges(1, default)));
-        second.OnSent(Contacts[1]);
+        second.OnSent(Contacts[1], default);
         _servers.LearnFromSilence(Contacts[0], default);
 
         Assert.Equal([Contacts[1]], Asked(first, 29));
@@ -67,6 +67,35 @@ public sealed class KnownServersTests
 
         List<string> Asked(ClientCall call, int seconds) =>
             [.. Enumerable.Range(0, 4).Select(_ => _servers.For(call, TimeSpan.FromSeconds(seconds))!).Distinct().Order()];
+    }
+
+    [Fact]
+    public void Watches_that_poll_in_lockstep_each_reach_every_server()
+    {
+        var polled = Enumerable.Range(0, 2).SelectMany(round => Enumerable.Range(0, 2).Select(watch =>
+        {
+            var poll = new ClientCall(1, new ReadChanges(1, default), CallWay.AtOnce, null, default) { Poll = new(round, null) };
+            return (watch, _servers.For(poll, default));
+        }));
+
+        Assert.Equal(4, polled.Distinct().Count());
+    }
+
+    [Fact]
+    public void Only_the_latest_leader_defines_the_members()
+    {
+        var (n3, n4) = ("akka.tcp://raft@n3:1", "akka.tcp://raft@n4:1");
+        Server[] latest = [new(new("n3"), n3), new(new("n4"), n4), new(new("n5"), "akka.tcp://raft@n5:1", Suffrage.Nonvoter)];
+        Server[] outdated = [new(new("n1"), Contacts[0]), new(new("n2"), Contacts[1])];
+
+        _servers.LearnFromStatus(n4, Statuses.Of("n4", RaftRole.Leader, 5, latest));
+        _servers.LearnFromStatus(n3, Statuses.Of("n3", RaftRole.Follower, 5, outdated));
+        _servers.LearnFromStatus(Contacts[0], Statuses.Of("n1", RaftRole.Leader, 4, outdated));
+
+        Assert.Equal([n4, n3], _servers.Current.AsEnumerable());
+        Assert.Equal(n4, _servers.Leader);
+        Assert.Equal([n4, n3, .. Contacts], _servers.All);
+        Assert.NotEqual(Own.ToString(), _servers.For(Call(new Read("q", ReadConsistency.Stale)), default));
     }
 
     private static ClientCall Call(IRaftRequest request) => new(1, request, CallWay.Plain, null, TimeSpan.FromSeconds(1));

@@ -459,8 +459,18 @@ public sealed class RaftClientTests : Akka.TestKit.Xunit2.TestKit
 
         public override IActorRefProvider Provider => throw new NotSupportedException();
 
-        protected override void TellInternal(object message, IActorRef sender) =>
-            test.Tell(new Asked(address, (IRaftRequest)message, sender));
+        protected override void TellInternal(object message, IActorRef sender)
+        {
+            // These servers are too busy for probes, so the client learns from its requests alone (see ClientLivenessTests).
+            if (message is GetStatus)
+            {
+                sender.Tell(new Overloaded(1, TimeSpan.Zero));
+            }
+            else
+            {
+                test.Tell(new Asked(address, (IRaftRequest)message, sender));
+            }
+        }
     }
 }
 

@@ -90,7 +90,7 @@ public sealed class DictionaryTests : IDisposable
     public async Task A_watch_outlasts_a_silent_group_and_tells_the_difference_when_changes_are_forgotten()
     {
         var (texts, requests) = (Open<string, string>(), 0);
-        _before = _ => ++requests is 1 or 3 ? new DeadlinePassed(Outcome.NotDone, 1, "silence") : null;
+        _before = _ => ++requests is 1 ? new DeadlinePassed(Outcome.NotDone, 1, "silence") : null;
         Commit(("kept", "1"), ("gone", "1"));
         await using var watch = texts.WatchAsync().GetAsyncEnumerator(_patience.Token);
         Assert.Equal("gone=1 kept=1", await StepAsync());
@@ -116,6 +116,46 @@ public sealed class DictionaryTests : IDisposable
             var text = change.IsRemoved ? $"-{change.Key}" : $"{change.Key}={change.Value}";
             return change.IsLast ? text : $"{text} {await StepAsync()}";
         }
+    }
+
+    [Fact]
+    public async Task A_watch_starts_although_the_feed_forgets_faster_than_the_dictionary_is_read()
+    {
+        var large = new string('x', 40_000);
+        var keys = Enumerable.Range(10, 40).Select(static number => $"key-{number}").ToList();
+        keys.ForEach(key => Commit((key, large)));
+        var writes = 0;
+        _before = request =>
+        {
+            if (request is Read)
+            {
+                // The feed holds 1 MiB: the changes of about ten pages.
+                Commit(("busy", $"{++writes}:{large}{large}"));
+            }
+
+            return null;
+        };
+        var client = new RaftClient(_client.Actor, _client.Settings with { WatchTimeout = TimeSpan.FromSeconds(1) });
+
+        var first = await CollectionsGroup.TakeAsync(new ReplicatedDictionary<string, string>(client, "d").WatchAsync(), 41);
+
+        Assert.Equal([.. keys, "busy"], first.Select(static change => change.Key));
+        Assert.StartsWith($"{writes}:", first[^1].Value, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_watch_fails_with_the_reason_when_the_group_stays_unavailable(bool beforeFirstStep)
+    {
+        Commit(("kept", "1"));
+        _before = request => beforeFirstStep || request is ReadChanges ? new DeadlinePassed(Outcome.NotDone, 1, "silence") : null;
+        var client = new RaftClient(_client.Actor, _client.Settings with { WatchTimeout = TimeSpan.FromMilliseconds(300) });
+        var watch = new ReplicatedDictionary<string, string>(client, "d").WatchAsync();
+
+        var failed = await Assert.ThrowsAsync<RaftRequestException>(() => CollectionsGroup.TakeAsync(watch, 2));
+
+        Assert.Contains("silence", failed.Message, StringComparison.Ordinal);
     }
 
     [Fact]

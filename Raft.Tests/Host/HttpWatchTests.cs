@@ -164,6 +164,25 @@ public sealed class HttpWatchTests
         Assert.Null(await events.ReadLineAsync());
     }
 
+    [Fact]
+    public async Task A_watch_outlasts_an_election_and_ends_when_its_server_stays_without_a_leader()
+    {
+        var hasLeader = new Queue<bool>([true, false, true, false, false]);
+        await using var fixture = await HttpFrontFixture.StartAsync(
+            _ => hasLeader.Dequeue() ? HttpFrontFixture.Status : HttpFrontFixture.Status with { LeaderId = default },
+            static settings => settings with { WatchKeepAlive = TimeSpan.FromMilliseconds(20) },
+            feed: _feed);
+        using var events = await WatchAsync(fixture, "/watch?from=1");
+
+        for (var check = 0; check < 4; check++)
+        {
+            Assert.Equal([": nothing new"], await NextAsync(events));
+        }
+
+        Assert.Equal("event: unavailable", (await NextAsync(events))[0]);
+        Assert.Null(await events.ReadLineAsync());
+    }
+
     [Theory]
     [InlineData("/watch?from=0")]
     [InlineData("/watch?from=now")]

@@ -53,8 +53,8 @@ public sealed class PartitionKillTests(ITestOutputHelper output) : IDisposable
         try
         {
             var running = application.Services.GetRequiredService<OwnSystemServer>().Running;
-            var (system, settings) = running.Clients[Name].Origin!.Value;
-            _client = PartitionClient.Start(system, settings with { Timeout = Patience });
+            var client = running.Clients[Name];
+            _client = PartitionClient.Start(client.System!, client.Settings with { Timeout = Patience });
             await AwaitAsync("begun", static map => map.Partitions.Count(static one => one.IsFounded) == 16);
             var writers = Task.WhenAll(Enumerable.Range(0, Writers).Select(writer => Task.Run(() => WriteAsync(writer))));
             var rounds = Environment.GetEnvironmentVariable("RAFT_TEST_PARTITION_ROUNDS") ?? "1";

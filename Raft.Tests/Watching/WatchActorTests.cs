@@ -66,7 +66,7 @@ public sealed class WatchActorTests : Akka.TestKit.Xunit2.TestKit
         (await Asked(5)).Answer(new ChangesForgotten(30));
         (await Asked(5)).Answer(Changes(5));
         await Told();
-        for (var answered = 0; answered < RetryRule.ServersToAskForChanges; answered++)
+        for (var answered = 0; answered < WatchCursor.ServersToTry; answered++)
         {
             (await Asked(6)).Answer(new ChangesForgotten(40));
         }
@@ -159,6 +159,12 @@ public sealed class WatchActorTests : Akka.TestKit.Xunit2.TestKit
 
     private sealed class PlayedServer(string address, IActorRef test) : UntypedActor
     {
-        protected override void OnReceive(object message) => test.Tell(new Asked(address, (IRaftRequest)message, Sender));
+        protected override void OnReceive(object message)
+        {
+            if (message is not GetStatus)
+            {
+                test.Tell(new Asked(address, (IRaftRequest)message, Sender));
+            }
+        }
     }
 }

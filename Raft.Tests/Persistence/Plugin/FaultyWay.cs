@@ -21,8 +21,8 @@ internal sealed class FaultyWay : IAsyncDisposable
         var system = (ExtendedActorSystem)group[1].ActorSystem;
         var own = new EntitySettings(ConfigurationFactory.ParseString(
             $"{group.Contacts}\nakka.persistence.raft {{\nresend-after = 200ms\n{settings}\n}}"));
-        var way = system.ActorOf(actor =>
-            actor.Receive<IRaftRequest>((request, context) => _ = PassAsync(request, context.Sender)));
+        var way = system.ActorOf(actor => actor.Receive<IRaftRequest>(
+            static request => request is not GetStatus, (request, context) => _ = PassAsync(request, context.Sender)));
         var client = new RaftClientSettings { Group = own.Group, Contacts = own.Contacts, AttemptTimeout = own.ResendAfter };
         _client = new RaftClient(system.ActorOf(RaftClientActor.Props(client, _ => way, seed: 1)));
         var servers = group.Addresses.Select(address => system.Provider.ResolveActorRef($"{address}/user/raft-entities"));

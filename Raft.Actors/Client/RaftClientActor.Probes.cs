@@ -1,0 +1,173 @@
+using Akka.Event;
+using Raft.Actors.Dispatch;
+
+namespace Raft.Actors.Client;
+
+/// <summary>
+/// Keeps the client's view current by status probes. A probe has its own timeout, so the client notices a dead leader and new
+/// members even if every request times out sooner, is cancelled, or there are no requests at all.
+/// </summary>
+internal sealed partial class RaftClientActor
+{
+    private static readonly TimeSpan RefreshInterval = TimeSpan.FromSeconds(5);
+
+    // Such a client can always ask its own server, and its process may have a thousand quiescent groups.
+    private static readonly TimeSpan RefreshIntervalBesideServer = TimeSpan.FromMinutes(1);
+
+    private readonly Dictionary<string, Probe> _probes = [];
+    private readonly HashSet<string> _probedInRound = [];
+    private bool _isCheckScheduled;
+    private bool _isViewSuspect;
+
+    /// <summary>The time after which a missing response makes the client probe, and the time between two such rounds.</summary>
+    private TimeSpan CheckInterval => _settings.AttemptTimeout / 8;
+
+    /// <inheritdoc />
+    protected override void PreStart()
+    {
+        if (_servers.FollowsMembership)
+        {
+            Refresh();
+        }
+    }
+
+    private void Refresh()
+    {
+        ProbeRound(_servers.Leader is { } leader ? [leader] : _servers.All);
+        Timers.StartSingleTimer(
+            Tick.Refresh, Tick.Refresh, _servers.IsOwnServerMember ? RefreshIntervalBesideServer : RefreshInterval);
+    }
+
+    /// <summary>Makes the next check probe all servers.</summary>
+    private void SuspectView()
+    {
+        _isViewSuspect = true;
+        ScheduleCheck();
+    }
+
+    // One timer serves all calls, and so limits the rate of probes however many calls are late.
+    private void ScheduleCheck()
+    {
+        if (!_isCheckScheduled)
+        {
+            _isCheckScheduled = true;
+            Timers.StartSingleTimer(Tick.Check, Tick.Check, CheckInterval > ShortestPause ? CheckInterval : ShortestPause);
+        }
+    }
+
+    private void OnCheck()
+    {
+        _isCheckScheduled = false;
+        var now = Now;
+
+        // Beyond the attempt timeout a call was resent, or is one that takes long by nature, such as adding a voter.
+        if (_isViewSuspect || _calls.All.Any(call => IsLate(call, now) && now - call.SentAt < _settings.AttemptTimeout))
+        {
+            _isViewSuspect = false;
+            ProbeRound(_servers.All);
+        }
+
+        if (_calls.All.Count > 0)
+        {
+            ScheduleCheck();
+        }
+    }
+
+    private bool IsLate(ClientCall call, TimeSpan now) =>
+        call.IsAwaitingResponse && now - call.SentAt >= call.ServerWait + CheckInterval;
+
+    private void ProbeRound(IEnumerable<string> addresses)
+    {
+        _probedInRound.Clear();
+        ProbeEach(addresses);
+    }
+
+    private void ProbeEach(IEnumerable<string> addresses)
+    {
+        foreach (var address in addresses.Where(address => _probedInRound.Add(address) && !_probes.ContainsKey(address)))
+        {
+            var probe = _probes[address] = new Probe(address);
+            probe.Responses = new AnswerRef(Self, probe, _name);
+            Timers.StartSingleTimer(probe, probe, _settings.AttemptTimeout);
+            _resolve(address).Tell(new GetStatus(), probe.Responses);
+        }
+    }
+
+    /// <param name="probe">The probe.</param>
+    /// <param name="response">The server's response; null if the probe has timed out.</param>
+    private void OnProbeEnded(Probe probe, object? response)
+    {
+        if (response is not (null or RaftStatus or RaftFailure) || _probes.GetValueOrDefault(probe.Address) != probe)
+        {
+            return;
+        }
+
+        _probes.Remove(probe.Address);
+        Timers.Cancel(probe);
+        probe.Responses!.Close();
+        var wasLeader = _servers.Leader == probe.Address;
+        switch (response)
+        {
+            case RaftStatus status:
+                OnStatus(probe.Address, status);
+                break;
+            case Overloaded:
+                // Any server's mailbox may be full, so this says nothing about its role.
+                break;
+            case RaftFailure failure:
+                _servers.LearnFromFailure(probe.Address, failure);
+                break;
+            default:
+                _servers.LearnFromSilence(probe.Address, Now);
+                break;
+        }
+
+        if (wasLeader && _servers.Leader is null)
+        {
+            SuspectView();
+        }
+    }
+
+    private void OnStatus(string address, RaftStatus status)
+    {
+        var before = _servers.Current;
+        _servers.LearnFromStatus(address, status);
+        if (_servers.Leader != address)
+        {
+            // A removed server knows no leader, but its last configuration may name servers that do.
+            ProbeEach(string.IsNullOrEmpty(status.LeaderAddress)
+                ? status.Configuration.Servers.Where(server => server.Id != status.ServerId).Select(static one => one.Address)
+                : [status.LeaderAddress]);
+            return;
+        }
+
+        if (before.Except(_servers.Current).ToArray() is [_, ..] removed)
+        {
+            _logger.Info(
+                "The client of group {Group} stopped using {Removed}; its servers are now {Servers}",
+                _settings.Group, string.Join(", ", removed), string.Join(", ", _servers.Current));
+        }
+
+        ResendTo(address);
+    }
+
+    /// <summary>Moves the calls that are stuck at other servers to the leader, without waiting for their timers.</summary>
+    private void ResendTo(string leader)
+    {
+        var now = Now;
+        var stuck = _calls.All.Where(call => call.IsForLeader && !call.IsWaiting && call.Address != leader
+            && (call.IsPausing || (call.IsRepeatable && IsLate(call, now))));
+        foreach (var call in stuck.Order(InOrder).ToArray())
+        {
+            Send(call);
+        }
+    }
+
+    /// <summary>A status request to one server. It is also the message of its own timeout.</summary>
+    private sealed class Probe(string address) : INoSerializationVerificationNeeded
+    {
+        public string Address => address;
+
+        public AnswerRef? Responses { get; set; }
+    }
+}
