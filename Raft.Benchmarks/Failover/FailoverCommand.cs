@@ -37,6 +37,14 @@ internal static class FailoverCommand
                 static directory => new DotNextGroup(directory, Servers, DotNextGroup.DefaultTimeouts)),
             Side.Ours("ours, 1-2 s (default)", Servers, hocon),
             new("DotNext, 1-2 s", static directory => new DotNextGroup(directory, Servers, (1000, 2000))),
+            Side.Ours("RaftClient, 10 s (default)", Servers, $"{hocon}\nbenchmark.probe-client-timeout = 10s") with
+            {
+                Load = Side.ByCalls,
+            },
+            Side.Ours("RaftClient, 500 ms", Servers, $"{hocon}\nbenchmark.probe-client-timeout = 500ms") with
+            {
+                Load = Side.ByCalls,
+            },
         ];
         sides = [.. sides.Where(side => side.Name.Contains(line.Text("only", ""), StringComparison.Ordinal))];
         Console.WriteLine(
@@ -57,7 +65,7 @@ internal static class FailoverCommand
             {
                 for (var i = 0; i < sides.Length; i++)
                 {
-                    results[i].Add(await KillLeaderAsync(groups[i]!));
+                    results[i].Add(await KillLeaderAsync(groups[i]!, sides[i].Load == Side.ByCalls));
                     Console.WriteLine(
                         string.Create(
                             CultureInfo.InvariantCulture,
@@ -82,22 +90,29 @@ internal static class FailoverCommand
         return 0;
     }
 
-    private static async Task<double> KillLeaderAsync(ProcessGroup group)
+    private static async Task<double> KillLeaderAsync(ProcessGroup group, bool usesClient)
     {
         var leader = group.IndexOf(await group.LeaderAsync());
         var others = group.Running.Where(node => group.IndexOf(node) != leader).ToArray();
-        foreach (var other in others)
+        await StartProbesAsync(others);
+        if (usesClient)
         {
-            await other.AskAsync("probe", Longest);
+            // A client commits through the old leader as long as that lives. So it first learns that leader, and the probes that
+            // count start after the kill.
+            await Task.WhenAll(others.Select(static other => FirstCommitAsync([other])));
         }
 
         var killedAt = Stopwatch.GetTimestamp();
         group.Kill(leader);
+        await StartProbesAsync(usesClient ? others : []);
         var firstAt = await FirstCommitAsync(others);
         group.Start(leader);
         await JoinedAsync(group, leader);
         return Stopwatch.GetElapsedTime(killedAt, firstAt).TotalMilliseconds;
     }
+
+    private static Task StartProbesAsync(NodeProcess[] nodes) =>
+        Task.WhenAll(nodes.Select(static node => node.AskAsync("probe", Longest)));
 
     private static async Task<long> FirstCommitAsync(NodeProcess[] nodes)
     {

@@ -44,8 +44,17 @@ internal sealed class BenchmarkNode
         _system = system;
         (_groups, _raft) = (groups, groups[0]);
         _isKeyValue = isKeyValue;
-        _probe = new CommitProbe(async command => await _raft.Ask<object>(new Apply(command), ProbeTime) is Applied);
+        var timeout = system.Settings.Config.GetTimeSpan("benchmark.probe-client-timeout", TimeSpan.Zero);
+        _probe = new CommitProbe(timeout > TimeSpan.Zero
+            ? command => TryAsync(Client.ApplyAsync(command, timeout))
+            : async command => await _raft.Ask<object>(new Apply(command), ProbeTime) is Applied);
     }
+
+    private RaftClient Client => _client ??= RaftClient.Start(_system, new RaftClientSettings
+    {
+        Group = RaftSettings.Create(_system.Settings.Config).Group,
+        Contacts = [((ExtendedActorSystem)_system).Provider.DefaultAddress.ToString()],
+    });
 
     public static async Task<int> RunAsync(string[] options)
     {
@@ -230,33 +239,29 @@ internal sealed class BenchmarkNode
     }
 
     /// <summary>The load of an application: tasks that await their calls of a client.</summary>
-    private async Task<WorkloadResult> CallAsync(int clients, int bytes, int percentReads, int warmUp, int seconds)
+    private Task<WorkloadResult> CallAsync(int clients, int bytes, int percentReads, int warmUp, int seconds)
     {
-        _client ??= RaftClient.Start(_system, new RaftClientSettings
-        {
-            Group = RaftSettings.Create(_system.Settings.Config).Group,
-            Contacts = [((ExtendedActorSystem)_system).Provider.DefaultAddress.ToString()],
-        });
-        return await AwaitingClients.RunAsync(
+        var client = Client;
+        return AwaitingClients.RunAsync(
             clients,
             Math.Max(1, bytes),
             percentReads,
             warmUp,
             seconds,
-            () => TryAsync(_client.ReadAsync(ReadOnlyMemory<byte>.Empty)),
-            command => TryAsync(_client.ApplyAsync(command)));
+            () => TryAsync(client.ReadAsync(ReadOnlyMemory<byte>.Empty)),
+            command => TryAsync(client.ApplyAsync(command)));
+    }
 
-        static async Task<bool> TryAsync(Task request)
+    private static async Task<bool> TryAsync(Task request)
+    {
+        try
         {
-            try
-            {
-                await request;
-                return true;
-            }
-            catch (RaftRequestException)
-            {
-                return false;
-            }
+            await request;
+            return true;
+        }
+        catch (RaftRequestException)
+        {
+            return false;
         }
     }
 
