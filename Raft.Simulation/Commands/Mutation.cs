@@ -349,7 +349,19 @@ internal sealed record Mutation(string Name, string File, string Right, string W
         OfPartitions("partitions: a late freeze counts", "State/PartitionMachine.Moves.cs", "freeze.Move > _concluded && ", ""),
         OfPartitions("partitions: a late decision counts", "State/MapRules.cs", " && move.Id == decide.Move", ""),
         OfPartitions("partitions: a slot's index goes back", "State/Slot.cs", "IndexOffset + index", "IndexOffset"),
+        OfLiveness("liveness: only a long request finds a dead leader", "Client/RaftClientActor.Probes.cs",
+            "        _probes.Remove(probe.Address);\n",
+            "        _probes.Remove(probe.Address);\n"
+                + "if (response is null || (_servers.Leader ?? probe.Address) != probe.Address) { return; }\n"),
+        OfLiveness("liveness: a client keeps its contacts", "Client/KnownServers.cs", "if (FollowsMembership)", "if (false)"),
+        OfLiveness("liveness: an idle client does not refresh", "Client/RaftClientActor.cs",
+            "            case Tick.Refresh:\n                Refresh();\n", "            case Tick.Refresh:\n"),
+        OfLiveness("liveness: a new leader starts a timer again", "Applying/StateMachineActor.Time.cs",
+            ": settings.LogTimeInterval;", ": TimeSpan.FromMilliseconds(next.LogTime - _sessions.Time);"),
     ];
+
+    private static Mutation OfLiveness(string name, string file, string right, string wrong) =>
+        new(name, file, right, wrong) { FirstSeed = Seeds.LivenessSimulation.FirstSeed };
 
     private static Mutation OfPartitions(string name, string file, string right, string wrong) =>
         new(name, file, right, wrong) { Project = "Raft.Partitions", FirstSeed = Seeds.PartitionSimulation.FirstSeed };

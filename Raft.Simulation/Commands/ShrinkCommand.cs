@@ -12,7 +12,7 @@ internal static class ShrinkCommand
         var seed = arguments.Seed(0);
         if (seed >= Seeds.PartitionSimulation.FirstSeed)
         {
-            Console.WriteLine("A seed with partitions draws its faults as it goes and cannot be shrunk; replay it with --until.");
+            Console.WriteLine("A partition or liveness seed draws its faults as it runs. It cannot be shrunk, only replayed.");
             return 2;
         }
 

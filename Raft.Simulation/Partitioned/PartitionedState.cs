@@ -5,6 +5,7 @@ using Raft.Actors.StateMachine;
 using Raft.Partitions.Client;
 using Raft.Partitions.Model;
 using Raft.Partitions.State;
+using Raft.Simulation.Clients;
 using Raft.TestKit.Journal;
 using Raft.TestKit.Network;
 using Raft.TestKit.Servers;
@@ -204,14 +205,5 @@ internal sealed class PartitionedState
         {
             Rules.Violate($"{life} logs an error: {entry.Message} {entry.Cause}");
         }
-    }
-
-    private sealed class Wire(SimulatedWorld world, ActorPath path, Action<object, IActorRef?> take) : MinimalActorRef
-    {
-        public override ActorPath Path => path;
-
-        public override IActorRefProvider Provider => ((ExtendedActorSystem)world.System).Provider;
-
-        protected override void TellInternal(object message, IActorRef sender) => take(message, sender);
     }
 }

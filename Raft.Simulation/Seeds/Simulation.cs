@@ -99,6 +99,11 @@ internal static class Simulation
     public static SimulationResult Run(ulong seed, SimulationOptions? options = null)
     {
         options ??= new SimulationOptions();
+        if (seed >= LivenessSimulation.FirstSeed)
+        {
+            return LivenessSimulation.Run(seed, options);
+        }
+
         if (seed >= PartitionSimulation.FirstSeed)
         {
             return PartitionSimulation.Run(seed, options);

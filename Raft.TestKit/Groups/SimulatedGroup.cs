@@ -2,6 +2,7 @@ using Raft.Actors.Node;
 using Raft.Actors.Serialization;
 using Raft.Actors.Settings;
 using Raft.Actors.StateMachine;
+using Raft.Actors.Watching;
 using Raft.TestKit.Journal;
 using Raft.TestKit.Network;
 using Raft.TestKit.Servers;
@@ -15,6 +16,12 @@ internal sealed record GroupPlan
     public const string SnapshotPlugin = "akka.persistence.snapshot-store.simulated";
 
     public required int Servers { get; init; }
+
+    /// <summary>How many further servers run without a configuration until an operator adds them.</summary>
+    public int Spares { get; init; }
+
+    /// <summary>Creates the change feed of a server that is starting; null if it has none.</summary>
+    public Func<SimulatedServer, ChangeFeed?> NewFeed { get; init; } = static _ => null;
 
     public SnapshotSettings Snapshots { get; init; } = new();
 
@@ -35,6 +42,7 @@ internal sealed class SimulatedGroup
     private readonly PayloadCodec _codec;
     private readonly Configuration _configuration;
     private readonly HashSet<SimulatedServer> _isolated = [];
+    private readonly HashSet<SimulatedServer> _decommissioned = [];
     private long _requests;
 
     /// <summary>Starts a group.</summary>
@@ -46,9 +54,9 @@ internal sealed class SimulatedGroup
         (_world, _plan, _factory) = (world, plan, factory);
         _codec = RaftSerialization.CodecOf(world.System);
         Network = new SimulatedNetwork(world) { Faults = plan.Network, Said = static (_, _, _) => { }, Crash = Kill };
-        Servers = [.. Enumerable.Range(1, plan.Servers).Select(number => NewServer(new ServerId($"n{number}")))];
+        Servers = [.. Enumerable.Range(1, plan.Servers + plan.Spares).Select(number => NewServer(new ServerId($"n{number}")))];
         _configuration = new Configuration(
-            [.. Servers.Select(static server => new Server(server.Id, server.Address, Suffrage.Voter))]);
+            [.. Servers.Take(plan.Servers).Select(static server => new Server(server.Id, server.Address, Suffrage.Voter))]);
         Servers.ForEach(Start);
     }
 
@@ -69,7 +77,7 @@ internal sealed class SimulatedGroup
     /// <summary>Starts a server that is down, with what is on its disk.</summary>
     public void Start(SimulatedServer server)
     {
-        if (server.IsUp)
+        if (server.IsUp || _decommissioned.Contains(server))
         {
             return;
         }
@@ -80,7 +88,7 @@ internal sealed class SimulatedGroup
             {
                 Group = "test",
                 ServerId = server.Id,
-                InitialConfiguration = _configuration,
+                InitialConfiguration = _configuration.Contains(server.Id) ? _configuration : Configuration.Empty,
                 Snapshots = _plan.Snapshots with { Plugin = GroupPlan.SnapshotPlugin },
             },
             Network.ResolverOf(server, life),
@@ -88,6 +96,7 @@ internal sealed class SimulatedGroup
             _codec,
             SeededRandom.Stream(_world.Seed, life.Name).Next(int.MaxValue))
         {
+            Changes = _plan.NewFeed(server),
             StateDirectory = () => _plan.StateDirectory() is { } root
                 ? Directory.CreateDirectory(Path.Combine(root, server.Id.Value)).FullName
                 : throw new InvalidOperationException("a state on disk needs a directory; set RaftTestGroup.StateDirectory"),
@@ -105,6 +114,13 @@ internal sealed class SimulatedGroup
             // The end of a real process would close its files.
             (server.StateMachine as IDurableStateMachine)?.Dispose();
         }
+    }
+
+    /// <summary>Kills a server and never starts it again.</summary>
+    public void Decommission(SimulatedServer server)
+    {
+        _decommissioned.Add(server);
+        Kill(server);
     }
 
     /// <summary>Cuts a server off from the others.</summary>

@@ -34,6 +34,16 @@ public sealed class SimulationTests(ITestOutputHelper output)
         Assert.Equal(results[0].Hash, Run.Run(results[0].Seed).Hash);
     }
 
+    [Fact]
+    public void Fixed_liveness_seeds_break_no_rule_and_repeat()
+    {
+        var results = SeedThreads.From(LivenessSimulation.FirstSeed + 1).Take(6).Select(static seed => Run.Run(seed)).ToList();
+
+        results.ForEach(result => AssertNoViolation(result));
+        Assert.Contains(results, static result => result.Faults.ContainsKey("leader killed for good"));
+        Assert.Equal(results[0].Hash, Run.Run(results[0].Seed).Hash);
+    }
+
     [Theory]
     [InlineData(1)]
     [InlineData(2)]

@@ -1,0 +1,104 @@
+using Akka.Event;
+using Raft.Actors.Client;
+using Raft.Actors.Watching;
+using Raft.Simulation.Clients;
+using Raft.Simulation.Registers;
+using Raft.TestKit.Groups;
+using Raft.TestKit.Servers;
+using Raft.TestKit.World;
+
+namespace Raft.Simulation.Liveness;
+
+/// <summary>A group with a spare for each server, the library's real clients, and what the rules need to know.</summary>
+internal sealed class LivenessWorld
+{
+    private readonly Dictionary<SimulatedServer, ChangeFeed> _feeds = [];
+    private long _clock;
+    private int _clients;
+
+    public LivenessWorld(SimulatedWorld world)
+    {
+        World = world;
+
+        // A server that bootstraps alone refuses to add others.
+        var plan = GroupFaults.Plan(world.Seed);
+        plan = plan with { Servers = Math.Max(3, plan.Servers) };
+        Group = new SimulatedGroup(
+            world,
+            plan with { Spares = plan.Servers, NewFeed = server => _feeds[server] = new ChangeFeed(1 << 20) },
+            server => new TimedRegister(_feeds[server], index => Writes.Add(index)));
+        Originals = [.. Group.Servers.Take(plan.Servers)];
+        world.Logged = OnLogged;
+    }
+
+    public SimulatedWorld World { get; }
+
+    public SimulatedGroup Group { get; }
+
+    /// <summary>The servers that the group began with. Clients are never told of any others.</summary>
+    public ImmutableArray<SimulatedServer> Originals { get; }
+
+    /// <summary>The default settings of a client.</summary>
+    public RaftClientSettings ClientSettings =>
+        new() { Group = "test", Contacts = [.. Originals.Select(static server => server.Address)] };
+
+    /// <summary>The indexes of all applied writes.</summary>
+    public SortedSet<long> Writes { get; } = [];
+
+    public List<Operation> History { get; } = [];
+
+    public List<string> Violations { get; } = [];
+
+    /// <summary>Returns the next position in the order of all calls and responses.</summary>
+    public long Tick() => ++_clock;
+
+    public void Violate(string rule) =>
+        Violations.Add(FormattableString.Invariant($"at {World.Elapsed.TotalSeconds:F3} s: {rule}"));
+
+    /// <summary>Starts a client's actor in a process without a server.</summary>
+    public IActorRef StartClient(RaftClientSettings settings, int seed = 1)
+    {
+        var life = new Life($"client-{++_clients}", 1, TimeSpan.Zero);
+        World.Begin(life);
+        return World.System.ActorOf(RaftClientActor.Props(settings, Connect, seed), life.Name);
+    }
+
+    /// <summary>Starts a client's actor with random settings.</summary>
+    public IActorRef StartClient(SeededRandom random) => StartClient(
+        ClientSettings with
+        {
+            ExactlyOnce = random.Chance(0.5),
+            Timeout = TimeSpan.FromSeconds(random.Pick(1, 10)),
+            WatchTimeout = TimeSpan.FromSeconds(random.Pick(3, 60)),
+        },
+        random.Next(int.MaxValue));
+
+    /// <summary>Sends a message to a client's actor and passes each response, with its sender, to a callback.</summary>
+    public void Ask(IActorRef client, Func<IActorRef, object> message, Action<object, IActorRef?> onResponse)
+    {
+        var user = new Wire(World, client.Path / "user", onResponse);
+        client.Tell(message(user), user);
+    }
+
+    private Wire Connect(string address)
+    {
+        var server = Group.Servers.Find(server => server.Address == address)!;
+        var path = new RootActorPath(server.AkkaAddress);
+        var responder = new Wire(World, path, static (_, _) => { });
+        return new Wire(
+            World, path, (request, asker) => Group.Ask(server, (IRaftRequest)request, answer => asker?.Tell(answer, responder)));
+    }
+
+    private void OnLogged(Life? life, LogEvent entry)
+    {
+        if (World.Trace.KeepsText)
+        {
+            World.Trace.Line(World.Now, life?.Name ?? string.Empty, $"{entry.LogLevel()} {entry.Message}");
+        }
+
+        if (entry is Error { Cause: { } cause })
+        {
+            Violate($"an actor of {life} threw {cause.GetBaseException()}");
+        }
+    }
+}

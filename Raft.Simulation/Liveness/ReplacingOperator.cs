@@ -1,0 +1,58 @@
+using Raft.TestKit.Servers;
+using Raft.TestKit.World;
+
+namespace Raft.Simulation.Liveness;
+
+/// <summary>Replaces the original servers by the spares, one at a time. Some removed servers are left running.</summary>
+internal sealed class ReplacingOperator
+{
+    private readonly LivenessWorld _world;
+    private readonly SeededRandom _random;
+    private int _replaced;
+
+    public ReplacingOperator(LivenessWorld world)
+    {
+        (_world, _random) = (world, SeededRandom.Stream(world.World.Seed, "operator"));
+        StepLater();
+    }
+
+    public bool IsDone => _replaced == _world.Originals.Length;
+
+    private void StepLater() => _world.World.Schedule(_random.Around(TimeSpan.FromSeconds(1)), null, () =>
+    {
+        if (_world.Group.Leader is { } leader)
+        {
+            Step(leader, _world.Originals[_replaced], _world.Group.Servers[_world.Originals.Length + _replaced]);
+        }
+
+        if (!IsDone)
+        {
+            StepLater();
+        }
+    });
+
+    private void Step(SimulatedServer leader, SimulatedServer old, SimulatedServer spare)
+    {
+        var state = leader.Observe()!.Value;
+        if (!state.Configuration.IsVoter(spare.Id))
+        {
+            _world.Group.Ask(leader, new AddVoter(spare.Id, spare.Address), static _ => { });
+        }
+        else if (state.Configuration.Contains(old.Id))
+        {
+            _world.Group.Ask(leader, new RemoveServer(old.Id), static _ => { });
+        }
+        else if (state.CommitIndex == state.Log.LastIndex)
+        {
+            _replaced++;
+            _world.World.Note(_world.World.Outside, $"{spare.Id} has replaced {old.Id}");
+
+            // An idle client needs one refresh while a server that it knows still runs (docs/protocol.md, How a client finds
+            // the group). Faults may prevent that, so the last original server outlives them.
+            if (!IsDone && _random.Chance(0.7))
+            {
+                _world.Group.Decommission(old);
+            }
+        }
+    }
+}

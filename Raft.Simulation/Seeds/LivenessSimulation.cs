@@ -1,0 +1,159 @@
+using Raft.Simulation.Linearizability;
+using Raft.Simulation.Liveness;
+using Raft.Simulation.Registers;
+using Raft.TestKit.Groups;
+using Raft.TestKit.World;
+
+namespace Raft.Simulation.Seeds;
+
+/// <summary>
+/// A seed with the library's real clients. An operator replaces all servers during the faults, and the last fault is permanent.
+/// After it, every client, every watch and a timer must make progress within a bound.
+/// </summary>
+internal sealed class LivenessSimulation
+{
+    public const ulong FirstSeed = 3_000_000_000_000_000;
+
+    // An election, an attempt timeout, and enough calls for one of each kind to draw a sufficient timeout.
+    private static readonly TimeSpan ProgressBound = TimeSpan.FromSeconds(20);
+
+    // An election and one refresh of an idle client's view.
+    private static readonly TimeSpan RefreshTime = TimeSpan.FromSeconds(10);
+
+    private static readonly TimeSpan TimerDelay = TimeSpan.FromSeconds(15);
+
+    // The default of raft.log-time-interval, and a leadership transfer.
+    private static readonly TimeSpan LossPerLeader = TimeSpan.FromSeconds(3);
+
+    private readonly SimulatedWorld _clock;
+    private readonly LivenessWorld _world;
+    private readonly SeededRandom _random;
+    private readonly List<CallingClient> _callers;
+    private readonly List<WatchingClient> _watchers;
+    private readonly SortedDictionary<string, int> _counts = new(StringComparer.Ordinal);
+
+    private LivenessSimulation(ulong seed, SimulationOptions options)
+    {
+        _clock = new SimulatedWorld(seed, new Trace(options.KeepsText));
+        (_world, _random) = (new LivenessWorld(_clock), SeededRandom.Stream(seed, "liveness"));
+        _callers = [.. Enumerable.Range(1, 3).Select(number => new CallingClient(_world, number) { IsIdle = number == 3 })];
+        _watchers = [.. Enumerable.Range(1, 2).Select(number => new WatchingClient(_world, number))];
+    }
+
+    private SimulatedGroup Group => _world.Group;
+
+    private bool IsBroken => _world.Violations.Count > 0;
+
+    public static SimulationResult Run(ulong seed, SimulationOptions options) =>
+        new LivenessSimulation(seed, options).Run(options);
+
+    private SimulationResult Run(SimulationOptions options)
+    {
+        var (faults, replacement) = (new GroupFaults(_clock, Group), new ReplacingOperator(_world));
+        _clock.RunUntil(options.Until ?? options.Duration / 3, () => IsBroken);
+        faults.End();
+        _clock.Note(_clock.Outside, "all faults end");
+        Await(options.RecoveryTime, () => replacement.IsDone ? null : "the operator has not replaced all servers");
+        _clock.RunUntil(_clock.Elapsed + RefreshTime, () => IsBroken);
+        StrikeForGood();
+        CheckProgress();
+        CheckTimer();
+        if (!IsBroken && LinearizabilityChecker.Check(_world.History) is { } flaw)
+        {
+            _world.Violate(flaw);
+        }
+
+        var leader = Group.Leader?.Observe();
+        return new SimulationResult(
+            _clock.Seed, _clock.Trace.Hash, _world.Violations, _clock.Elapsed, _clock.Steps, Group.Network.Delivered,
+            (int)(leader?.Term ?? 0), Group.Servers.Sum(static server => server.Lives - 1), 0, _counts, leader?.CommitIndex ?? 0,
+            _world.History.Count, _world.History.Count(static one => one.Outcome == OperationOutcome.Done), _clock.Trace.Text);
+    }
+
+    /// <summary>Stops most of the removed servers, and kills or isolates the leader.</summary>
+    private void StrikeForGood()
+    {
+        foreach (var removed in _world.Originals.Where(_ => _random.Chance(0.8)))
+        {
+            Group.Decommission(removed);
+        }
+
+        if (Group.Leader is { } leader)
+        {
+            if (_random.Chance(0.6))
+            {
+                _counts["leader killed for good"] = 1;
+                Group.Decommission(leader);
+            }
+            else
+            {
+                _counts["leader isolated for good"] = 1;
+                Group.Isolate(leader);
+            }
+        }
+    }
+
+    private void CheckProgress()
+    {
+        var (since, written) = (_clock.Elapsed, _world.Writes.Max);
+        _callers.ForEach(static caller => caller.IsIdle = false);
+        Await(ProgressBound, () => _callers.Select(caller => caller.FindStalled(since))
+            .Concat(_watchers.Select(watcher => watcher.FindStalled(written)))
+            .FirstOrDefault(static stall => stall is not null));
+    }
+
+    /// <summary>In a quiet group a timer never fires early, and each change of leader delays it by a bounded time.</summary>
+    private void CheckTimer()
+    {
+        _callers.ForEach(static caller => caller.IsIdle = true);
+        var (sentAt, isSet, isOver) = (_clock.Elapsed, false, false);
+        Await(ProgressBound, () => Group.Leader is null ? "the group has no leader" : null);
+        if (IsBroken)
+        {
+            return;
+        }
+
+        Group.Ask(Group.Leader!, new Apply((int)TimerDelay.TotalMilliseconds), response => isSet = response is Applied);
+        Await(ProgressBound, () => isSet ? null : "the timer was not set");
+        var (deadline, transfers) = (_clock.Elapsed + TimerDelay + LossPerLeader, 0);
+        TransferLater();
+        while (!IsBroken && !HasFired() && _clock.Elapsed < deadline + (transfers * LossPerLeader))
+        {
+            _clock.RunUntil(deadline + (transfers * LossPerLeader), () => IsBroken || HasFired());
+        }
+
+        isOver = true;
+        if (!IsBroken && (!HasFired() || _clock.Elapsed - sentAt < TimerDelay))
+        {
+            _world.Violate(
+                $"log time: a timer of {TimerDelay.TotalSeconds} s {(HasFired() ? "fired" : "has not fired")} after "
+                + $"{(_clock.Elapsed - sentAt).TotalSeconds:F1} s and {transfers} leadership transfers");
+        }
+
+        bool HasFired() => Group.Servers.Exists(static server => server.StateMachine is TimedRegister { HasFired: true });
+
+        void TransferLater() => _clock.Schedule(_random.Between(TimeSpan.FromSeconds(5), TimeSpan.FromSeconds(9)), null, () =>
+        {
+            if (!isOver && Group.Leader is { } leader)
+            {
+                _counts["leadership transfer"] = ++transfers;
+                Group.Ask(leader, new TransferLeadership(default), static _ => { });
+                TransferLater();
+            }
+        });
+    }
+
+    /// <summary>Runs until nothing is stalled, and reports the stall that is left after the bound.</summary>
+    private void Await(TimeSpan bound, Func<string?> findStalled)
+    {
+        for (var end = _clock.Elapsed + bound; !IsBroken && findStalled() is { } stall;)
+        {
+            if (_clock.Elapsed >= end)
+            {
+                _world.Violate($"liveness: after {bound.TotalSeconds} s without a fault {stall}; {Group.InWords()}");
+            }
+
+            _clock.RunUntil(_clock.Elapsed + TimeSpan.FromMilliseconds(100), () => IsBroken);
+        }
+    }
+}

@@ -1,0 +1,188 @@
+using Raft.Actors.Client;
+using Raft.Actors.Serialization;
+using Raft.Partitions.Client;
+using Raft.Partitions.Messages;
+using Raft.Partitions.Model;
+using Raft.Partitions.State;
+using Raft.Simulation.Clients;
+using Raft.Simulation.Liveness;
+using Raft.TestKit.Groups;
+using Raft.TestKit.World;
+
+namespace Raft.Tests.Client;
+
+/// <summary>Real clients in virtual time: they follow the group, and their watches progress or fail.</summary>
+public sealed class ClientLivenessTests
+{
+    private const string OldServer = "akka.tcp://raft@old:1";
+    private const string NewServer = "akka.tcp://raft@new:1";
+
+    private SimulatedWorld _clock = null!;
+    private LivenessWorld _world = null!;
+
+    private SimulatedGroup Group => _world.Group;
+
+    [Theory]
+    [InlineData(100, true)]
+    [InlineData(500, true)]
+    [InlineData(500, false)]
+    [InlineData(10_000, true)]
+    public void Writes_resume_within_a_second_of_the_election_whatever_their_timeout(int milliseconds, bool exactlyOnce)
+    {
+        StartGroup();
+        var client = _world.StartClient(_world.ClientSettings with { ExactlyOnce = exactlyOnce });
+        WriteUntilApplied(client, TimeSpan.FromSeconds(5));
+        Group.Decommission(Group.Leader!);
+        TimeSpan? electedAt = null;
+        _clock.Stepped = (_, _) => electedAt ??= Group.Leader is null ? null : _clock.Elapsed;
+
+        WriteUntilApplied(client, TimeSpan.FromMilliseconds(milliseconds));
+
+        Assert.InRange(_clock.Elapsed - electedAt!.Value, TimeSpan.Zero, TimeSpan.FromSeconds(1));
+    }
+
+    [Fact]
+    public void A_watch_and_an_idle_client_survive_the_replacement_of_all_servers()
+    {
+        StartGroup();
+        var idle = _world.StartClient(_world.ClientSettings);
+        var messages = Watch(_world.StartClient(_world.ClientSettings));
+        var replacement = new ReplacingOperator(_world);
+        RunUntil(() => replacement.IsDone, seconds: 60);
+        _clock.RunUntil(_clock.Elapsed + TimeSpan.FromSeconds(10));
+        _world.Originals.ToList().ForEach(Group.Decommission);
+
+        WriteUntilApplied(idle, TimeSpan.FromSeconds(1));
+
+        RunUntil(() => messages.OfType<KeysChanged>().Any(), seconds: 5);
+    }
+
+    [Fact]
+    public void A_watch_of_a_quiet_group_lasts_and_fails_with_a_reason_once_no_server_has_a_leader()
+    {
+        StartGroup();
+        var messages = Watch(_world.StartClient(_world.ClientSettings));
+        _clock.RunUntil(TimeSpan.FromMinutes(2));
+        Assert.IsType<WatchStarted>(Assert.Single(messages));
+
+        Group.Servers.ForEach(Group.Isolate);
+
+        RunUntil(() => messages[^1] is WatchEnded, seconds: 65);
+        var ended = (WatchEnded)messages[^1];
+        Assert.Equal(WatchEnd.TimedOut, ended.End);
+        Assert.Contains("has no leader", ended.Reason, StringComparison.Ordinal);
+    }
+
+    /// <summary>The new log is longer than the old one, so no server can tell that the watch's index is foreign.</summary>
+    [Fact]
+    public void A_watch_ends_when_its_group_is_bootstrapped_again()
+    {
+        StartGroup();
+        var identity = new GroupIdentity(1);
+        var server = Played(request => request is ReadChanges read
+            ? new ChangesRead(read.From, [])
+            : Statuses.Of("old", RaftRole.Leader, 1) with { Identity = identity });
+        var settings = _world.ClientSettings with { Contacts = [OldServer] };
+        var messages = Watch(Spawn(RaftClientActor.Props(settings, _ => server, 1)));
+        _clock.RunUntil(_clock.Elapsed + TimeSpan.FromSeconds(12));
+        Assert.IsType<WatchStarted>(Assert.Single(messages));
+
+        identity = new GroupIdentity(2);
+
+        RunUntil(() => messages[^1] is WatchEnded { End: WatchEnd.Forgotten }, seconds: 7);
+    }
+
+    [Theory]
+    [InlineData(3)]
+    [InlineData(9)]
+    public void A_partition_client_adopts_a_map_that_was_bootstrapped_again(int generation)
+    {
+        StartGroup();
+        var map = MapOf("old", 9, OldServer);
+        var groups = new GroupAccess(
+            _world.ClientSettings with { Contacts = [OldServer] },
+            (partition, address) => Played(request => request switch
+            {
+                Read read when partition == Partition.OfMap => new ReadResult(1, map.Query(read.Query)),
+                Read => new ReadResult(1, SlotEnvelope.WrapResult(address)),
+                _ => Statuses.Of("n", RaftRole.Leader, 1),
+            }),
+            1);
+        var codec = RaftSerialization.CodecOf(_clock.System);
+        var router = Spawn(Props.Create(() => new RouterActor(groups, codec)));
+        Assert.Equal(OldServer, ReadSlot());
+
+        map = MapOf("new", generation, NewServer);
+        _clock.RunUntil(_clock.Elapsed + TimeSpan.FromSeconds(7));
+
+        Assert.Equal(NewServer, ReadSlot());
+
+        object? ReadSlot() => ((ReadResult)Ask(router, new SlotRequest(0, new ClientRequest(new Read("address"))))).Result;
+    }
+
+    private static MapMachine MapOf(string identity, long generation, string address)
+    {
+        var machine = new MapMachine();
+        using var restore = machine.BeginRestore();
+        restore.Add(PartitionJson.Write(new PartitionMap
+        {
+            Identity = identity,
+            Generation = generation,
+            Servers = [new PartitionServer("n", address)],
+            Partitions = [new Partition(1) { Replicas = ["n"], IsFounded = true }],
+            Owners = [.. Enumerable.Repeat(1, Slots.Count)],
+        }));
+        restore.Complete();
+        return machine;
+    }
+
+    // A world belongs to the thread that creates it, and xUnit may run the constructor on another one.
+    private void StartGroup()
+    {
+        _clock = new SimulatedWorld(1, new Trace(keepsText: false));
+        _world = new LivenessWorld(_clock);
+        RunUntil(() => Group.Leader is not null, seconds: 10);
+    }
+
+    private IActorRef Spawn(Props props)
+    {
+        _clock.Begin(new Life("application", 1, TimeSpan.Zero));
+        return _clock.System.ActorOf(props, "application");
+    }
+
+    private Wire Played(Func<object, object> respond) => new(
+        _clock,
+        new RootActorPath(Address.Parse(OldServer)),
+        (request, asker) => _clock.Schedule(TimeSpan.FromMilliseconds(50), null, () => asker?.Tell(respond(request))));
+
+    private List<object> Watch(IActorRef client)
+    {
+        List<object> messages = [];
+        _world.Ask(client, static subscriber => new Watch(subscriber, 1), (message, _) => messages.Add(message));
+        return messages;
+    }
+
+    private object Ask(IActorRef client, object request)
+    {
+        object? response = null;
+        _world.Ask(client, _ => request, (message, _) => response = message);
+        RunUntil(() => response is not null, seconds: 11);
+        return response!;
+    }
+
+    private void WriteUntilApplied(IActorRef client, TimeSpan timeout)
+    {
+        var end = _clock.Elapsed + TimeSpan.FromSeconds(25);
+        while (Ask(client, new ClientRequest(new Apply(1L), timeout)) is RaftFailure failure)
+        {
+            Assert.True(_clock.Elapsed < end, $"writes still fail after 25 s: {failure.Message}");
+        }
+    }
+
+    private void RunUntil(Func<bool> holds, int seconds)
+    {
+        _clock.RunUntil(_clock.Elapsed + TimeSpan.FromSeconds(seconds), holds);
+        Assert.True(holds(), $"the condition does not hold after {seconds} s; {Group.InWords()}");
+        Assert.Empty(_world.Violations);
+    }
+}
