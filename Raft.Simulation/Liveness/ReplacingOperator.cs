@@ -16,16 +16,23 @@ internal sealed class ReplacingOperator
         StepLater();
     }
 
-    public bool IsDone => _replaced == _world.Originals.Length;
+    /// <summary>How many of the original servers are still members.</summary>
+    public int Remaining => _world.Originals.Length - _replaced;
+
+    /// <summary>
+    /// Whether the last original server may go. A client needs one refresh while a server that it knows is a connected member
+    /// (docs/protocol.md, How a client finds the group), and faults may prevent that (seed 3000000000000313).
+    /// </summary>
+    public bool MayReplaceLast { get; set; }
 
     private void StepLater() => _world.World.Schedule(_random.Around(TimeSpan.FromSeconds(1)), null, () =>
     {
-        if (_world.Group.Leader is { } leader)
+        if (_world.Group.Leader is { } leader && (MayReplaceLast || Remaining > 1))
         {
             Step(leader, _world.Originals[_replaced], _world.Group.Servers[_world.Originals.Length + _replaced]);
         }
 
-        if (!IsDone)
+        if (Remaining > 0)
         {
             StepLater();
         }
@@ -46,10 +53,7 @@ internal sealed class ReplacingOperator
         {
             _replaced++;
             _world.World.Note(_world.World.Outside, $"{spare.Id} has replaced {old.Id}");
-
-            // An idle client needs one refresh while a server that it knows still runs (docs/protocol.md, How a client finds
-            // the group). Faults may prevent that, so the last original server outlives them.
-            if (!IsDone && _random.Chance(0.7))
+            if (_random.Chance(0.7))
             {
                 _world.Group.Decommission(old);
             }

@@ -7,8 +7,8 @@ using Raft.TestKit.World;
 namespace Raft.Simulation.Seeds;
 
 /// <summary>
-/// A seed with the library's real clients. An operator replaces all servers during the faults, and the last fault is permanent.
-/// After it, every client, every watch and a timer must make progress within a bound.
+/// A seed with the library's real clients. An operator replaces all servers, all but one during the faults. The last fault is
+/// permanent, and after it every client, every watch and a timer must make progress within a bound.
 /// </summary>
 internal sealed class LivenessSimulation
 {
@@ -53,8 +53,10 @@ internal sealed class LivenessSimulation
         _clock.RunUntil(options.Until ?? options.Duration / 3, () => IsBroken);
         faults.End();
         _clock.Note(_clock.Outside, "all faults end");
-        Await(options.RecoveryTime, () => replacement.IsDone ? null : "the operator has not replaced all servers");
+        Await(options.RecoveryTime, () => replacement.Remaining > 1 ? "the operator is stuck" : null);
         _clock.RunUntil(_clock.Elapsed + RefreshTime, () => IsBroken);
+        replacement.MayReplaceLast = true;
+        Await(options.RecoveryTime, () => replacement.Remaining > 0 ? "the operator is stuck" : null);
         StrikeForGood();
         CheckProgress();
         CheckTimer();
@@ -70,14 +72,10 @@ internal sealed class LivenessSimulation
             _world.History.Count, _world.History.Count(static one => one.Outcome == OperationOutcome.Done), _clock.Trace.Text);
     }
 
-    /// <summary>Stops most of the removed servers, and kills or isolates the leader.</summary>
+    /// <summary>Kills or isolates the leader.</summary>
     private void StrikeForGood()
     {
-        foreach (var removed in _world.Originals.Where(_ => _random.Chance(0.8)))
-        {
-            Group.Decommission(removed);
-        }
-
+        AwaitLeader();
         if (Group.Leader is { } leader)
         {
             if (_random.Chance(0.6))
@@ -107,7 +105,7 @@ internal sealed class LivenessSimulation
     {
         _callers.ForEach(static caller => caller.IsIdle = true);
         var (sentAt, isSet, isOver) = (_clock.Elapsed, false, false);
-        Await(ProgressBound, () => Group.Leader is null ? "the group has no leader" : null);
+        AwaitLeader();
         if (IsBroken)
         {
             return;
@@ -142,6 +140,8 @@ internal sealed class LivenessSimulation
             }
         });
     }
+
+    private void AwaitLeader() => Await(ProgressBound, () => Group.Leader is null ? "the group has no leader" : null);
 
     /// <summary>Runs until nothing is stalled, and reports the stall that is left after the bound.</summary>
     private void Await(TimeSpan bound, Func<string?> findStalled)

@@ -48,8 +48,10 @@ public sealed class ClientLivenessTests
         var idle = _world.StartClient(_world.ClientSettings);
         var messages = Watch(_world.StartClient(_world.ClientSettings));
         var replacement = new ReplacingOperator(_world);
-        RunUntil(() => replacement.IsDone, seconds: 60);
+        RunUntil(() => replacement.Remaining == 1, seconds: 60);
         _clock.RunUntil(_clock.Elapsed + TimeSpan.FromSeconds(10));
+        replacement.MayReplaceLast = true;
+        RunUntil(() => replacement.Remaining == 0, seconds: 60);
         _world.Originals.ToList().ForEach(Group.Decommission);
 
         WriteUntilApplied(idle, TimeSpan.FromSeconds(1));
