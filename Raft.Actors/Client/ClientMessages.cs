@@ -17,9 +17,6 @@ public sealed record ClientRequest(IRaftRequest Request, TimeSpan? Timeout = nul
     /// <summary>Set if the request is a <see cref="ReadChanges"/> of a watch.</summary>
     internal WatchPoll? Poll { get; init; }
 
-    /// <summary>Whether it is accepted beyond <see cref="RaftClientSettings.MaxRequests"/>; its sender has own limits.</summary>
-    internal bool BypassesLimit => IsIdempotent || Poll is not null;
-
     /// <summary>Refuses a watch that began in another incarnation of the group, because its index means nothing here.</summary>
     /// <param name="identity">The group's current identity; null if it is not known.</param>
     internal ChangesForgotten? RefusalBy(string? identity) =>

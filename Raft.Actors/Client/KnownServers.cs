@@ -9,10 +9,14 @@ internal sealed class KnownServers(Func<ImmutableArray<string>> contacts, int ne
     // Each request to an unresponsive server costs an attempt timeout, and a watch polls all servers in turn.
     private static readonly TimeSpan Avoidance = TimeSpan.FromSeconds(30);
 
+    // Longer than a deposed leader takes to step down, and than the members take to respond to a few rounds of probes.
+    private static readonly TimeSpan TakeoverDelay = TimeSpan.FromSeconds(10);
+
     private readonly Dictionary<string, TimeSpan> _avoidedUntil = [];
     private readonly string _own = own.ToString();
     private ImmutableArray<string> _members = [];
     private long _term;
+    private TimeSpan? _contradictedSince;
     private int _next = next;
 
     /// <summary>
@@ -85,22 +89,31 @@ internal sealed class KnownServers(Func<ImmutableArray<string>> contacts, int ne
     }
 
     /// <summary>Records a server's status. Only a leader's configuration counts: a follower may be replaying old ones.</summary>
-    public void LearnFromStatus(string address, RaftStatus status)
+    public void LearnFromStatus(string address, RaftStatus status, TimeSpan now)
     {
         _avoidedUntil.Remove(address);
+        var identity = status.Identity.IsNone ? null : status.Identity.ToString();
+        var isMember = Current.Contains(address);
+        if (isMember && identity == Identity && status.Term >= _term)
+        {
+            _contradictedSince = null;
+        }
+
         if (status.Role != RaftRole.Leader)
         {
             LearnFromFailure(address, null);
             return;
         }
 
-        // A deposed leader that has just resumed from a pause still reports its old term and configuration.
-        var identity = status.Identity.IsNone ? Identity : status.Identity.ToString();
-        if (identity == Identity && status.Term < _term && address != Leader)
+        // An older term may be a deposed leader's, and another group may have moved in at the address of a former server. Either
+        // is the group itself, restored or bootstrapped again, only if the known members stay away.
+        var contradicts = identity == Identity ? status.Term < _term && address != Leader : Identity is not null && !isMember;
+        if (contradicts && now - (_contradictedSince ??= now) < TakeoverDelay)
         {
             return;
         }
 
+        _contradictedSince = null;
         (Leader, Identity, _term) = (address, identity, status.Term);
         if (FollowsMembership)
         {

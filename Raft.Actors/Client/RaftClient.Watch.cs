@@ -40,7 +40,7 @@ public sealed partial class RaftClient
     internal async IAsyncEnumerable<ChangesRead> ReadChangesAsync(
         long from, ReadOnlyMemory<byte> prefix, TimeSpan wait, [EnumeratorCancellation] CancellationToken cancellation)
     {
-        for (var cursor = new WatchCursor(from, prefix, Settings.WatchTimeout); ;)
+        for (var cursor = new WatchCursor(from, prefix, Settings); ;)
         {
             ChangesRead read;
             try

@@ -38,7 +38,7 @@ internal sealed partial class RaftClientActor
             Tick.Refresh, Tick.Refresh, _servers.IsOwnServerMember ? RefreshIntervalBesideServer : RefreshInterval);
     }
 
-    /// <summary>Makes the next check probe all servers.</summary>
+    /// <summary>Makes each check probe all servers, until a leader has reported its status.</summary>
     private void SuspectView()
     {
         _isViewSuspect = true;
@@ -63,7 +63,6 @@ internal sealed partial class RaftClientActor
         // Beyond the attempt timeout a call was resent, or is one that takes long by nature, such as adding a voter.
         if (_isViewSuspect || _calls.All.Any(call => IsLate(call, now) && now - call.SentAt < _settings.AttemptTimeout))
         {
-            _isViewSuspect = false;
             ProbeRound(_servers.All);
         }
 
@@ -130,8 +129,8 @@ internal sealed partial class RaftClientActor
 
     private void OnStatus(string address, RaftStatus status)
     {
-        var before = _servers.Current;
-        _servers.LearnFromStatus(address, status);
+        var (before, identity) = (_servers.Current, _servers.Identity);
+        _servers.LearnFromStatus(address, status, Now);
         if (_servers.Leader != address)
         {
             // A removed server knows no leader, but its last configuration may name servers that do.
@@ -139,6 +138,14 @@ internal sealed partial class RaftClientActor
                 ? status.Configuration.Servers.Where(server => server.Id != status.ServerId).Select(static one => one.Address)
                 : [status.LeaderAddress]);
             return;
+        }
+
+        _isViewSuspect = false;
+        if (identity is not null && identity != _servers.Identity)
+        {
+            _logger.Warning(
+                "Group {Group} was bootstrapped again: its identity changed from {Old} to {New}, and its leader is {Leader}",
+                _settings.Group, identity, _servers.Identity, address);
         }
 
         if (before.Except(_servers.Current).ToArray() is [_, ..] removed)

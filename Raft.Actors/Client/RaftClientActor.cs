@@ -69,7 +69,7 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
     {
         switch (message)
         {
-            case ClientRequest request when _calls.All.Count >= _settings.MaxRequests && !request.BypassesLimit:
+            case ClientRequest request when _calls.All.Count >= _settings.MaxRequests && !request.IsIdempotent:
                 Sender.Tell(new Overloaded(_calls.All.Count, _settings.MinBackoff));
                 break;
             case ClientRequest request when request.RefusalBy(_servers.Identity) is { } forgotten:
@@ -162,6 +162,9 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
             user?.Tell(new TooLarge(call.CommandBytes, _frameBytes), Self);
             return;
         }
+
+        // A watch needs the identity before the group is replaced, and a client with external contacts probes only in doubt.
+        _isViewSuspect |= poll is not null && _servers.Identity is null;
 
         // The response to a poll must pass through this actor, which adds the group's identity.
         call.Answers = new AnswerRef(Self, call, _name, poll is null ? user as AnswerTask : null);

@@ -52,7 +52,7 @@ public sealed record RaftClientSettings
 
     /// <summary>
     /// A watch fails if no server that has a leader responds to it for this long. Default: 1 minute, which outlasts elections
-    /// and restarts. A group that merely has no changes does not end a watch.
+    /// and restarts; at most 30 days. A group that merely has no changes does not end a watch.
     /// </summary>
     public TimeSpan WatchTimeout { get; init; } = TimeSpan.FromMinutes(1);
 
@@ -88,7 +88,9 @@ public sealed record RaftClientSettings
         RaftSettings.Positive(MinBackoff, nameof(MinBackoff));
         RaftSettings.Check(MaxBackoff >= MinBackoff, nameof(MaxBackoff), MaxBackoff, $"must not be below {nameof(MinBackoff)}");
         RaftSettings.Positive(WatchPatience, nameof(WatchPatience));
-        RaftSettings.Positive(WatchTimeout, nameof(WatchTimeout));
+        RaftSettings.Check(
+            WatchTimeout > TimeSpan.Zero && WatchTimeout <= TimeSpan.FromDays(30), nameof(WatchTimeout), WatchTimeout,
+            "must be above zero and at most 30 days");
         RaftSettings.Positive(MaxWatches, nameof(MaxWatches));
         RaftSettings.Positive(MaxRequests, nameof(MaxRequests));
         return this;

@@ -8,7 +8,7 @@ namespace Raft.Actors.Client;
 internal sealed class WatchActor(Watch watch, RaftClientSettings settings)
     : UntypedActor, IWithTimers
 {
-    private readonly WatchCursor _cursor = new(watch.From, watch.Prefix, settings.WatchTimeout);
+    private readonly WatchCursor _cursor = new(watch.From, watch.Prefix, settings);
     private long _told = watch.From;
     private bool _isUnanswered;
     private ChangesRead? _held;

@@ -3,14 +3,15 @@ namespace Raft.Actors.Client;
 /// <summary>The position of one watch. It creates the watch's requests and decides which failures end it.</summary>
 /// <param name="from">The lowest index that is wanted; 0: what changes from now on.</param>
 /// <param name="prefix">The prefix of the wanted keys.</param>
-/// <param name="timeout">How long one request may take: <see cref="RaftClientSettings.WatchTimeout"/>.</param>
-internal sealed class WatchCursor(long from, ReadOnlyMemory<byte> prefix, TimeSpan timeout)
+/// <param name="settings">The client's settings.</param>
+internal sealed class WatchCursor(long from, ReadOnlyMemory<byte> prefix, RaftClientSettings settings)
 {
-    // A server that has installed a snapshot remembers fewer changes than the others. Most groups have fewer servers than this.
+    // One server may have installed a snapshot, or run a release without a change feed. Most groups have fewer servers than this.
     internal const int ServersToTry = 7;
 
     private long _polls;
-    private int _forgotten;
+    private int _refusals;
+    private TimeSpan _overloadedFor;
     private string? _groupIdentity;
 
     /// <summary>The index of the next change to read.</summary>
@@ -19,25 +20,28 @@ internal sealed class WatchCursor(long from, ReadOnlyMemory<byte> prefix, TimeSp
     /// <summary>Creates the next request. The client's actor retries it on other servers until the timeout.</summary>
     /// <param name="wait">How long the server may wait for a change.</param>
     public ClientRequest NextRequest(TimeSpan wait) =>
-        new(new ReadChanges(Next, prefix) { Wait = wait }, timeout) { Poll = new WatchPoll(_polls++, _groupIdentity) };
+        new(new ReadChanges(Next, prefix) { Wait = wait }, settings.WatchTimeout) { Poll = new(_polls++, _groupIdentity) };
 
     /// <summary>Moves behind the changes of a response.</summary>
     public void Advance(ChangesRead read)
     {
-        (Next, _forgotten) = (read.Next, 0);
+        (Next, _refusals, _overloadedFor) = (read.Next, 0, TimeSpan.Zero);
         _groupIdentity ??= read.GroupIdentity;
     }
 
-    /// <summary>Returns the failure that ends the watch, or null if the next server is worth a try.</summary>
+    /// <summary>Returns the failure that ends the watch, or null if it should retry after the minimum backoff.</summary>
     public RaftFailure? OnFailure(RaftFailure failure) => failure switch
     {
-        ChangesForgotten when ++_forgotten < ServersToTry => null,
-        DeadlinePassed late => late with
-        {
-            Outcome = Outcome.NotDone,
-            Reason = $"the watch failed to read changes from index {Next} for {timeout.TotalSeconds:0.#} s "
-                + $"({nameof(RaftClientSettings.WatchTimeout)}): {late.Reason}; watch again when the group has a leader",
-        },
+        ChangesForgotten or InvalidRequest when ++_refusals < ServersToTry => null,
+        Overloaded when (_overloadedFor += settings.MinBackoff) < settings.WatchTimeout => null,
+        Overloaded => TimedOut(0, $"the client is at its {nameof(settings.MaxRequests)}"),
+        DeadlinePassed late => TimedOut(late.Attempts, late.Reason),
         _ => failure,
     };
+
+    private DeadlinePassed TimedOut(int attempts, string cause) => new(
+        Outcome.NotDone,
+        attempts,
+        $"the watch failed to read changes from index {Next} for {settings.WatchTimeout.TotalSeconds:0.#} s "
+            + $"({nameof(settings.WatchTimeout)}): {cause}; nothing was missed, so watch again from that index");
 }

@@ -135,7 +135,7 @@ internal static class KeyCommands
                 else if (line.StartsWith(Data, StringComparison.Ordinal))
                 {
                     using var change = JsonDocument.Parse(line[Data.Length..]);
-                    if (kind == "gone")
+                    if (kind is not ("put" or "delete"))
                     {
                         await error.WriteLineAsync(TextIn(change.RootElement, "reason"));
                         return ExitCode.Failure;

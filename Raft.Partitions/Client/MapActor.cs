@@ -108,8 +108,13 @@ internal abstract class MapActor(GroupAccess groups) : UntypedActor, IWithTimers
         AskFor<MapAnswer>(Partition.OfMap, new Apply(PartitionJson.Write(command)), answer => Learn(answer, then), failed);
 
     /// <summary>Afterwards <see cref="Map"/> has all changes that were done before.</summary>
-    protected void Refresh(Action then, Action<string> failed) =>
-        AskFor<MapAnswer>(Partition.OfMap, new Read(PartitionJson.Write(Known)), answer => Learn(answer, then), failed);
+    protected void Refresh(Action then, Action<string> failed)
+    {
+        // The read is linearizable, so its result replaces whatever was known before it began, even a higher generation.
+        var known = Known;
+        AskFor<MapAnswer>(
+            Partition.OfMap, new Read(PartitionJson.Write(known)), answer => Learn(answer, then, Known == known), failed);
+    }
 
     private void AskFor<T>(int partition, IRaftRequest request, Action<T> then, Action<string> failed)
         where T : class => Ask(partition, new ClientRequest(request) { IsIdempotent = true }, answer =>
@@ -125,9 +130,9 @@ internal abstract class MapActor(GroupAccess groups) : UntypedActor, IWithTimers
             }
         });
 
-    private void Learn(MapAnswer answer, Action then)
+    private void Learn(MapAnswer answer, Action then, bool isLatest = false)
     {
-        if (answer.Map is { } map && Known.IsReplacedBy(map))
+        if (answer.Map is { } map && (isLatest || map.Generation > Map.Generation || Known.IsOtherState(map)))
         {
             var isOtherState = Known.IsOtherState(map);
             if (isOtherState)

@@ -31,7 +31,7 @@ internal sealed class RouterActor(GroupAccess groups, PayloadCodec codec) : MapA
     {
         switch (message)
         {
-            case SlotRequest { Request.BypassesLimit: false } when _open >= Groups.Client.MaxRequests:
+            case SlotRequest when _open >= Groups.Client.MaxRequests:
                 Sender.Tell(new Overloaded(_open, Groups.Client.MinBackoff));
                 break;
             case SlotRequest request when request.Request.RefusalBy(Identity) is { } forgotten:
@@ -85,8 +85,7 @@ internal sealed class RouterActor(GroupAccess groups, PayloadCodec codec) : MapA
             var deadline = Now + (request.Timeout ?? Groups.Client.Timeout);
 
             // A watch belongs to the map's identity and not to a partition's, because its slot may move.
-            var poll = request.Poll is null ? null : request.Poll with { GroupIdentity = null };
-            Send(new Call(slot, request with { Request = wrapped, Poll = poll }, Sender, Now, deadline)
+            Send(new Call(slot, request with { Request = wrapped, Poll = null }, Sender, Now, deadline)
             {
                 Watch = request.Request as ReadChanges,
             });

@@ -73,8 +73,8 @@ internal sealed record ReadMap(long Known)
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? Identity { get; init; }
 
-    /// <summary>Whether a map replaces the known one.</summary>
-    public bool IsReplacedBy(PartitionMap map) => map.Generation > Known || IsOtherState(map);
+    /// <summary>Whether a map is not the known one. Its generation is lower if its group was recovered from older data.</summary>
+    public bool Differs(PartitionMap map) => map.Generation != Known || IsOtherState(map);
 
     /// <summary>Whether a map belongs to another incarnation of the state.</summary>
     public bool IsOtherState(PartitionMap map) => Identity is not null && map.Identity.Length > 0 && map.Identity != Identity;

@@ -25,7 +25,7 @@ internal sealed class MapMachine : IStateMachine, IConfigurationObserver, IVersi
     public void OnConfiguration(long index, Configuration configuration) => Map = MapRules.Follow(Map, configuration);
 
     public object? Query(object query) =>
-        PartitionJson.Write(new MapAnswer(PartitionJson.Read<ReadMap>(query).IsReplacedBy(Map) ? Map : null));
+        PartitionJson.Write(new MapAnswer(PartitionJson.Read<ReadMap>(query).Differs(Map) ? Map : null));
 
     public IStateMachineSnapshot TakeSnapshot() => new BlockSnapshot([PartitionJson.Write(Map)]);
 

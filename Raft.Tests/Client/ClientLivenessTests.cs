@@ -76,28 +76,37 @@ public sealed class ClientLivenessTests
     }
 
     /// <summary>The new log is longer than the old one, so no server can tell that the watch's index is foreign.</summary>
-    [Fact]
-    public void A_watch_ends_when_its_group_is_bootstrapped_again()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_watch_ends_when_its_group_is_bootstrapped_again(bool hasExternalContacts)
     {
         StartGroup();
-        var identity = new GroupIdentity(1);
-        var server = Played(request => request is ReadChanges read
-            ? new ChangesRead(read.From, [])
-            : Statuses.Of("old", RaftRole.Leader, 1) with { Identity = identity });
+        var (identity, isStarting) = (new GroupIdentity(1), false);
+        var server = Played(request => request switch
+        {
+            _ when isStarting => new Unavailable("it is starting"),
+            ReadChanges read => new ChangesRead(read.From, []),
+            _ => Statuses.Of("old", RaftRole.Leader, 1) with { Identity = identity },
+        });
         var settings = _world.ClientSettings with { Contacts = [OldServer] };
-        var messages = Watch(Spawn(RaftClientActor.Props(settings, _ => server, 1)));
+        Func<ImmutableArray<string>>? external = hasExternalContacts ? () => settings.Contacts : null;
+        var messages = Watch(Spawn(RaftClientActor.Props(settings, _ => server, 1, external)));
         _clock.RunUntil(_clock.Elapsed + TimeSpan.FromSeconds(12));
         Assert.IsType<WatchStarted>(Assert.Single(messages));
 
-        identity = new GroupIdentity(2);
+        isStarting = true;
+        _clock.RunUntil(_clock.Elapsed + TimeSpan.FromSeconds(3));
+        (identity, isStarting) = (new GroupIdentity(2), false);
 
         RunUntil(() => messages[^1] is WatchEnded { End: WatchEnd.Forgotten }, seconds: 7);
     }
 
     [Theory]
-    [InlineData(3)]
-    [InlineData(9)]
-    public void A_partition_client_adopts_a_map_that_was_bootstrapped_again(int generation)
+    [InlineData("new", 3)]
+    [InlineData("new", 9)]
+    [InlineData("old", 3)]
+    public void A_partition_client_adopts_a_map_that_was_bootstrapped_again_or_recovered(string identity, int generation)
     {
         StartGroup();
         var map = MapOf("old", 9, OldServer);
@@ -114,7 +123,7 @@ public sealed class ClientLivenessTests
         var router = Spawn(Props.Create(() => new RouterActor(groups, codec)));
         Assert.Equal(OldServer, ReadSlot());
 
-        map = MapOf("new", generation, NewServer);
+        map = MapOf(identity, generation, NewServer);
         _clock.RunUntil(_clock.Elapsed + TimeSpan.FromSeconds(7));
 
         Assert.Equal(NewServer, ReadSlot());

@@ -88,14 +88,36 @@ public sealed class KnownServersTests
         Server[] latest = [new(new("n3"), n3), new(new("n4"), n4), new(new("n5"), "akka.tcp://raft@n5:1", Suffrage.Nonvoter)];
         Server[] outdated = [new(new("n1"), Contacts[0]), new(new("n2"), Contacts[1])];
 
-        _servers.LearnFromStatus(n4, Statuses.Of("n4", RaftRole.Leader, 5, latest));
-        _servers.LearnFromStatus(n3, Statuses.Of("n3", RaftRole.Follower, 5, outdated));
-        _servers.LearnFromStatus(Contacts[0], Statuses.Of("n1", RaftRole.Leader, 4, outdated));
+        _servers.LearnFromStatus(n4, Statuses.Of("n4", RaftRole.Leader, 5, latest), default);
+        _servers.LearnFromStatus(n3, Statuses.Of("n3", RaftRole.Follower, 5, outdated), default);
+        _servers.LearnFromStatus(Contacts[0], Statuses.Of("n1", RaftRole.Leader, 4, outdated), default);
 
         Assert.Equal([n4, n3], _servers.Current.AsEnumerable());
         Assert.Equal(n4, _servers.Leader);
         Assert.Equal([n4, n3, .. Contacts], _servers.All);
         Assert.NotEqual(Own.ToString(), _servers.For(Call(new Read("q", ReadConsistency.Stale)), default));
+    }
+
+    [Theory]
+    [InlineData(2UL, 9)]
+    [InlineData(1UL, 4)]
+    public void Another_group_or_an_older_term_takes_over_only_after_the_members_have_stayed_away(ulong identity, long term)
+    {
+        const string Member = "akka.tcp://raft@n4:1";
+        var known = Statuses.Of("n4", RaftRole.Leader, 5) with { Identity = new GroupIdentity(1) };
+        var other = Statuses.Of("n1", RaftRole.Leader, term) with { Identity = new GroupIdentity(identity) };
+        _servers.LearnFromStatus(Member, known, default);
+        foreach (var seconds in new[] { 60, 120 })
+        {
+            _servers.LearnFromStatus(Contacts[0], other, TimeSpan.FromSeconds(seconds));
+            Assert.Equal(Member, _servers.Leader);
+            _servers.LearnFromStatus(Member, known, TimeSpan.FromSeconds(seconds));
+        }
+
+        _servers.LearnFromStatus(Contacts[0], other, TimeSpan.FromSeconds(180));
+        _servers.LearnFromStatus(Contacts[0], other, TimeSpan.FromSeconds(190));
+
+        Assert.Equal(Contacts[0], Assert.Single(_servers.Current));
     }
 
     private static ClientCall Call(IRaftRequest request) => new(1, request, CallWay.Plain, null, TimeSpan.FromSeconds(1));

@@ -2,6 +2,7 @@ using System.Net;
 using System.Text;
 using Raft.Actors.Watching;
 using Raft.Host.Hosting;
+using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Host;
 
@@ -181,6 +182,22 @@ public sealed class HttpWatchTests
 
         Assert.Equal("event: unavailable", (await NextAsync(events))[0]);
         Assert.Null(await events.ReadLineAsync());
+    }
+
+    [Fact]
+    public async Task The_watch_command_fails_with_the_reason_when_its_server_has_no_leader()
+    {
+        await using var fixture = await HttpFrontFixture.StartAsync(
+            static request => request is ReadChanges
+                ? new ChangesRead(1, [])
+                : HttpFrontFixture.Status with { LeaderId = default },
+            static settings => settings with { WatchKeepAlive = TimeSpan.FromMilliseconds(20) });
+
+        var (code, output, error) =
+            await HostCommands.RunAsync(["watch", "k", "--json", "--url", $"{fixture.Client.BaseAddress}"]);
+
+        Assert.Equal((1, string.Empty), (code, output));
+        Assert.Contains("has no leader", error, StringComparison.Ordinal);
     }
 
     [Theory]

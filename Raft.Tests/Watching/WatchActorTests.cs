@@ -109,7 +109,11 @@ public sealed class WatchActorTests : Akka.TestKit.Xunit2.TestKit
     public async Task A_watch_is_refused_without_changes_at_a_wrong_index_and_beyond_the_limit()
     {
         var watch = await Watch(5);
-        (await Asked(5)).Answer(new InvalidRequest("the state machine tells no changes"));
+        for (var answered = 0; answered < WatchCursor.ServersToTry; answered++)
+        {
+            (await Asked(5)).Answer(new InvalidRequest("the state machine tells no changes"));
+        }
+
         Assert.Equal(WatchEnd.Refused, (await _subscriber.ExpectMsgAsync<WatchEnded>()).End);
         await _subscriber.ExpectTerminatedAsync(watch);
 
