@@ -68,6 +68,8 @@ public sealed class CoordinationClient : IAsyncDisposable
         (_lanes, _settings, _time, _newName) =
             ([.. groups.Select(static group => new Lane(group))], settings.Validate(), time, newName);
 
+    internal TimeProvider Time => _time;
+
     /// <summary>Takes a permit of a resource: a lock, a lease or an election has one, a semaphore several.</summary>
     /// <param name="name">The resource's name.</param>
     /// <param name="waitUpTo">How long to stand in line, also while the group is away; null: not at all.
@@ -221,6 +223,9 @@ public sealed class CoordinationClient : IAsyncDisposable
         await last.AcquireAsync(name).ConfigureAwait(false);
         await last.StopAsync(isLeaving: false).ConfigureAwait(false);
     }
+
+    /// <summary>Makes this process's next acquisition of a resource wait for a release that nobody awaits.</summary>
+    internal void TrackRelease(string name, Task release) => _releases.Add(name, release);
 
     internal async Task SendAsync(Proclaim command, CancellationToken cancellation)
     {

@@ -1,3 +1,4 @@
+using System.Globalization;
 using Raft.Coordination.Messages;
 
 namespace Raft.Coordination.Client;
@@ -9,6 +10,13 @@ public sealed class CoordinationException : Exception
         : base(message)
     {
     }
+
+    // A refusal has only a text. Servers of every release word these two alike, which RaftLockProviderTests checks.
+    internal bool IsNameRefused => Message.StartsWith("a name has ", StringComparison.Ordinal);
+
+    /// <summary>The group's limit of permits per resource, if more were requested; otherwise null.</summary>
+    internal int? MaxPermits => Message.Split(' ') is ["permits", "=", _, "use", "1", "to", var text]
+        && int.TryParse(text, CultureInfo.InvariantCulture, out var limit) && limit > 0 ? limit : null;
 
     internal static CoordinationException Of(CoordinationAnswer answer) => new(answer switch
     {

@@ -47,4 +47,7 @@ public sealed class HeldResource : IAsyncDisposable
             await _client.ReleaseAsync(_life, Name, _claim).ConfigureAwait(false);
         }
     }
+
+    /// <summary>Starts the release without blocking or throwing, for a finalizer.</summary>
+    internal void ReleaseInBackground() => _client.TrackRelease(Name, Task.Run(() => DisposeAsync().AsTask()));
 }

@@ -1,25 +1,32 @@
+using System.Runtime.InteropServices;
+using System.Security.Cryptography;
 using Medallion.Threading;
+using Raft.Actors.Client;
 using Raft.Coordination.Client;
 
 namespace Raft.Coordination.DistributedLock;
 
-/// <summary>A lock is a semaphore with one permit.</summary>
+/// <summary>
+/// A semaphore of DistributedLock; a lock has one permit. It first requests its name and permits as they are, and adapts them
+/// only after the group's refusal. All servers have the same <see cref="CoordinationLimits"/>, so all processes adapt alike, and
+/// whatever an older release could hold keeps its resource.
+/// </summary>
 internal sealed class RaftLock(CoordinationClient client, string name, int permits) : IDistributedLock, IDistributedSemaphore
 {
+    // How long a caller waits in the first shard's queue before it tries the other shards again.
+    private static readonly TimeSpan ShardRetryInterval = TimeSpan.FromSeconds(1);
+
     public string Name => name;
 
     public int MaxCount => permits;
 
-    public async ValueTask<IDistributedSynchronizationHandle?> TryAcquireAsync(
+    public ValueTask<IDistributedSynchronizationHandle?> TryAcquireAsync(
         TimeSpan timeout = default, CancellationToken cancellationToken = default) =>
-        await client.AcquireAsync(name, timeout, permits, cancellationToken).ConfigureAwait(false) is { } held
-            ? new RaftLockHandle(held)
-            : null;
+        new(TryAcquireCoreAsync(Validate(timeout), cancellationToken));
 
-    public async ValueTask<IDistributedSynchronizationHandle> AcquireAsync(
+    public ValueTask<IDistributedSynchronizationHandle> AcquireAsync(
         TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
-        await TryAcquireAsync(timeout ?? Timeout.InfiniteTimeSpan, cancellationToken).ConfigureAwait(false)
-        ?? throw new TimeoutException($"'{name}' was not free within {timeout}");
+        new(AcquireCoreAsync(Validate(timeout), cancellationToken));
 
     // On the pool: a caller's synchronization context may be the one that is blocked here.
     public IDistributedSynchronizationHandle? TryAcquire(
@@ -29,4 +36,72 @@ internal sealed class RaftLock(CoordinationClient client, string name, int permi
     public IDistributedSynchronizationHandle Acquire(
         TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
         Task.Run(() => AcquireAsync(timeout, cancellationToken).AsTask(), CancellationToken.None).GetAwaiter().GetResult();
+
+    /// <summary>Applies DistributedLock's rule: whole milliseconds from -1 (infinite) to <see cref="int.MaxValue"/>.</summary>
+    private static TimeSpan Validate(TimeSpan? timeout) =>
+        (long)(timeout ?? Timeout.InfiniteTimeSpan).TotalMilliseconds is >= Timeout.Infinite and <= int.MaxValue and var millis
+            ? TimeSpan.FromMilliseconds(millis)
+            : throw new ArgumentOutOfRangeException(
+                nameof(timeout), timeout, $"Use 0 to {int.MaxValue} ms, or Timeout.InfiniteTimeSpan to wait without a limit.");
+
+    // Never change it: two releases would then look for one lock under two names. The input is the name's UTF-16 code units.
+    private string HashedName() => $"sha256:{Convert.ToHexStringLower(SHA256.HashData(MemoryMarshal.AsBytes(name.AsSpan())))}";
+
+    private async Task<IDistributedSynchronizationHandle> AcquireCoreAsync(TimeSpan timeout, CancellationToken cancellation) =>
+        await TryAcquireCoreAsync(timeout, cancellation).ConfigureAwait(false)
+        ?? throw new TimeoutException($"'{name}' was not free within {timeout}");
+
+    private async Task<IDistributedSynchronizationHandle?> TryAcquireCoreAsync(TimeSpan timeout, CancellationToken cancellation)
+    {
+        var (started, resource) = (client.Time.GetTimestamp(), name.Length > 0 ? name : HashedName());
+        HeldResource? held;
+        try
+        {
+            held = await client.AcquireAsync(resource, timeout, permits, cancellation).ConfigureAwait(false);
+        }
+        catch (CoordinationException refusal) when (refusal.MaxPermits is { } shardSize)
+        {
+            held = await AcquireShardedAsync(shardSize, Remaining, cancellation).ConfigureAwait(false);
+        }
+        catch (CoordinationException refusal) when (refusal.IsNameRefused)
+        {
+            held = await client.AcquireAsync(HashedName(), Remaining(), permits, cancellation).ConfigureAwait(false);
+        }
+
+        return held is null ? null : new RaftLockHandle(held);
+
+        TimeSpan Remaining() => timeout == Timeout.InfiniteTimeSpan
+            ? TimeSpan.MaxValue
+            : TimeSpan.FromTicks(Math.Max(0, (timeout - client.Time.GetElapsedTime(started)).Ticks));
+    }
+
+    /// <summary>Takes a permit from the first of several resources that has one. Together they have all permits.</summary>
+    private async Task<HeldResource?> AcquireShardedAsync(int shardSize, Func<TimeSpan> remaining, CancellationToken cancellation)
+    {
+        var (prefix, wait) = (HashedName(), TimeSpan.Zero);
+        do
+        {
+            try
+            {
+                for (var first = 0L; first < permits; first += shardSize)
+                {
+                    var size = (int)Math.Min(shardSize, permits - first);
+                    var acquiring = client.AcquireAsync($"{prefix}/{first}", first == 0 ? wait : null, size, cancellation);
+                    if (await acquiring.ConfigureAwait(false) is { } held)
+                    {
+                        return held;
+                    }
+                }
+            }
+            catch (RaftRequestException failure) when (!failure.IsPermanent && remaining() > TimeSpan.Zero)
+            {
+                // A caller that waits for a permit also waits for the group, as in CoordinationClient.AcquireAsync.
+            }
+
+            wait = TimeSpan.FromTicks(Math.Min(remaining().Ticks, ShardRetryInterval.Ticks));
+        }
+        while (wait > TimeSpan.Zero);
+
+        return null;
+    }
 }

@@ -1,4 +1,6 @@
+using System.Runtime.CompilerServices;
 using Medallion.Threading;
+using Raft.Coordination;
 using Raft.Coordination.DistributedLock;
 
 namespace Raft.Tests.Coordination;
@@ -38,5 +40,113 @@ public sealed class RaftLockProviderTests : CoordinationTest
         }
 
         Assert.NotNull(semaphore.TryAcquire());
+    }
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(256)]
+    [InlineData(1000)]
+    public async Task A_name_of_any_length_is_a_lock_of_its_own(int length)
+    {
+        await using var first = ClientOf(Connect(), "a");
+        await using var second = ClientOf(Connect(), "b");
+        var (here, there, name) = (new RaftLockProvider(first), new RaftLockProvider(second), new string('n', length));
+
+        await using var held = await here.AcquireLockAsync(name);
+
+        Assert.Null(await there.TryAcquireLockAsync(name));
+        await using var longer = await there.TryAcquireLockAsync($"{name}a");
+        await using var otherCase = await there.TryAcquireLockAsync($"{name}A");
+        Assert.All([longer, otherCase], Assert.NotNull);
+
+        // CoordinationClient and release 0.1.0 use a name that the group accepts as it is.
+        Assert.Equal(length == 256, (await second.InspectAsync(name)).Holders.Any());
+    }
+
+    [Fact]
+    public async Task A_semaphore_above_the_limit_of_permits_has_exactly_its_count()
+    {
+        var count = new CoordinationLimits().PermitsPerResource + 2;
+        await using var client = ClientOf(Connect(), "a");
+        var semaphore = new RaftLockProvider(client).CreateSemaphore("wide", count);
+        var handles = new List<IDistributedSynchronizationHandle>();
+        while (handles.Count < count)
+        {
+            handles.Add(await semaphore.AcquireAsync(TimeSpan.Zero));
+        }
+
+        Assert.Null(await semaphore.TryAcquireAsync());
+        Assert.Null(await Until(semaphore.TryAcquireAsync(TimeSpan.FromSeconds(1)).AsTask()));
+        var waiting = semaphore.AcquireAsync().AsTask();
+        await handles[^1].DisposeAsync();
+        await using var next = await Until(waiting);
+        await using var unbounded = await new RaftLockProvider(client).AcquireSemaphoreAsync("unbounded", int.MaxValue);
+        GC.KeepAlive(handles);
+    }
+
+    [Fact]
+    public async Task Invalid_arguments_throw_at_once()
+    {
+        await using var client = ClientOf(Connect(), "a");
+        var provider = new RaftLockProvider(client);
+        var door = provider.CreateLock("door");
+
+        Assert.All([TimeSpan.FromSeconds(-2), TimeSpan.FromSeconds(int.MaxValue)], timeout => Assert.All<Action>(
+            [
+                () => door.Acquire(timeout), () => door.AcquireAsync(timeout).AsTask(),
+                () => door.TryAcquire(timeout), () => door.TryAcquireAsync(timeout).AsTask(),
+            ],
+            static acquire => Assert.Throws<ArgumentOutOfRangeException>(acquire)));
+        Assert.Throws<ArgumentNullException>(() => provider.CreateLock(null!));
+        Assert.Throws<ArgumentOutOfRangeException>(() => provider.CreateSemaphore("none", 0));
+    }
+
+    [Fact]
+    public async Task A_disposed_handle_has_no_HandleLostToken_and_does_not_cancel_it()
+    {
+        await using var client = ClientOf(Connect(), "a");
+        var handle = await new RaftLockProvider(client).AcquireLockAsync("door");
+        var lost = handle.HandleLostToken;
+
+        await handle.DisposeAsync();
+
+        Assert.Throws<ObjectDisposedException>(() => handle.HandleLostToken);
+        Assert.False(lost.IsCancellationRequested);
+    }
+
+    [Fact]
+    public async Task HandleLostToken_is_canceled_when_the_group_is_unreachable()
+    {
+        var connection = Connect();
+        await using var client = ClientOf(connection, "a");
+        await using var handle = await new RaftLockProvider(client).AcquireLockAsync("door");
+
+        connection.IsCut = true;
+        await PassAsync(Settings.TimeToLive);
+
+        Assert.True(handle.HandleLostToken.IsCancellationRequested);
+    }
+
+    [Fact]
+    public async Task An_abandoned_handle_is_released_after_its_collection()
+    {
+        await using var client = ClientOf(Connect(), "a");
+        var door = new RaftLockProvider(client).CreateLock("door");
+        var lost = Abandon(door);
+
+        // The thread that acquired it may still reference the handle for a moment.
+        using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(30));
+        while (!lost.IsCancellationRequested)
+        {
+            await Task.Delay(10, timeout.Token);
+            GC.Collect();
+            GC.WaitForPendingFinalizers();
+        }
+
+        await using var next = await door.TryAcquireAsync();
+        Assert.NotNull(next);
+
+        [MethodImpl(MethodImplOptions.NoInlining)]
+        static CancellationToken Abandon(IDistributedLock door) => door.Acquire().HandleLostToken;
     }
 }
