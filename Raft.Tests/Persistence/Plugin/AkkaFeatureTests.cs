@@ -36,6 +36,17 @@ public sealed class AkkaFeatureTests(EntityGroup group)
     }
 
     [Fact]
+    public async Task An_asynchronous_Persist_handler_keeps_the_order_of_one_senders_commands()
+    {
+        var entity = _system.ActorOf(Props.Create<AsyncHandlerEntity>(_id));
+        string[] commands = [.. Enumerable.Range(1, 8).Select(static number => $"{number}")];
+
+        Array.ForEach(commands, command => entity.Tell(command, _told.Actor));
+
+        await Assert.AllAsync(commands, async command => Assert.Equal(command, await _told.NextAsync<string>()));
+    }
+
+    [Fact]
     public async Task A_batch_may_be_larger_than_a_command()
     {
         await using var client = new Application(null, group.Contacts);
@@ -173,6 +184,22 @@ public sealed class AkkaFeatureTests(EntityGroup group)
         protected override void OnCommand(object message) => Persist(message, stored => Sender.Tell(stored));
 
         protected override void OnRecover(object message) => (message is string ? recovered : ActorRefs.Nobody).Tell(message);
+    }
+
+    private sealed class AsyncHandlerEntity : ReceivePersistentActor
+    {
+        public AsyncHandlerEntity(string id)
+        {
+            PersistenceId = id;
+            Command<string>(command => Persist(command, async stored =>
+            {
+                // The handler must still be running when Akka checks it. After Task.Yield it has ended by then.
+                await Task.Delay(10);
+                Sender.Tell(stored);
+            }));
+        }
+
+        public override string PersistenceId { get; }
     }
 
     private sealed class Courier(string id, ActorPath destination) : AtLeastOnceDeliveryActor
