@@ -1,11 +1,11 @@
 using System.Collections.Immutable;
 using Akka.Actor;
+using Akka.Actor.Setup;
 using Akka.Configuration;
 using Akka.Remote;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
-using Microsoft.Extensions.Logging;
 using OpenTelemetry.Metrics;
 using OpenTelemetry.Trace;
 using Raft.Actors.Client;
@@ -113,7 +113,7 @@ internal sealed class ConfiguredGroups
                 + $"or set {RaftConfiguration.SectionName}:Group to the one that is meant without a key.");
     }
 
-    private RunningServers Start(IServiceProvider provider)
+    private RunningServers Start(IServiceProvider provider, Setup logging)
     {
         var section = provider.GetRequiredService<IConfiguration>().GetSection(RaftConfiguration.SectionName);
         var reader = new SectionReader(section, OwnSystemServer.DefaultName, [.. _groups.Keys]);
@@ -121,11 +121,10 @@ internal sealed class ConfiguredGroups
         {
             var config = Complete(reader.Read());
             Check(config);
-            var loggers = provider.GetRequiredService<ILoggerFactory>();
             return reader.IsClientOnly
-                ? StartClients(config, loggers)
+                ? StartClients(config, logging)
                 : OwnSystemServer.Start(
-                    config, [.. _groups.Select(group => group.Value(RaftSettings.Create(config, group.Key)))], loggers);
+                    config, [.. _groups.Select(group => group.Value(RaftSettings.Create(config, group.Key)))], logging);
         }
         catch (RaftConfigurationException wrong)
         {
@@ -137,7 +136,7 @@ internal sealed class ConfiguredGroups
         }
     }
 
-    private RunningServers StartClients(Config config, ILoggerFactory loggers)
+    private RunningServers StartClients(Config config, Setup logging)
     {
         RaftSettings.Check(
             ListeningAddress.IsIn(config), "raft.address", string.Empty,
@@ -149,7 +148,7 @@ internal sealed class ConfiguredGroups
             return new RaftClientSettings { Group = group, Contacts = [.. servers.Select(static server => server.Address)] };
         }).ToArray();
         var system = ActorSystem.Create(
-            "raft-client", OwnSystemServer.SetupOf(config.WithFallback(RaftRemoting.Defaults), loggers));
+            "raft-client", OwnSystemServer.SetupOf(config.WithFallback(RaftRemoting.Defaults), logging));
         return new(system, clients.ToImmutableDictionary(static one => one.Group, one => RaftClient.Start(system, one)));
     }
 

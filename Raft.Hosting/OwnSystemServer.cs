@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Akka.Actor;
 using Akka.Actor.Setup;
 using Akka.Configuration;
+using Akka.Hosting;
 using Akka.Hosting.Logging;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -30,24 +31,34 @@ internal sealed record RunningServers(ActorSystem System, ImmutableDictionary<st
 /// Servers in an actor system of their own, and a client beside each. It starts with the host, or earlier if a service asks for a
 /// client, and ends when all hosted services have stopped.
 /// </summary>
-/// <param name="start">Starts them.</param>
-/// <param name="application">The application's actor system. It may have leases of a group, and ends first.</param>
-internal sealed class OwnSystemServer(Func<RunningServers> start, LastingActorSystem? application) : IHostedLifecycleService
+internal sealed class OwnSystemServer : IHostedLifecycleService
 {
     /// <summary>The actor system's name, unless the server's address has another.</summary>
     public const string DefaultName = "raft";
 
-    private readonly Lazy<RunningServers> _running = new(start);
+    private readonly IServiceProvider _provider;
+    private readonly Setup _logging;
+    private readonly Lazy<RunningServers> _running;
+
+    // The application's actor system. It may have leases of a group, and ends first.
+    private readonly LastingActorSystem? _application;
+
+    private OwnSystemServer(IServiceProvider provider, Func<IServiceProvider, Setup, RunningServers> start)
+    {
+        (_provider, _logging, _application) = (provider, LoggingOf(provider), provider.GetService<LastingActorSystem>());
+        _running = new(() => start(provider, _logging));
+    }
 
     public RunningServers Running => _running.Value;
 
     /// <summary>Adds one to a host, and returns the way to it. A host may have several.</summary>
+    /// <param name="services">The host's services.</param>
+    /// <param name="start">Starts the servers. It gets the logging for <see cref="SetupOf"/>.</param>
     public static Func<IServiceProvider, RunningServers> AddTo(
-        IServiceCollection services, Func<IServiceProvider, RunningServers> start)
+        IServiceCollection services, Func<IServiceProvider, Setup, RunningServers> start)
     {
         var key = new object();
-        services.AddKeyedSingleton(
-            key, (provider, _) => new OwnSystemServer(() => start(provider), provider.GetService<LastingActorSystem>()));
+        services.AddKeyedSingleton(key, (provider, _) => new OwnSystemServer(provider, start));
         services.AddSingleton(Find);
         services.Insert(0, ServiceDescriptor.Singleton<IHostedService>(Find));
         return provider => Find(provider).Running;
@@ -57,6 +68,11 @@ internal sealed class OwnSystemServer(Func<RunningServers> start, LastingActorSy
 
     public Task StartAsync(CancellationToken cancellationToken)
     {
+        if (_logging is ApplicationLog log)
+        {
+            _provider.GetRequiredService<AkkaConfigurationBuilder>().WithActors((system, _) => log.Connect(system));
+        }
+
         _ = _running.Value;
         return Task.CompletedTask;
     }
@@ -71,9 +87,9 @@ internal sealed class OwnSystemServer(Func<RunningServers> start, LastingActorSy
 
     public async Task StoppedAsync(CancellationToken cancellationToken)
     {
-        if (application is not null)
+        if (_application is not null)
         {
-            await application.EndAsync();
+            await _application.EndAsync();
         }
 
         if (_running.IsValueCreated)
@@ -83,15 +99,22 @@ internal sealed class OwnSystemServer(Func<RunningServers> start, LastingActorSy
         }
     }
 
-    /// <summary>The setup of an actor system that logs to the host's loggers, if there are any.</summary>
-    public static ActorSystemSetup SetupOf(Config config, ILoggerFactory? loggers) => loggers is null
-        ? ActorSystemSetup.Create(BootstrapSetup.Create().WithConfig(config))
-        : BootstrapSetup.Create()
-            .WithConfig(config.WithFallback($"akka.loggers = [\"{typeof(SparingLogger).AssemblyQualifiedName}\"]"))
-            .And(new LoggerFactorySetup(loggers));
+    /// <summary>Creates the setup of an actor system. Loggers that its configuration names take precedence.</summary>
+    /// <param name="config">The system's configuration.</param>
+    /// <param name="logging">A <see cref="LoggerFactorySetup"/>, an <see cref="ApplicationLog"/>, or null for Akka's default
+    /// logger.</param>
+    public static ActorSystemSetup SetupOf(Config config, Setup? logging)
+    {
+        var logger = logging is ApplicationLog ? typeof(ApplicationLog.Forwarder) : typeof(SparingLogger);
+        var bootstrap = BootstrapSetup.Create();
+        return logging is null
+            ? ActorSystemSetup.Create(bootstrap.WithConfig(config))
+            : ActorSystemSetup.Create(
+                bootstrap.WithConfig(config.WithFallback($"akka.loggers = [\"{logger.AssemblyQualifiedName}\"]")), logging);
+    }
 
-    /// <summary>Starts an actor system with servers and clients. Without loggers it logs as its configuration says.</summary>
-    public static RunningServers Start(Config config, IReadOnlyList<PlannedServer> servers, ILoggerFactory? loggers)
+    /// <summary>Starts an actor system with servers and clients. It logs as <see cref="SetupOf"/> says.</summary>
+    public static RunningServers Start(Config config, IReadOnlyList<PlannedServer> servers, Setup? logging)
     {
         var settings = servers[0].Settings;
         var address = ListeningAddress.Of(settings);
@@ -111,7 +134,7 @@ internal sealed class OwnSystemServer(Func<RunningServers> start, LastingActorSy
         ActorSystem system;
         try
         {
-            system = ActorSystem.Create(address?.System ?? DefaultName, storage.Apply(SetupOf(config, loggers)));
+            system = ActorSystem.Create(address?.System ?? DefaultName, storage.Apply(SetupOf(config, logging)));
         }
         catch
         {
@@ -139,5 +162,16 @@ internal sealed class OwnSystemServer(Func<RunningServers> start, LastingActorSy
             system.Terminate().Wait();
             throw;
         }
+    }
+
+    /// <summary>Chooses the host's loggers, unless they discard everything and the application has an actor system.</summary>
+    private static Setup LoggingOf(IServiceProvider provider)
+    {
+        // Another factory, such as Serilog's, writes without any registered provider.
+        var loggers = provider.GetRequiredService<ILoggerFactory>();
+        return loggers is LoggerFactory && !provider.GetServices<ILoggerProvider>().Any()
+            && provider.GetService<IServiceProviderIsService>()?.IsService(typeof(AkkaConfigurationBuilder)) == true
+                ? new ApplicationLog()
+                : new LoggerFactorySetup(loggers);
     }
 }

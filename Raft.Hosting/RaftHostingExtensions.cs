@@ -2,7 +2,6 @@ using Akka.Actor;
 using Akka.Configuration;
 using Akka.Hosting;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Logging;
 using Raft.Actors;
 using Raft.Actors.Client;
 using Raft.Actors.Node;
@@ -147,10 +146,10 @@ public static class RaftHostingExtensions
     public static IServiceCollection AddRaftServer(
         this IServiceCollection services, Config config, Func<IStateMachine> stateMachine, ChangeFeed? changes = null)
     {
-        var server = OwnSystemServer.AddTo(services, provider => OwnSystemServer.Start(
+        var server = OwnSystemServer.AddTo(services, (_, logging) => OwnSystemServer.Start(
             LastingActorSystem.Settings.WithFallback(config),
             [new(RaftSettings.Create(config), stateMachine, changes)],
-            provider.GetRequiredService<ILoggerFactory>()));
+            logging));
         services.AddSingleton(provider => server(provider).Clients.Values.Single());
         return services.AddSingleton(typeof(IRaftGroup<,>), typeof(RaftGroup<,>));
     }

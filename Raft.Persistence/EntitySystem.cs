@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Akka.Actor.Setup;
 using Akka.Configuration;
+using Akka.Hosting.Logging;
 using Microsoft.Extensions.Logging;
 using Raft.Actors.Client;
 using Raft.Actors.Model;
@@ -54,15 +55,7 @@ public sealed class EntitySystem : Setup, IAsyncDisposable
     public static EntitySystem Start(Config config, ILoggerFactory? loggers = null)
     {
         ArgumentNullException.ThrowIfNull(config);
-        var settings = new EntitySettings(config);
-        try
-        {
-            return settings.HasServer ? StartServer(settings, loggers) : StartClient(settings, loggers);
-        }
-        catch (RaftConfigurationException wrong) when (wrong.GetType() == typeof(RaftConfigurationException))
-        {
-            throw new RaftConfigurationException($"{wrong.Message} (below {EntitySettings.Path}.system)", wrong);
-        }
+        return Start(new EntitySettings(config), loggers is null ? null : new LoggerFactorySetup(loggers));
     }
 
     /// <summary>Stops the server in good order, and ends the actor system.</summary>
@@ -72,15 +65,28 @@ public sealed class EntitySystem : Setup, IAsyncDisposable
         await ActorSystem.WhenTerminated.ConfigureAwait(false);
     }
 
+    /// <summary>Starts one that logs as <see cref="OwnSystemServer.SetupOf"/> says.</summary>
+    internal static EntitySystem Start(EntitySettings settings, Setup? logging)
+    {
+        try
+        {
+            return settings.HasServer ? StartServer(settings, logging) : StartClient(settings, logging);
+        }
+        catch (RaftConfigurationException wrong) when (wrong.GetType() == typeof(RaftConfigurationException))
+        {
+            throw new RaftConfigurationException($"{wrong.Message} (below {EntitySettings.Path}.system)", wrong);
+        }
+    }
+
     /// <summary>The same system, with another way to the group. Tests put faults in between.</summary>
     internal EntitySystem With(EntityClient entities) => new(ActorSystem, Client, new EntityGroups([entities], null));
 
-    private static EntitySystem StartServer(EntitySettings settings, ILoggerFactory? loggers)
+    private static EntitySystem StartServer(EntitySettings settings, Setup? logging)
     {
         var server = RaftSettings.Create(settings.System);
         RefuseOtherPartitions(settings, server);
         var planned = settings.Partitions > 0 ? PlanPartitions(settings, server) : PlanGroup(server);
-        var (system, clients) = OwnSystemServer.Start(settings.System, [planned], loggers);
+        var (system, clients) = OwnSystemServer.Start(settings.System, [planned], logging);
         var contacts = ListeningAddress.ContactsOf(system, server);
         return new EntitySystem(system, clients[server.Group], EntityGroups.Start(system, settings, contacts));
     }
@@ -112,10 +118,10 @@ public sealed class EntitySystem : Setup, IAsyncDisposable
                 PartitionedServer.Fixed(config, server.Group, settings.Partitions, static feed => new EntityLog(feed)).Start,
         };
 
-    private static EntitySystem StartClient(EntitySettings settings, ILoggerFactory? loggers)
+    private static EntitySystem StartClient(EntitySettings settings, Setup? logging)
     {
         var config = settings.System.WithFallback("akka.remote.dot-netty.tcp.port = 0").WithFallback(RaftRemoting.Defaults);
-        var system = ActorSystem.Create("raft-client", OwnSystemServer.SetupOf(config, loggers));
+        var system = ActorSystem.Create("raft-client", OwnSystemServer.SetupOf(config, logging));
         var client = RaftClient.Start(system, new RaftClientSettings { Group = settings.Group, Contacts = settings.Contacts });
         return new EntitySystem(system, client, EntityGroups.Start(system, settings, settings.Contacts));
     }

@@ -17,7 +17,8 @@ public static class PersistenceHostingExtensions
     /// Keeps the events and snapshots of all persistent actors in a Raft group, and runs this process's server of it. The server
     /// has an actor system and a port of its own, and ends after the application's actor system. The health check
     /// <c>raft-persistence</c> (tag <c>ready</c>) says whether the group answers. The server has the checks of
-    /// <see cref="RaftHealthExtensions.WithRaftHealthChecks"/>.
+    /// <see cref="RaftHealthExtensions.WithRaftHealthChecks"/>. Timeouts of sharding, reliable delivery and recovery that are at
+    /// Akka's defaults are raised to 10 s above <c>write-timeout</c> and <c>read-timeout</c>.
     /// </summary>
     /// <param name="builder">The builder of the application's actor system. Add your HOCON to it first.</param>
     /// <param name="server">The server's settings; null: <c>akka.persistence.raft</c> says all, or an
@@ -55,6 +56,9 @@ public static class PersistenceHostingExtensions
 
         var settings = builder.Setups.OfType<EntitySystem>().FirstOrDefault()?.Groups.Settings
             ?? new EntitySettings(builder.Configuration.Value);
+        builder
+            .AddHocon(AkkaTimeouts.Raise(builder.Configuration.Value, settings), HoconAddMode.Prepend)
+            .AddHocon(RaftPersistence.DurableQueueDefaults, HoconAddMode.Append);
         if (settings.HasServer)
         {
             var second = new SecondSystem(static system => RaftPersistence.Get(system).ActorSystem);

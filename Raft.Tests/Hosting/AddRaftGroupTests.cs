@@ -59,7 +59,8 @@ public sealed class AddRaftGroupTests
     {
         using var log = new AwaitedLog("cannot reach", Patience);
         using var loggers = new LoggerFactory([log]);
-        using var system = ActorSystem.Create("logging", OwnSystemServer.SetupOf("akka.loglevel = WARNING", loggers));
+        using var system = ActorSystem.Create(
+            "logging", OwnSystemServer.SetupOf("akka.loglevel = WARNING", new Akka.Hosting.Logging.LoggerFactorySetup(loggers)));
 
         foreach (var peer in new[] { "n2", "n2", "n2", "n3" })
         {

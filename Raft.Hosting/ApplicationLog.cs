@@ -1,0 +1,66 @@
+using Akka.Actor;
+using Akka.Actor.Setup;
+using Akka.Dispatch;
+using Akka.Event;
+using Raft.Actors.LogLines;
+
+namespace Raft.Hosting;
+
+/// <summary>
+/// Sends the log of one of our actor systems to the loggers of the application's. It buffers the first events while the
+/// application's system has not started. After that system's end, Akka prints them according to its <c>stdout-loglevel</c>.
+/// </summary>
+internal sealed class ApplicationLog : Setup
+{
+    private const int MaxBufferedEvents = 1000;
+
+    private readonly Lock _lock = new();
+    private readonly Queue<LogEvent> _buffered = [];
+    private EventStream? _target;
+
+    public ApplicationLog Connect(ActorSystem application)
+    {
+        lock (_lock)
+        {
+            _target = application.EventStream;
+            while (_buffered.TryDequeue(out var logged))
+            {
+                _target.Publish(logged);
+            }
+        }
+
+        return this;
+    }
+
+    private void Publish(LogEvent logged)
+    {
+        lock (_lock)
+        {
+            if (_target is not null)
+            {
+                _target.Publish(logged);
+            }
+            else if (_buffered.Count < MaxBufferedEvents)
+            {
+                _buffered.Enqueue(logged);
+            }
+        }
+    }
+
+    /// <summary>The logger of a system with this setup. Like <see cref="SparingLogger"/>, it rate-limits Akka.Remote.</summary>
+    internal sealed class Forwarder : ReceiveActor, IRequiresMessageQueue<ILoggerMessageQueueSemantics>
+    {
+        public Forwarder()
+        {
+            var (log, warnings) = (Context.System.Settings.Setup.Get<ApplicationLog>().Value, new RemoteWarnings());
+            Receive<InitializeLogger>(_ => Sender.Tell(new LoggerInitialized()));
+            Receive<LogEvent>(logged =>
+            {
+                if (warnings.IsWorthALine(logged, out _))
+                {
+                    log.Publish(logged);
+                }
+            });
+        }
+    }
+}

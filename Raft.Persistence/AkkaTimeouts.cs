@@ -1,0 +1,72 @@
+using Akka.Actor;
+using Akka.Configuration;
+using Akka.Event;
+using Raft.Persistence.Client;
+
+namespace Raft.Persistence;
+
+/// <summary>
+/// The timeouts after which Akka stops waiting for its journal. Each must outlast ours: otherwise a slow election, which the
+/// journal survives, breaks the feature on top of it (docs/entities.md).
+/// </summary>
+internal static class AkkaTimeouts
+{
+    private const string Delivery = "akka.reliable-delivery";
+    private const string Recovery = $"{RaftPersistence.JournalPlugin}.recovery-event-timeout";
+    private const string RecoveryFallback = "akka.persistence.journal-plugin-fallback.recovery-event-timeout";
+    private const int DefaultRecoverySeconds = 30;
+    private const string QueueDamage = "the durable queue can drop messages that it has stored";
+
+    private static readonly TimeSpan Margin = TimeSpan.FromSeconds(10);
+
+    // AkkaDefault is in seconds. It is null for a key that has no default of its own and overrides another one.
+    private static readonly (string Key, int? AkkaDefault, string Damage)[] All =
+    [
+        ("akka.cluster.sharding.updating-state-timeout", 5, "shards that remember entities restart, with all their entities"),
+        ("akka.cluster.sharding.handoff-timeout", 60, "a rebalance stops entities that still wait for a write"),
+        ($"{Delivery}.producer-controller.durable-queue.request-timeout", 3, QueueDamage),
+        ($"{Delivery}.sharding.producer-controller.durable-queue.request-timeout", null, QueueDamage),
+        ($"{Delivery}.sharding.producer-controller.internal-ask-timeout", 60, "confirmations to producers are lost"),
+        (Recovery, DefaultRecoverySeconds, "recoveries fail"),
+    ];
+
+    /// <summary>
+    /// Returns higher values for the timeouts that are too short and unset or at Akka's default. A value that equals Akka's
+    /// default counts as unset, because Akka.Hosting's other calls merge the defaults into the configuration.
+    /// </summary>
+    public static Config Raise(Config config, EntitySettings settings)
+    {
+        var raised = NeededBy(settings) + Margin;
+        return string.Join('\n',
+            from timeout in All
+            where timeout.AkkaDefault is not null
+            let standard = TimeSpan.FromSeconds(timeout.AkkaDefault!.Value)
+            where standard < raised && (Read(config, timeout.Key) ?? standard) == standard
+            select $"{timeout.Key} = {(long)raised.TotalMilliseconds}ms");
+    }
+
+    /// <summary>Logs a warning for each timeout in an actor system's configuration that ends before ours.</summary>
+    public static void WarnOfShortOnes(ActorSystem application, EntitySettings settings)
+    {
+        var (config, needed) = (application.Settings.Config, NeededBy(settings));
+        foreach (var (key, _, damage) in All)
+        {
+            if (Read(config, key) is { } timeout && timeout != Timeout.InfiniteTimeSpan && timeout <= needed)
+            {
+                Logging.GetLogger(application, typeof(RaftPersistence)).Warning(
+                    "{Setting} is {Timeout} s, but the journal waits up to {JournalTimeout} s for an election. In a longer "
+                    + "pause {Damage}. Set it to {Recommended} s or more",
+                    key, timeout.TotalSeconds, needed.TotalSeconds, damage, (needed + Margin).TotalSeconds);
+            }
+        }
+    }
+
+    /// <summary>Returns the value in force; null if the configuration does not have the feature.</summary>
+    private static TimeSpan? Read(Config config, string key) =>
+        config.HasPath(key) ? config.GetTimeSpan(key)
+        : key == Recovery ? config.GetTimeSpan(RecoveryFallback, TimeSpan.FromSeconds(DefaultRecoverySeconds))
+        : null;
+
+    private static TimeSpan NeededBy(EntitySettings settings) =>
+        settings.WriteTimeout > settings.ReadTimeout ? settings.WriteTimeout : settings.ReadTimeout;
+}

@@ -1,0 +1,83 @@
+using Akka.Configuration;
+using Akka.Hosting;
+using Microsoft.Extensions.Configuration;
+using Raft.Hosting;
+using Raft.Persistence;
+using Raft.Persistence.Hosting;
+using Raft.Tests.Infrastructure;
+using Raft.Tests.Persistence.Plugin;
+using Raft.Tests.Processes;
+
+namespace Raft.Tests.Hosting;
+
+/// <summary>Servers in an actor system of their own, beside an application that logs only through an Akka logger.</summary>
+public sealed class ServerLoggingTests : IDisposable
+{
+    private readonly TemporaryDirectory _directory = new();
+    private readonly RecordedLog _log = new();
+    private readonly string _endpoint = $"127.0.0.1:{HostGroup.FreePorts(1)[0]}";
+
+    private RaftOptions Server => new()
+    {
+        ServerId = "a",
+        Servers = new Dictionary<string, string> { ["a"] = $"akka.tcp://raft@{_endpoint}" },
+        Directory = _directory.Path,
+    };
+
+    public void Dispose() => _directory.Dispose();
+
+    [Theory]
+    [InlineData("WithRaftPersistence")]
+    [InlineData("AddRaftServer")]
+    [InlineData("AddRaftGroup")]
+    public async Task A_server_in_a_host_without_a_logging_provider_logs_to_the_application(string registration)
+    {
+        var builder = Microsoft.Extensions.Hosting.Host.CreateEmptyApplicationBuilder(new());
+        builder.Configuration.AddInMemoryCollection(
+            [new("Raft:ServerId", "a"), new("Raft:Servers", $"a@{_endpoint}"), new("Raft:Storage:Directory", _directory.Path)]);
+        builder.Services.AddAkka("application", akka =>
+        {
+            akka.AddHocon(RecordedLog.Hocon, HoconAddMode.Prepend).AddSetup(_log);
+            if (registration == "WithRaftPersistence")
+            {
+                akka.WithRaftPersistence(Server);
+            }
+        });
+        if (registration == "AddRaftServer")
+        {
+            builder.Services.AddRaftServer(Server.ToConfig("default"), static () => new RecordingStateMachine([]));
+        }
+        else if (registration == "AddRaftGroup")
+        {
+            builder.Services.AddRaftGroup("logged", static () => new RecordingStateMachine([]));
+        }
+
+        using var host = builder.Build();
+        await host.StartAsync();
+
+        await ExpectServerLogAsync();
+        await host.StopAsync();
+    }
+
+    [Fact]
+    public async Task The_entity_server_without_a_host_logs_to_the_application()
+    {
+        var config = ConfigurationFactory.ParseString($$"""
+            {{RecordedLog.Hocon}}
+            akka.persistence.raft.system.raft {
+              server-id = a
+              servers = [{ id = a, address = "akka.tcp://raft@{{_endpoint}}" }]
+              storage.directory = "{{_directory.Path}}"
+            }
+            """).WithFallback(RaftPersistence.Defaults);
+        await using var application =
+            new Application(ActorSystem.Create("application", BootstrapSetup.Create().WithConfig(config).And(_log)));
+
+        RaftPersistence.Get(application.System);
+
+        await ExpectServerLogAsync();
+    }
+
+    private Task ExpectServerLogAsync() =>
+        EntityGroup.EventuallyAsync(() => _log.Events.Any(static logged => logged.LogSource.Contains("/user/raft-")));
+}

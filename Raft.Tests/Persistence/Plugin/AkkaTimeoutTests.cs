@@ -1,0 +1,101 @@
+using Akka.Cluster.Sharding;
+using Akka.Cluster.Sharding.Delivery;
+using Akka.Cluster.Tools.Singleton;
+using Akka.Configuration;
+using Akka.Delivery;
+using Akka.Event;
+using Akka.Hosting;
+using Akka.Persistence.Delivery;
+using Microsoft.Extensions.DependencyInjection;
+using Raft.Persistence;
+using Raft.Persistence.Hosting;
+using Raft.Tests.Infrastructure;
+
+namespace Raft.Tests.Persistence.Plugin;
+
+/// <summary>Akka's own timeouts must not end a write or a recovery that still waits for an election.</summary>
+public sealed class AkkaTimeoutTests
+{
+    private const string Sharding = "akka.cluster.sharding.updating-state-timeout";
+    private const string Queue = "akka.reliable-delivery.producer-controller.durable-queue.request-timeout";
+    private const string Recovery = "akka.persistence.journal.raft.recovery-event-timeout";
+
+    [Fact]
+    public async Task The_defaults_let_sharding_and_the_durable_queue_outlast_a_write()
+    {
+        await using var application = new Application(entities: null);
+        var system = application.System;
+        system.Settings.InjectTopLevelFallback(ClusterSharding.DefaultConfig().WithFallback(ClusterSingleton.DefaultConfig()));
+        var producer = ProducerController.Settings.Create(system);
+
+        TimeSpan[] timeouts =
+        [
+            ClusterShardingSettings.Create(system).TuningParameters.UpdatingStateTimeout,
+            producer.DurableQueueRequestTimeout,
+            ShardingProducerController.Settings.Create(system).ProducerControllerSettings.DurableQueueRequestTimeout,
+        ];
+
+        var writeTimeout = system.Settings.Config.GetTimeSpan("akka.persistence.raft.write-timeout");
+        Assert.All(timeouts, timeout => Assert.True(timeout > writeTimeout, $"{timeout}"));
+        Assert.Equal(10, producer.DurableQueueRetryAttempts);
+    }
+
+    [Fact]
+    public async Task One_setting_of_the_durable_queue_leaves_its_other_defaults()
+    {
+        await using var application = new Application(
+            null, "akka.reliable-delivery.producer-controller.event-sourced-durable-queue.keep-n-snapshots = 5");
+
+        var settings = EventSourcedProducerQueue.Settings.Create(application.System);
+
+        Assert.Equal((5, 1000), (settings.KeepNSnapshots, settings.SnapshotEvery));
+    }
+
+    [Theory]
+    [InlineData("", 30, 30, 0)]
+    [InlineData("akka.persistence.raft { write-timeout = 40s, read-timeout = 45s }", 55, 55, 55)]
+    [InlineData($"{Sharding} = 7s, {Queue} = 90s", 7, 90, 0)]
+    [InlineData("akka.persistence { raft.read-timeout = 45s, journal-plugin-fallback.recovery-event-timeout = 99s }", 55, 55, 0)]
+    public void Hosting_raises_the_defaults_of_Akka_and_keeps_explicit_values(string hocon, int sharding, int queue, int recovery)
+    {
+        var builder = new AkkaConfigurationBuilder(new ServiceCollection(), "application")
+            .AddHocon($"akka.loglevel = OFF\n{hocon}", HoconAddMode.Prepend)
+            .AddHocon(ClusterSharding.DefaultConfig(), HoconAddMode.Append)
+            .WithRaftPersistenceClient(["akka.tcp://raft@127.0.0.1:1"], "127.0.0.1");
+
+        // A key that is left unset reads as 0.
+        Assert.Equal(
+            [sharding, queue, recovery],
+            new[] { Sharding, Queue, Recovery }.Select(key => (int)builder.Configuration.Value.GetTimeSpan(key).TotalSeconds));
+    }
+
+    [Theory]
+    [InlineData(null)]
+    [InlineData(Sharding)]
+    [InlineData(Queue)]
+    [InlineData(Recovery)]
+    [InlineData("akka.reliable-delivery.sharding.producer-controller.durable-queue.request-timeout")]
+    [InlineData("akka.reliable-delivery.sharding.producer-controller.internal-ask-timeout")]
+    [InlineData("akka.cluster.sharding.handoff-timeout")]
+    public async Task A_short_timeout_is_logged_at_the_start(string? key)
+    {
+        var log = new RecordedLog();
+        var config = ConfigurationFactory.ParseString($$"""
+            {{RecordedLog.Hocon}}
+            {{(key is null ? string.Empty : $"{key} = 4s")}}
+            akka.persistence.raft {
+              contacts = ["akka.tcp://raft@127.0.0.1:1"]
+              system.akka { loglevel = OFF, stdout-loglevel = OFF, remote.dot-netty.tcp.hostname = 127.0.0.1 }
+            }
+            """).WithFallback(RaftPersistence.Defaults).WithFallback(ClusterSharding.DefaultConfig());
+        await using var application =
+            new Application(ActorSystem.Create("application", BootstrapSetup.Create().WithConfig(config).And(log)));
+
+        RaftPersistence.Get(application.System);
+        application.System.Log.Info("started");
+        await EntityGroup.EventuallyAsync(() => log.Events.Any(static logged => $"{logged.Message}" == "started"));
+
+        Assert.Equal(
+            key is null ? [] : [key], log.Events.OfType<Warning>().Select(static warning => $"{warning.Message}".Split(' ')[0]));
+    }
+}
