@@ -58,7 +58,7 @@ public sealed class EntityLog : IDurableStateMachine, IRestoreObserver
             return null;
         }
 
-        var takeView = _store.PrepareView((asked as ReadHistory)?.Entity);
+        var takeView = _store.PrepareView((((asked as ReadVersioned)?.Query ?? asked) as ReadHistory)?.Entity);
         return () =>
         {
             using var view = takeView();

@@ -4,34 +4,59 @@ using Raft.Persistence.Messages;
 
 namespace Raft.Persistence.Client;
 
-/// <summary>
-/// Wakes the live queries of a process. While any waits, each server has one question that it answers at its next change. The
-/// first answer counts, so a server that is dead, cut off or behind delays nobody.
-/// </summary>
-internal sealed class ChangeSignal(ImmutableArray<IActorRef> servers)
+/// <summary>The log index and the state that a linearizable read has seen. Servers of 0.1.0 report no state.</summary>
+internal readonly record struct ReadPoint(long Index, StateVersion? Version);
+
+/// <summary>What a <see cref="ChangeSignal"/> needs from its group's client. Failures are those of the client.</summary>
+internal interface IChangeSource
 {
-    // A question dies with its server's process, so it is renewed after this time.
-    private static readonly TimeSpan QuestionLife = TimeSpan.FromSeconds(5);
+    /// <summary>Reads the group's state linearizably. Returns null if the group is unavailable for now.</summary>
+    Task<ReadPoint?> ProbeAsync();
+
+    /// <summary>Returns the group's current servers; null if they are unknown, or if the known references follow them.</summary>
+    Task<ImmutableArray<IActorRef>?> FindServersAsync();
+}
+
+/// <summary>
+/// Wakes the live queries of a process. While any waits, each server has one long poll that it completes at its next change. The
+/// first response counts, so a server that is dead, cut off or behind delays nobody. A periodic probe of the group covers what
+/// long polls cannot report: a log that was replaced by a restore, and servers that have all left the group.
+/// </summary>
+internal sealed class ChangeSignal(ImmutableArray<IActorRef> servers, IChangeSource source, TimeSpan probeInterval)
+{
+    // A long poll dies with its server's process, so it is renewed after this time.
+    private static readonly TimeSpan PollDuration = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(200);
 
     private readonly Lock _lock = new();
-    private readonly HashSet<IActorRef> _asked = [];
+    private readonly HashSet<IActorRef> _polled = [];
     private readonly Dictionary<int, TaskCompletionSource> _sleeping = [];
     private readonly long[] _changedAt = new long[Topics.Count];
+    private ImmutableArray<IActorRef> _servers = servers;
 
     // Up to this index any topic may have changed. From there to below _next, _changedAt has all changes.
     private long _unknownTo;
     private long _next;
+
+    // The highest index and the newest state that any waiting query has read, and whether two states contradict each other.
+    private long _highestRead;
+    private StateVersion _newestRead;
+    private bool _hasDiverged;
+
+    // Rises when the indexes above lose their meaning. Waits and long polls of an earlier generation end.
+    private int _generation;
     private int _queries;
+    private bool _isProbing;
     private bool _isClosed;
 
-    /// <summary>Ends when a topic may have changed after an index of the log, or when the signal is closed.</summary>
-    public async Task WaitAsync(int topic, long index, CancellationToken cancellation)
+    /// <summary>Completes when a topic may have changed after a read, or when only a read can report a failure.</summary>
+    public async Task WaitAsync(int topic, ReadPoint read, CancellationToken cancellation)
     {
         Interlocked.Increment(ref _queries);
         try
         {
-            while (Sleep(topic, index) is { } sleep)
+            var generation = Register(read);
+            while (Sleep(topic, read.Index, generation) is { } sleep)
             {
                 await sleep.WaitAsync(cancellation).ConfigureAwait(false);
             }
@@ -52,11 +77,32 @@ internal sealed class ChangeSignal(ImmutableArray<IActorRef> servers)
         }
     }
 
-    private Task? Sleep(int topic, long index)
+    private int Register(ReadPoint read)
     {
         lock (_lock)
         {
-            if (Math.Max(_changedAt[topic], _unknownTo) > index)
+            _highestRead = Math.Max(_highestRead, read.Index);
+            if (read.Version is { } version && !_newestRead.Continues(version))
+            {
+                _hasDiverged |= !version.Continues(_newestRead);
+                _newestRead = version;
+            }
+
+            if (!_isProbing && !_isClosed)
+            {
+                _isProbing = true;
+                _ = Task.Run(ProbeAsync);
+            }
+
+            return _generation;
+        }
+    }
+
+    private Task? Sleep(int topic, long index, int generation)
+    {
+        lock (_lock)
+        {
+            if (generation != _generation || Math.Max(_changedAt[topic], _unknownTo) > index)
             {
                 return null;
             }
@@ -66,11 +112,7 @@ internal sealed class ChangeSignal(ImmutableArray<IActorRef> servers)
                 (_unknownTo, _next) = (index, index + 1);
             }
 
-            foreach (var server in servers.Where(_asked.Add))
-            {
-                _ = Task.Run(() => ListenAsync(server));
-            }
-
+            StartPolls();
             if (!_sleeping.TryGetValue(topic, out var sleep))
             {
                 _sleeping[topic] = sleep = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -80,41 +122,122 @@ internal sealed class ChangeSignal(ImmutableArray<IActorRef> servers)
         }
     }
 
-    private async Task ListenAsync(IActorRef server)
+    private async Task ProbeAsync()
     {
-        while (QuestionFor(server) is { } question)
+        do
         {
-            // Silence and failures are no news. The other servers are asked too, and this one is asked again.
-            var answer = server.Ask<object>(question, QuestionLife + (5 * Pause));
-            await ((Task)answer).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            if (!answer.IsCompletedSuccessfully || !Note(await answer.ConfigureAwait(false)))
+            var probe = ProbeOnceAsync();
+            await probe.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (!probe.IsCompletedSuccessfully)
+            {
+                // Waiting does not help, as during a restore. Each query meets the failure in its own read, and reports it.
+                lock (_lock)
+                {
+                    Reset();
+                }
+            }
+        }
+        while (KeepsProbing());
+    }
+
+    private async Task ProbeOnceAsync()
+    {
+        var nextBefore = Volatile.Read(ref _next);
+        await Task.Delay(probeInterval).ConfigureAwait(false);
+
+        // Only what was known before the read began is sure to be within its result.
+        (long Index, StateVersion Version) known;
+        lock (_lock)
+        {
+            known = (Math.Max(_highestRead, _next - 1), _newestRead);
+        }
+
+        if (await source.ProbeAsync().ConfigureAwait(false) is not { } current)
+        {
+            return;
+        }
+
+        lock (_lock)
+        {
+            if (_hasDiverged || current.Index < known.Index || current.Version?.Continues(known.Version) == false)
+            {
+                Reset();
+                return;
+            }
+
+            if (_next == 0 || _next != nextBefore || current.Index < _next)
+            {
+                return;
+            }
+
+            // The log has grown, and no long poll has reported anything for a whole interval.
+            WakeAll(current.Index);
+            _next = current.Index + 1;
+        }
+
+        if (await source.FindServersAsync().ConfigureAwait(false) is { } members)
+        {
+            lock (_lock)
+            {
+                _servers = members;
+                StartPolls();
+            }
+        }
+    }
+
+    private bool KeepsProbing()
+    {
+        lock (_lock)
+        {
+            return _isProbing = Volatile.Read(ref _queries) > 0 && !_isClosed;
+        }
+    }
+
+    private void StartPolls()
+    {
+        foreach (var server in _servers.Where(_polled.Add))
+        {
+            _ = Task.Run(() => PollAsync(server));
+        }
+    }
+
+    private async Task PollAsync(IActorRef server)
+    {
+        while (NextPoll(server) is var (request, generation))
+        {
+            // Timeouts and failures are no news. The other servers are polled too, and this one is polled again.
+            var response = server.Ask<object>(request, PollDuration + (5 * Pause));
+            await ((Task)response).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (!response.IsCompletedSuccessfully || !Note(await response.ConfigureAwait(false), generation))
             {
                 await Task.Delay(Pause).ConfigureAwait(false);
             }
         }
     }
 
-    private ReadChanges? QuestionFor(IActorRef server)
+    private (ReadChanges Request, int Generation)? NextPoll(IActorRef server)
     {
         lock (_lock)
         {
-            if (Volatile.Read(ref _queries) > 0 && !_isClosed)
+            if (Volatile.Read(ref _queries) > 0 && !_isClosed && _next > 0 && _servers.Contains(server))
             {
-                return new ReadChanges(_next, default) { Wait = QuestionLife };
+                return (new ReadChanges(_next, default) { Wait = PollDuration }, _generation);
             }
 
-            _asked.Remove(server);
+            _polled.Remove(server);
             return null;
         }
     }
 
-    /// <summary>False: the server has failed, or another was faster. It may rest.</summary>
-    private bool Note(object answer)
+    /// <summary>Records a response. Returns false if the server has failed or another was faster: it may pause.</summary>
+    private bool Note(object response, int generation)
     {
         lock (_lock)
         {
-            switch (answer)
+            switch (response)
             {
+                case var _ when generation != _generation:
+                    return true;
                 case ChangesRead read when read.Next > _next:
                     foreach (var change in read.Changes.Where(change => change.Index >= _next))
                     {
@@ -128,8 +251,20 @@ internal sealed class ChangeSignal(ImmutableArray<IActorRef> servers)
                     _next = gap.Forgotten + 1;
                     return true;
                 default:
-                    return answer is ChangesRead { Changes.IsEmpty: true };
+                    return response is ChangesRead { Changes.IsEmpty: true };
             }
+        }
+    }
+
+    /// <summary>Wakes all queries, and forgets all that is known of the log.</summary>
+    private void Reset()
+    {
+        if (!_isClosed)
+        {
+            WakeAll(0);
+            Array.Clear(_changedAt);
+            (_unknownTo, _next, _highestRead, _newestRead, _hasDiverged) = (0, 0, 0, default, false);
+            _generation++;
         }
     }
 

@@ -1,5 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using Akka.Actor;
+using Akka.Event;
 using Raft.Actors.Client;
 using Raft.Actors.Dispatch;
 using Raft.Actors.Protocol;
@@ -14,7 +15,7 @@ namespace Raft.Persistence.Client;
 /// are linearizable. It throws <see cref="RaftPersistenceException"/>.
 /// </summary>
 [SuppressMessage("Design", "CA1001", Justification = "A semaphore without a wait handle holds nothing.")]
-internal sealed class EntityClient
+internal sealed class EntityClient : IChangeSource
 {
     private readonly RaftClient _client;
     private readonly IActorRef? _ownServer;
@@ -36,7 +37,7 @@ internal sealed class EntityClient
         Slots = settings.Partitions > 0 ? SlotRange.Of(place, settings.Partitions) : null;
         Name = Slots is null ? $"'{settings.Group}'" : $"'{settings.Group}' (partition {place + 1})";
         Metrics = new EntityMetrics(settings.Group);
-        Changes = new ChangeSignal(servers);
+        Changes = new ChangeSignal(servers, this, 5 * settings.ResendAfter);
         (_client, _clock) = (client, clock);
 
         // A partition's reads go to its leader. The leaders are spread, and this process may have no replica.
@@ -55,30 +56,21 @@ internal sealed class EntityClient
 
     public ChangeSignal Changes { get; }
 
+    /// <summary>Resolves a server's address, so that live queries follow the membership; null if the references do.</summary>
+    public Func<string, IActorRef>? ResolveServer { get; init; }
+
+    public ILoggingAdapter Logger { get; init; } = NoLogger.Instance;
+
     /// <summary>The time by which deadlines are given.</summary>
     public TimeSpan Now => _clock.HighResMonotonicClock;
 
     /// <summary>Reads the result of a command or a query.</summary>
     public static T AnswerOf<T>(object? result)
-        where T : EntityAnswer
-    {
-        try
-        {
-            return EntityCodec.DecodeAnswer(result is byte[] bytes ? bytes : result as ReadOnlyMemory<byte>? ?? default) switch
-            {
-                // An earlier copy may have met another answer.
-                NotAccepted refusal =>
-                    throw new RaftPersistenceException($"The group does not accept it: {refusal.Reason}.", Outcome.Unknown),
-                T expected => expected,
-                var other => throw new MalformedMessageException($"it is {other.GetType().Name} and not {typeof(T).Name}"),
-            };
-        }
-        catch (MalformedMessageException error)
-        {
-            throw new RaftPersistenceException(
-                $"The group's answer cannot be read: {error.Message}. Its servers must run EntityLog.", Outcome.Unknown, error);
-        }
-    }
+        where T : EntityAnswer => Expect<T>(Decode(result));
+
+    /// <summary>Whether a read has failed only because the group is unavailable for now.</summary>
+    public static bool IsTransient(RaftPersistenceException failure) =>
+        failure.InnerException is RaftRequestException { IsPermanent: false };
 
     /// <summary>For actors: the answer is <see cref="Applied"/> or a <see cref="RaftFailure"/>, once.</summary>
     public void Send(EntityCommand command, TimeSpan timeout, IActorRef answers) =>
@@ -110,8 +102,73 @@ internal sealed class EntityClient
         where T : EntityAnswer =>
         AnswerOf<T>((await ReadAsync(query, deadline, cancellation).ConfigureAwait(false)).Result);
 
-    /// <summary>The same, with the index of the log that the answer shows. The own server answers, or else the leader.</summary>
-    public async Task<ReadResult> ReadAsync(EntityQuery query, TimeSpan? deadline, CancellationToken cancellation)
+    /// <summary>Reads within read-timeout, and also returns the log index and the state that the result shows.</summary>
+    public async Task<(T Result, ReadPoint Point)> ReadVersionedAsync<T>(EntityQuery query, CancellationToken cancellation)
+        where T : EntityAnswer
+    {
+        var read = await ReadAsync(new ReadVersioned(query), null, cancellation).ConfigureAwait(false);
+        if (Decode(read.Result) is Versioned versioned)
+        {
+            return (Expect<T>(versioned.Result), new ReadPoint(read.Index, versioned.Version));
+        }
+
+        // A server of 0.1.0 knows only the plain query. Any other refusal is repeated, and thrown then.
+        read = await ReadAsync(query, null, cancellation).ConfigureAwait(false);
+        return (AnswerOf<T>(read.Result), new ReadPoint(read.Index, null));
+    }
+
+    async Task<ReadPoint?> IChangeSource.ProbeAsync()
+    {
+        try
+        {
+            return (await ReadVersionedAsync<EntityStatistics>(new ReadStatistics(), default).ConfigureAwait(false)).Point;
+        }
+        catch (RaftPersistenceException failure) when (IsTransient(failure))
+        {
+            Logger.Warning("Live queries failed to reach their group, and keep waiting. {Reason}", failure.Message);
+            return null;
+        }
+    }
+
+    async Task<ImmutableArray<IActorRef>?> IChangeSource.FindServersAsync()
+    {
+        if (ResolveServer is not { } resolve)
+        {
+            return null;
+        }
+
+        var known = await _client.RequestAsync<ConfigurationInfo>(new GetConfiguration(), Settings.ReadTimeout)
+            .ConfigureAwait(false);
+        return known.Configuration.IsEmpty ? null : [.. known.Configuration.Servers.Select(server => resolve(server.Address))];
+    }
+
+    private static EntityAnswer Decode(object? result)
+    {
+        try
+        {
+            return EntityCodec.DecodeAnswer(result is byte[] bytes ? bytes : result as ReadOnlyMemory<byte>? ?? default);
+        }
+        catch (MalformedMessageException error)
+        {
+            throw Unreadable(error);
+        }
+    }
+
+    private static T Expect<T>(EntityAnswer answer)
+        where T : EntityAnswer => answer switch
+        {
+            // An earlier copy may have met another answer.
+            NotAccepted refusal =>
+                throw new RaftPersistenceException($"The group does not accept it: {refusal.Reason}.", Outcome.Unknown),
+            T expected => expected,
+            _ => throw Unreadable(new MalformedMessageException($"it is {answer.GetType().Name} and not {typeof(T).Name}")),
+        };
+
+    private static RaftPersistenceException Unreadable(MalformedMessageException error) =>
+        new($"The group's answer cannot be read: {error.Message}. Its servers must run EntityLog.", Outcome.Unknown, error);
+
+    /// <summary>Reads from this process's server, or else from the leader.</summary>
+    private async Task<ReadResult> ReadAsync(EntityQuery query, TimeSpan? deadline, CancellationToken cancellation)
     {
         var timeout = deadline is { } end ? TimeUntil(end) : Settings.ReadTimeout;
         var bytes = EntityCodec.Encode(query);

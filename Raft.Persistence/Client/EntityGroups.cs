@@ -46,8 +46,16 @@ internal sealed class EntityGroups(ImmutableArray<EntityClient> all, PartitionCl
         if (settings.Partitions == 0)
         {
             var provider = ((ExtendedActorSystem)system).Provider;
-            var servers = addresses.Select(at => provider.ResolveActorRef($"{at}/user/{RaftSupervisor.NameOf(settings.Group)}"));
-            return new([new(settings, RaftClient.Start(system, client, "entity-client"), [.. servers], system.Scheduler)], null);
+            var only = new EntityClient(
+                settings, RaftClient.Start(system, client, "entity-client"), [.. addresses.Select(Resolve)], system.Scheduler)
+            {
+                ResolveServer = Resolve,
+                Logger = system.Log,
+            };
+            return new([only], null);
+
+            IActorRef Resolve(string address) =>
+                provider.ResolveActorRef($"{address}/user/{RaftSupervisor.NameOf(settings.Group)}");
         }
 
         // Only operators' orders take a session. The entities' commands say that a copy does no harm.
@@ -58,7 +66,10 @@ internal sealed class EntityGroups(ImmutableArray<EntityClient> all, PartitionCl
         {
             var slots = SlotRange.Of(place, settings.Partitions);
             var replicas = Enumerable.Range(0, ReplicasToListenTo).Select(replica => router.ReplicaOf(slots.First, replica));
-            return new EntityClient(settings, router.ForSlot(slots.First), [.. replicas], system.Scheduler, place);
+            return new EntityClient(settings, router.ForSlot(slots.First), [.. replicas], system.Scheduler, place)
+            {
+                Logger = system.Log,
+            };
         }
     }
 

@@ -71,7 +71,21 @@ internal sealed record EntityPage(ImmutableArray<string> Entities, long Total) :
 
 /// <summary>How much a server holds.</summary>
 /// <param name="Entities">How many persistence ids it knows.</param>
-/// <param name="LastPosition">How many events were ever stored.</param>
+/// <param name="LastPosition">The last event's position; see <see cref="OffsetEpoch"/>.</param>
 /// <param name="Bytes">The size of this server's database.</param>
 /// <param name="Changes">Counts all other changes than new events. With the last position it tells how far a state is.</param>
 internal sealed record EntityStatistics(long Entities, long LastPosition, long Bytes, long Changes) : EntityAnswer;
+
+/// <summary>The result of a query, and the version of the state that it has read.</summary>
+internal sealed record Versioned(StateVersion Version, EntityAnswer Result) : EntityAnswer;
+
+/// <summary>Tells a group's later states from those of a group that has replaced it. The default is the empty state.</summary>
+/// <param name="Backup">The backup that the group began with, or empty.</param>
+/// <param name="LastPosition">The last event's position.</param>
+/// <param name="Changes">The number of all other changes.</param>
+internal readonly record struct StateVersion(Guid Backup, long LastPosition, long Changes)
+{
+    /// <summary>Whether this state can have developed from an earlier one.</summary>
+    public bool Continues(StateVersion earlier) =>
+        earlier == default || (Backup == earlier.Backup && LastPosition >= earlier.LastPosition && Changes >= earlier.Changes);
+}

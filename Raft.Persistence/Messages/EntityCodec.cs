@@ -159,12 +159,23 @@ internal static class EntityCodec
             case ReadStatistics:
                 writer.Byte(39);
                 break;
+            case ReadVersioned read:
+                writer.Byte(40);
+                WriteQuery(ref writer, read.Query);
+                break;
             default:
                 throw new ArgumentException($"{query.GetType().Name} has no bytes.", nameof(query));
         }
     }
 
+    // A wrapper holds no further wrapper, so no input makes this recurse.
     private static EntityQuery ReadQuery(ref WireReader reader) => reader.Byte() switch
+    {
+        40 => new ReadVersioned(ReadPlainQuery(reader.Byte(), ref reader)),
+        var kind => ReadPlainQuery(kind, ref reader),
+    };
+
+    private static EntityQuery ReadPlainQuery(byte kind, ref WireReader reader) => kind switch
     {
         32 => new ReadEntity(reader.Text()),
         33 => new ReadHistory(reader.Text(), reader.Signed(), reader.Signed(), reader.Signed(), reader.Int()),
@@ -174,7 +185,7 @@ internal static class EntityCodec
         37 => new FindStart(reader.OptionalText(), reader.Index(), reader.Index()),
         38 => new ReadEntities(reader.Index(), reader.Int()),
         39 => new ReadStatistics(),
-        var kind => throw new MalformedMessageException($"{kind} is no kind of query"),
+        _ => throw new MalformedMessageException($"{kind} is no kind of query"),
     };
 
     private static void WriteAnswer(ref WireWriter writer, EntityAnswer answer)
@@ -251,12 +262,25 @@ internal static class EntityCodec
                 writer.Index(progress.Items);
                 writer.Bool(progress.IsComplete);
                 break;
+            case Versioned versioned:
+                writer.Byte(78);
+                writer.Id(versioned.Version.Backup);
+                writer.Index(versioned.Version.LastPosition);
+                writer.Index(versioned.Version.Changes);
+                WriteAnswer(ref writer, versioned.Result);
+                break;
             default:
                 throw new ArgumentException($"{answer.GetType().Name} has no bytes.", nameof(answer));
         }
     }
 
     private static EntityAnswer ReadAnswer(ref WireReader reader) => reader.Byte() switch
+    {
+        78 => new Versioned(new(reader.Id(), reader.Index(), reader.Index()), ReadPlainAnswer(reader.Byte(), ref reader)),
+        var kind => ReadPlainAnswer(kind, ref reader),
+    };
+
+    private static EntityAnswer ReadPlainAnswer(byte kind, ref WireReader reader) => kind switch
     {
         64 => new NotAccepted(reader.Text()),
         65 => new EventsAppended(reader.List(EntityFields.Result)),
@@ -272,6 +296,6 @@ internal static class EntityCodec
         75 => new EntityStatistics(reader.Index(), reader.Index(), reader.Index(), reader.Index()),
         76 => new WrittenOn(reader.Index()),
         77 => new RestoreProgress(reader.Index(), reader.Bool()),
-        var kind => throw new MalformedMessageException($"{kind} is no kind of answer"),
+        _ => throw new MalformedMessageException($"{kind} is no kind of answer"),
     };
 }

@@ -48,3 +48,9 @@ internal sealed record ReadEntities(long After, int MaxBytes) : EntityQuery;
 
 /// <summary>The answer is <see cref="EntityStatistics"/>. It reads no table.</summary>
 internal sealed record ReadStatistics : EntityQuery;
+
+/// <summary>
+/// Any other query, with the version of the state that it has read. The answer is <see cref="Versioned"/>. A server of 0.1.0
+/// responds with <see cref="NotAccepted"/>.
+/// </summary>
+internal sealed record ReadVersioned(EntityQuery Query) : EntityQuery;

@@ -28,6 +28,13 @@ public sealed record ImportOptions(string Journal, string? SnapshotStore, IReadJ
     /// <summary>How long the source may take for one answer; above zero.</summary>
     public TimeSpan Timeout { get; init; } = TimeSpan.FromMinutes(1);
 
+    /// <summary>
+    /// Allows an import into a group that had data before its first import; false by default. Such a group keeps its own offsets,
+    /// so a query cannot tell them from the source's. A projection that keeps an offset of the source then skips or repeats
+    /// events without an error.
+    /// </summary>
+    public bool AllowOverlappingOffsets { get; init; }
+
     /// <summary>Is told of each entity when it is done, one call at a time.</summary>
     public Action<ImportedEntity>? OnEntity { get; init; }
 }
@@ -62,12 +69,13 @@ public sealed record ImportedEntity(string PersistenceId, ImportOutcome Outcome,
 /// <param name="Conflicts">The entities with <see cref="ImportOutcome.Conflict"/>. Somebody must look at each.</param>
 /// <param name="Events">How many events were copied.</param>
 /// <param name="Snapshots">How many snapshots were copied.</param>
-/// <param name="LastOffset">The group's last offset. A projection that has read the whole source goes on here. With partitions
-/// it is their sum, and a projection takes <see cref="LastOffsets"/>.</param>
+/// <param name="LastOffset">The offset of the last imported event, also if the application has written since. A projection that
+/// has read the whole source continues here. With partitions it is their sum, and a projection takes
+/// <see cref="LastOffsets"/>.</param>
 public sealed record ImportReport(
     long Copied, long Unchanged, long WrittenOn, long Conflicts, long Events, long Snapshots, long LastOffset)
 {
-    /// <summary>The last offset of each partition; null if there are none.</summary>
+    /// <summary>The offset of each partition's last imported event; null if there are no partitions.</summary>
     public RaftOffset? LastOffsets { get; init; }
 
     internal ImportReport With(ImportedEntity entity) => (entity.Outcome switch

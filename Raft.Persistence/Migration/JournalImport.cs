@@ -1,14 +1,17 @@
 using System.Data.Common;
 using System.Runtime.CompilerServices;
 using Akka.Actor;
+using Akka.Persistence.Query;
 using Akka.Streams;
 using Raft.Persistence.Client;
+using Raft.Persistence.Messages;
 
 namespace Raft.Persistence.Migration;
 
 /// <summary>
 /// Copies the events and snapshots of another journal into a group (docs/entities-operations.md). It may be interrupted and run
-/// again, and then copies what is missing. It never changes the source, nor an entity that has written in the group.
+/// again, and then copies what is missing. It never changes the source, nor an entity that has written in the group. The
+/// group's offsets start at 10^15 or a multiple of it, and its queries refuse every offset of the source.
 /// </summary>
 public static class JournalImport
 {
@@ -18,7 +21,8 @@ public static class JournalImport
     /// <param name="options">The source.</param>
     /// <param name="cancellation">Interrupts it.</param>
     /// <exception cref="ArgumentException">An option is wrong, or the journal has event adapters.</exception>
-    /// <exception cref="RaftPersistenceException">An entity cannot be read or stored; the message names it.</exception>
+    /// <exception cref="RaftPersistenceException">An entity cannot be read or stored; the message names it. Or the target had
+    /// data before its first import, so that its offsets overlap the source's.</exception>
     public static async Task<ImportReport> RunAsync(
         ActorSystem application, ImportOptions options, CancellationToken cancellation = default)
     {
@@ -32,6 +36,7 @@ public static class JournalImport
         // One list after the other, so that an entity of both is not copied twice at a time.
         var lists = new[] { source.Entities(), options.MoreEntities }.Select(list => list.Where(options.Includes));
         var target = RaftPersistence.Get(application).Groups;
+        await ImportedOffsets.StartEpochAsync(target, 0, options.AllowOverlappingOffsets, cancellation).ConfigureAwait(false);
         return await RunAsync(source, lists, target, options.Parallelism, options.OnEntity, cancellation).ConfigureAwait(false);
     }
 
@@ -43,8 +48,9 @@ public static class JournalImport
     /// <param name="target">The way to the new ones. Give them the source's <c>max-command-bytes</c>, or more.</param>
     /// <param name="onEntity">Is told of each entity when it is done, one call at a time.</param>
     /// <param name="cancellation">Interrupts it.</param>
-    /// <exception cref="RaftPersistenceException">An entity cannot be read or stored; the message names it.</exception>
-    public static Task<ImportReport> CopyAsync(
+    /// <exception cref="RaftPersistenceException">An entity cannot be read or stored; the message names it. Or the target had
+    /// data before its first import, so that its offsets overlap the source's.</exception>
+    public static async Task<ImportReport> CopyAsync(
         EntitySystem source,
         EntitySystem target,
         Action<ImportedEntity>? onEntity = null,
@@ -53,7 +59,35 @@ public static class JournalImport
         ArgumentNullException.ThrowIfNull(source);
         ArgumentNullException.ThrowIfNull(target);
         var groups = new SourceGroups(source.Groups);
-        return RunAsync(groups, [groups.Entities()], target.Groups, ImportOptions.DefaultParallelism, onEntity, cancellation);
+        var held = await source.Groups.ReadStatisticsAsync(cancellation).ConfigureAwait(false);
+        var epoch = held.Max(static one => OffsetEpoch.Of(one.LastPosition));
+        await ImportedOffsets.StartEpochAsync(target.Groups, epoch, allowsOverlap: false, cancellation).ConfigureAwait(false);
+        return await RunAsync(
+            groups, [groups.Entities()], target.Groups, ImportOptions.DefaultParallelism, onEntity, cancellation)
+            .ConfigureAwait(false);
+    }
+
+    /// <summary>
+    /// Moves a projection that stores its offset in the journal to the end of the imported events. It checks that the projection
+    /// has read the whole source, then appends an event with the new offset, or replaces the snapshot that has the old one.
+    /// Call it after the last import, while the projection is stopped. A repeated call changes nothing.
+    /// </summary>
+    /// <param name="application">An actor system with the application's serializers, and the way to the import's target.</param>
+    /// <param name="report">The result of the last <see cref="RunAsync(ActorSystem, ImportOptions, CancellationToken)"/> or
+    /// <see cref="CopyAsync"/>.</param>
+    /// <param name="projection">The projection.</param>
+    /// <param name="cancellation">Interrupts it. There is no other limit on the source's query.</param>
+    /// <returns>The offset that the projection now recovers.</returns>
+    /// <exception cref="RaftPersistenceException">The projection has unread events in the source, or has no stored offset, or the
+    /// group's offsets overlap the source's; nothing was changed. Or the group is unavailable; call it again.</exception>
+    public static Task<Offset> CarryOverAsync(
+        ActorSystem application, ImportReport report, StoredProjection projection, CancellationToken cancellation = default)
+    {
+        ArgumentNullException.ThrowIfNull(application);
+        ArgumentNullException.ThrowIfNull(report);
+        ArgumentNullException.ThrowIfNull(projection);
+        return new ProjectionCarryOver(application, projection, cancellation)
+            .RunAsync(report.LastOffsets ?? Offset.Sequence(report.LastOffset));
     }
 
     /// <summary>
@@ -96,8 +130,9 @@ public static class JournalImport
             await Parallel.ForEachAsync(entities, parallel, ImportAsync).ConfigureAwait(false);
         }
 
-        var last = (await target.ReadStatisticsAsync(cancellation).ConfigureAwait(false)).Select(static one => one.LastPosition);
-        return report with { LastOffset = last.Sum(), LastOffsets = target.Partitions is null ? null : new([.. last]) };
+        var last = await Task.WhenAll(target.All.Select(group => ImportedOffsets.FindEndAsync(group, cancellation)))
+            .ConfigureAwait(false);
+        return report with { LastOffset = last.Sum(), LastOffsets = target.Partitions is null ? null : new(last) };
 
         async ValueTask ImportAsync(string entity, CancellationToken stop)
         {

@@ -1,7 +1,6 @@
 using System.Runtime.CompilerServices;
 using Akka.Event;
 using Akka.Persistence.Query;
-using Raft.Actors.Client;
 using Raft.Persistence.Client;
 using Raft.Persistence.Messages;
 
@@ -10,10 +9,13 @@ namespace Raft.Persistence.Query;
 /// <summary>
 /// Reads the pages of queries, each when it is asked for. A query holds only its place, so any server can answer the next page.
 /// A current query ends where the group stood at its first page. A live one sleeps there until its topic changes.
+/// A reader serves one run of one query, and fails it if the group's state does not continue that of the page before.
 /// </summary>
 internal sealed class PageReader(EntityClient client, ILoggingAdapter logger, bool isLive)
 {
     private readonly int _pageBytes = client.Settings.PageBytes;
+    private ReadPoint _lastRead;
+    private StateVersion _version;
 
     public async IAsyncEnumerable<ImmutableArray<StoredEvent>> HistoryAsync(
         string entity, long from, long to, [EnumeratorCancellation] CancellationToken cancellation = default)
@@ -21,14 +23,14 @@ internal sealed class PageReader(EntityClient client, ILoggingAdapter logger, bo
         while (from <= to)
         {
             var read = new ReadHistory(entity, from, to, long.MaxValue, _pageBytes);
-            var (page, index) = await ReadAsync<HistoryPage>(read, cancellation).ConfigureAwait(false);
+            var page = await ReadAsync<HistoryPage>(read, cancellation).ConfigureAwait(false);
             yield return page.Events;
 
             to = isLive ? to : Math.Min(to, page.Highest);
             from = Math.Max(from, (page.HasMore ? page.Events[^1].Data.Number : page.Highest) + 1);
             if (!page.HasMore && from <= to)
             {
-                await client.Changes.WaitAsync(Topics.Of(entity), index, cancellation).ConfigureAwait(false);
+                await client.Changes.WaitAsync(Topics.Of(entity), _lastRead, cancellation).ConfigureAwait(false);
             }
         }
     }
@@ -40,12 +42,12 @@ internal sealed class PageReader(EntityClient client, ILoggingAdapter logger, bo
         var (after, to) = (Math.Max(0, (offset as Sequence)?.Value ?? 0), long.MaxValue);
         if (offset is FromEnd last)
         {
-            var end = (await ReadAsync<EntityStatistics>(new ReadStatistics(), cancellation).ConfigureAwait(false)).Answer;
+            var end = await ReadAsync<EntityStatistics>(new ReadStatistics(), cancellation).ConfigureAwait(false);
             var start = new StartFound(end.LastPosition, last.Count);
             while (start is { Missing: > 0, After: > 0 })
             {
                 var find = new FindStart(tag, start.Missing, start.After);
-                (start, _) = await ReadAsync<StartFound>(find, cancellation).ConfigureAwait(false);
+                start = await ReadAsync<StartFound>(find, cancellation).ConfigureAwait(false);
             }
 
             (after, to) = (start.After, isLive ? to : end.LastPosition);
@@ -54,22 +56,15 @@ internal sealed class PageReader(EntityClient client, ILoggingAdapter logger, bo
         do
         {
             var read = new ReadEvents(tag, after, to, _pageBytes);
-            var (page, index) = await ReadAsync<EventPage>(read, cancellation).ConfigureAwait(false);
-            if (after > page.LastPosition)
-            {
-                // The projection would miss all events up to there, and never know.
-                throw new RaftPersistenceException(
-                    $"Offset {after} is beyond the last one of group {client.Name}, {page.LastPosition}. It comes "
-                    + "from another journal, or the group was restored from a backup. Build the projection again.");
-            }
-
+            var page = await ReadAsync<EventPage>(read, cancellation).ConfigureAwait(false);
+            RequireOwnOffset(after, page.LastPosition);
             yield return page.Events;
 
             (after, to) = (page.Reached, isLive ? to : Math.Min(to, page.LastPosition));
             if (isLive && after >= page.LastPosition)
             {
                 var topic = tag is null ? Topics.Any : Topics.Of(tag);
-                await client.Changes.WaitAsync(topic, index, cancellation).ConfigureAwait(false);
+                await client.Changes.WaitAsync(topic, _lastRead, cancellation).ConfigureAwait(false);
             }
         }
         while (after < to);
@@ -81,34 +76,60 @@ internal sealed class PageReader(EntityClient client, ILoggingAdapter logger, bo
         for (long after = 0, to = long.MaxValue; after < to;)
         {
             var read = new ReadEntities(after, _pageBytes);
-            var (page, index) = await ReadAsync<EntityPage>(read, cancellation).ConfigureAwait(false);
+            var page = await ReadAsync<EntityPage>(read, cancellation).ConfigureAwait(false);
             to = isLive ? to : Math.Min(to, page.Total);
             yield return page.Entities[..(int)Math.Min(page.Entities.Length, to - after)];
 
             after += page.Entities.Length;
             if (isLive && after >= page.Total)
             {
-                await client.Changes.WaitAsync(Topics.Any, index, cancellation).ConfigureAwait(false);
+                await client.Changes.WaitAsync(Topics.Any, _lastRead, cancellation).ConfigureAwait(false);
             }
         }
     }
 
-    private async Task<(T Answer, long Index)> ReadAsync<T>(EntityQuery query, CancellationToken cancellation)
+    /// <summary>With a foreign offset, a projection would skip or repeat events and never know.</summary>
+    private void RequireOwnOffset(long offset, long lastPosition)
+    {
+        if (offset > lastPosition)
+        {
+            throw new RaftPersistenceException(
+                $"Offset {offset} is beyond the last one of group {client.Name}, {lastPosition}. It comes "
+                + "from another journal, or the group was restored from a backup. Build the projection again.");
+        }
+
+        if (OffsetEpoch.StartOf(OffsetEpoch.Of(lastPosition)) is var first && offset > 0 && offset < first)
+        {
+            throw new RaftPersistenceException(
+                $"Offset {offset} is not one of group {client.Name}, whose offsets have started at {first} since its import. It "
+                + "comes from the journal that was imported. Set it to the import's LastOffset, call "
+                + "JournalImport.CarryOverAsync if the projection stores it in the journal, or build the projection again.");
+        }
+    }
+
+    private async Task<T> ReadAsync<T>(EntityQuery query, CancellationToken cancellation)
         where T : EntityAnswer
     {
         while (true)
         {
             try
             {
-                var read = await client.ReadAsync(query, null, cancellation).ConfigureAwait(false);
-                return (EntityClient.AnswerOf<T>(read.Result), read.Index);
+                (var result, _lastRead) = await client.ReadVersionedAsync<T>(query, cancellation).ConfigureAwait(false);
+                RequireContinuation(_lastRead.Version ?? _version);
+                return result;
             }
-            catch (RaftPersistenceException failure) when (
-                isLive && failure.InnerException is RaftRequestException { IsPermanent: false })
+            catch (RaftPersistenceException failure) when (isLive && EntityClient.IsTransient(failure))
             {
                 logger.Warning("A live query waits. {0}", failure.Message);
                 await Task.Delay(client.Settings.ResendAfter, cancellation).ConfigureAwait(false);
             }
         }
     }
+
+    private void RequireContinuation(StateVersion version) => _version = version.Continues(_version)
+        ? version
+        : throw new RaftPersistenceException(
+            $"Group {client.Name} was restored from a backup or lost its data while this query ran. Its last offset was "
+            + $"{_version.LastPosition}, and now it is {version.LastPosition}. A projection whose offset is within the restore's "
+            + "LastOffset can start again from there. Build any other projection again.");
 }

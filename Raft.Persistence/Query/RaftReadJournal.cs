@@ -20,6 +20,8 @@ namespace Raft.Persistence.Query;
 /// appears later below an offset that was read. Timestamps are ticks (UTC) by the writer's clock. While the group is away a live
 /// query waits, and a current one fails after <c>read-timeout</c> with a <see cref="RaftPersistenceException"/>. With partitions
 /// the offsets of all events and of a tag are <see cref="RaftOffset"/>s, and events keep their order within each partition.
+/// A running query fails with that exception when its group is restored from a backup: at its next page, or within ten times
+/// <c>resend-after</c> (10 s by default) of the new group's first response.
 /// </remarks>
 public sealed class RaftReadJournal :
     IEventsByPersistenceIdQuery, ICurrentEventsByPersistenceIdQuery, IEventsByTagQuery, ICurrentEventsByTagQuery,
@@ -106,8 +108,9 @@ public sealed class RaftReadJournal :
     private Source<EventEnvelope, NotUsed> History(bool isLive, string persistenceId, long from, long to)
     {
         ArgumentException.ThrowIfNullOrEmpty(persistenceId);
-        var reader = ReaderOf(_groups.For(persistenceId), isLive);
-        return SourceOf(() => reader.HistoryAsync(persistenceId, from, to), page => page.SelectMany(EnvelopesOf));
+        return SourceOf(
+            () => ReaderOf(_groups.For(persistenceId), isLive).HistoryAsync(persistenceId, from, to),
+            page => page.SelectMany(EnvelopesOf));
     }
 
     private Source<EventEnvelope, NotUsed> Events(bool isLive, string? tag, Offset? offset) =>

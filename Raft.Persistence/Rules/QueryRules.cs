@@ -17,12 +17,15 @@ internal static class QueryRules
         ReadHistory read => read.MaxCount <= 0 || rows.HeadOf(read.Entity) is not { } head || head.Highest < read.From,
         FindSnapshot find => rows.HeadOf(find.Entity) is null or { Revision: 0 },
         ReadEvents read => read.After >= rows.Totals.LastPosition,
+        ReadVersioned read => IsQuick(rows, read.Query),
         _ => query is ReadEntity or ReadStatistics,
     };
 
     public static EntityAnswer Answer(IEventRows rows, EntityQuery query) => query switch
     {
         _ when rows.Totals.IsRestoring => RestoreRules.Unfinished,
+        ReadVersioned read =>
+            new Versioned(new(rows.Totals.Backup, rows.Totals.LastPosition, rows.Totals.Changes), Answer(rows, read.Query)),
         ReadEntity read => rows.HeadOf(read.Entity).ToState(),
         ReadHistory read => rows.HeadOf(read.Entity) is { } head ? History(rows, head, read) : new HistoryPage(0, 0, [], false),
         FindSnapshot { Range: var range } find =>

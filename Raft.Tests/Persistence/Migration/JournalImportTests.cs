@@ -5,9 +5,11 @@ using Akka.Persistence.Query;
 using Akka.Persistence.Sql;
 using Akka.Persistence.Sql.Query;
 using Microsoft.Data.Sqlite;
+using Raft.Persistence;
 using Raft.Persistence.Client;
 using Raft.Persistence.Messages;
 using Raft.Persistence.Migration;
+using Raft.Tests.Persistence.Plugin;
 using Raft.Tests.Persistence.Store;
 
 namespace Raft.Tests.Persistence.Migration;
@@ -38,6 +40,11 @@ public sealed class JournalImportTests
         {
             MoreEntities = JournalImport.UnlistedSqlEntities(database),
         };
+
+        // One entity has written before the import, so the group's offsets overlap the source's.
+        var overlap = await Assert.ThrowsAsync<RaftPersistenceException>(() => JournalImport.RunAsync(system, options));
+        Assert.Contains(nameof(options.AllowOverlappingOffsets), overlap.Message, StringComparison.Ordinal);
+        options = options with { AllowOverlappingOffsets = true };
         await Assert.ThrowsAsync<ArgumentException>(() => JournalImport.RunAsync(system, options with { Journal = "adapted" }));
 
         // The last event has tags that are too long, so the first run breaks off within its entity.
@@ -57,7 +64,29 @@ public sealed class JournalImportTests
 
         await server.ApplyAsync(Replica.Append("long", 525, 1));
         await new SnapshotClient(server.System.Groups.All[0]).DeleteAsync("long", SnapshotRange.All);
-        Assert.Equal(new ImportReport(0, 2, 1, 1, 0, 0, 520), await JournalImport.RunAsync(system, options));
+        Assert.Equal(new ImportReport(0, 2, 1, 1, 0, 0, 519), await JournalImport.RunAsync(system, options));
+    }
+
+    [Fact]
+    public async Task An_offset_of_the_SQL_journal_is_refused_after_the_import()
+    {
+        await using var server = new LoneServer();
+        await using var database = new SqliteConnection($"Data Source={server.Directory["source.db"]}");
+        using var system = StartApplication(server, database.ConnectionString);
+        await FillAsync(system);
+        await database.OpenAsync();
+        system.Settings.InjectTopLevelFallback(RaftPersistence.Defaults);
+        var source = PersistenceQuery.Get(system).ReadJournalFor<SqlReadJournal>(SqlReadJournal.Identifier);
+
+        var report = await JournalImport.RunAsync(
+            system, new ImportOptions(Journal, null, source) { MoreEntities = JournalImport.UnlistedSqlEntities(database) });
+
+        var application = new Application(system);
+        var refusal = await Assert.ThrowsAsync<RaftPersistenceException>(
+            () => application.AllAsync(application.Queries.CurrentAllEvents(Offset.Sequence(10))));
+        Assert.Contains("the journal that was imported", refusal.Message, StringComparison.Ordinal);
+        Assert.Equal(1_000_000_000_000_000 + report.Events, report.LastOffset);
+        Assert.Empty(await application.AllAsync(application.Queries.CurrentAllEvents(Offset.Sequence(report.LastOffset))));
     }
 
     private static async Task AssertCopiedAsync(LoneServer server, Payloads payloads)

@@ -239,7 +239,7 @@ public sealed class PartitionedEntitiesTests(ThreePartitions partitions) : IClas
 
         Assert.Equal((ids.Length, (3 * ids.Length) + 17, 1), (report.Copied, report.Events, report.Snapshots));
         Assert.Equal((ids.Length, report.LastOffsets), (again.Unchanged, again.LastOffsets));
-        Assert.Equal(report with { LastOffsets = null }, back);
+        Assert.Equal(report with { LastOffset = back.LastOffset, LastOffsets = null }, back);
         Assert.Empty(await second.Application.AllAsync(second.Application.Queries.CurrentAllEvents(report.LastOffsets!)));
         foreach (var application in new[] { second.Application, third.Application })
         {

@@ -77,6 +77,9 @@ public sealed class EntityGroup : IAsyncLifetime, IDisposable
 
     public void Start(int server) => _servers[server] = EntitySystem.Start(ConfigOf(server));
 
+    /// <summary>Deletes the data of a server that has stopped.</summary>
+    public void Wipe(int server) => Directory.Delete(_directory[$"{server}"], recursive: true);
+
     public async Task InitializeAsync()
     {
         Array.ForEach([.. Enumerable.Range(0, _servers.Length)], Start);

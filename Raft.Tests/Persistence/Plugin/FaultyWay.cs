@@ -43,6 +43,9 @@ internal sealed class FaultyWay : IAsyncDisposable
     /// <summary>Whether commands are applied, and their answers are lost.</summary>
     public bool LosesAnswers { get; set; }
 
+    /// <summary>Whether a <see cref="ReadVersioned"/> gets the response of a server of 0.1.0.</summary>
+    public bool RefusesVersionedReads { get; init; }
+
     public ConcurrentQueue<object> LostAnswers { get; } = new();
 
     public void DropCommands() => Drops = static request => request is EntityCommand;
@@ -69,6 +72,13 @@ internal sealed class FaultyWay : IAsyncDisposable
     {
         var command = request is Apply apply ? EntityCodec.DecodeCommand((byte[])apply.Command) : null;
         var query = request is Read read ? EntityCodec.DecodeQuery((byte[])read.Query) : null;
+        if (RefusesVersionedReads && query is ReadVersioned)
+        {
+            asker.Tell(new ReadResult(1, EntityCodec.Encode(new NotAccepted("40 is no kind of query"))), ActorRefs.NoSender);
+            return;
+        }
+
+        query = (query as ReadVersioned)?.Query ?? query;
         var isDropped = Drops((object?)command ?? query!);
         if (command is null)
         {

@@ -186,9 +186,43 @@ public sealed class QueryTests(EntityGroup group) : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_live_query_whose_servers_have_left_continues_and_polls_the_current_members()
+    {
+        var (system, member) = (group[1].ActorSystem, new Letters(_application));
+        var settings = new EntitySettings($"{group.Contacts}\nakka.persistence.raft.resend-after = 100ms");
+        var client = new EntityClient(settings, group[1].Client, [system.DeadLetters], system.Scheduler)
+        {
+            ResolveServer = address => address == group.Addresses[2] ? member.Actor : system.DeadLetters,
+        };
+        await using var application = new Application(group[1].With(client));
+        await WriteAsync(1);
+        var stream = Open(application.Queries.EventsByPersistenceId(_id, 0, All));
+        await ExpectAsync(stream, 1, 1);
+
+        await WriteAsync(1);
+
+        await ExpectAsync(stream, 2, 2);
+        await member.NextAsync<ReadChanges>();
+    }
+
+    [Fact]
+    public async Task A_live_query_works_with_servers_that_know_no_versioned_read()
+    {
+        await using var way = new FaultyWay(group) { RefusesVersionedReads = true };
+        await WriteAsync(1);
+        var stream = Open(way.Application.Queries.EventsByTag(Tag, Offset.NoOffset()));
+        await ExpectAsync(stream, 1, 1);
+
+        await WriteAsync(1);
+
+        await ExpectAsync(stream, 2, 2);
+    }
+
+    [Fact]
     public async Task A_query_reads_nothing_without_demand_without_news_or_after_its_end()
     {
-        await using var way = new FaultyWay(group);
+        // A stall of a whole probe interval would wake the queries.
+        await using var way = new FaultyWay(group, "resend-after = 10s");
         var queries = way.Application.Queries;
         var quiet = "quiet calm still".Split(' ').ExceptBy([Topics.Of(_id), Topics.Of(Tag)], Topics.Of).First();
         await WriteAsync(600);

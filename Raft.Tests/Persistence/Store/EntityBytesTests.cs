@@ -69,7 +69,7 @@ public sealed class EntityBytesTests
         [
             new ReadEntity("a"), new ReadHistory("a", 1, 3, 3, 99), new FindSnapshot("a", SnapshotRange.All),
             new ReadSnapshotPart("a", 5, 2, 0), new ReadEvents("t", 0, 3, 99), new FindStart("t", 1, 3), new ReadEntities(0, 9),
-            new ReadStatistics(),
+            new ReadStatistics(), new ReadVersioned(new ReadEvents("t", 0, 3, 99)),
         ];
 
         Assert.All(

@@ -1,0 +1,17 @@
+namespace Raft.Persistence.Messages;
+
+/// <summary>
+/// Divides positions into ranges, so that the offsets of an import's source are never valid in its target. A group starts in
+/// epoch 0, like any journal that counts from 1. An import starts its empty target in the epoch after the source's. The epoch
+/// follows from the last position, so snapshots and backups need no field for it.
+/// </summary>
+internal static class OffsetEpoch
+{
+    // Never change it: stored offsets depend on it. The first eight epochs are exact as JSON numbers.
+    private const long Size = 1_000_000_000_000_000;
+
+    public static long Of(long position) => position / Size;
+
+    /// <summary>The position before an epoch's first event.</summary>
+    public static long StartOf(long epoch) => epoch * Size;
+}

@@ -1,0 +1,80 @@
+using Raft.Persistence.Client;
+using Raft.Persistence.Messages;
+
+namespace Raft.Persistence.Migration;
+
+/// <summary>Determines where the offsets of imported events start and end.</summary>
+internal static class ImportedOffsets
+{
+    private const int EventsPerStep = 64;
+
+    /// <summary>Starts each empty group of the target in the <see cref="OffsetEpoch"/> after the source's.</summary>
+    public static async Task StartEpochAsync(
+        EntityGroups target, long sourceEpoch, bool allowsOverlap, CancellationToken cancellation)
+    {
+        var empty = new List<EntityClient>();
+        foreach (var (group, held) in target.All.Zip(await target.ReadStatisticsAsync(cancellation).ConfigureAwait(false)))
+        {
+            if (held is { Entities: 0, LastPosition: 0, Changes: 0 })
+            {
+                empty.Add(group);
+            }
+            else if (!allowsOverlap && OffsetEpoch.Of(held.LastPosition) == sourceEpoch)
+            {
+                throw new RaftPersistenceException(
+                    $"Group {group.Name} already has {held.Entities} entities and offsets up to {held.LastPosition}, which a "
+                    + "query could not tell from the source's. Import into new servers. Or, with RunAsync, set "
+                    + $"{nameof(ImportOptions.AllowOverlappingOffsets)} and reset the offset of every projection yourself.");
+            }
+        }
+
+        // The restore of an empty backup sets the last position, and servers of every release apply it alike.
+        var start = new RestoreItems(Guid.NewGuid(), 0, [], [], [], OffsetEpoch.StartOf(sourceEpoch + 1));
+        await Task.WhenAll(empty.Select(group => group.ApplyAsync<RestoreProgress>(start, null, cancellation)))
+            .ConfigureAwait(false);
+    }
+
+    /// <summary>
+    /// Finds the position of the last imported event. After the application has started, that is not the group's last position:
+    /// a projection that continued there would skip the application's events.
+    /// </summary>
+    public static async Task<long> FindEndAsync(EntityClient group, CancellationToken cancellation)
+    {
+        var last = (await ReadAsync<EntityStatistics>(new ReadStatistics()).ConfigureAwait(false)).LastPosition;
+        for (var to = last; to > 0;)
+        {
+            var after = (await ReadAsync<StartFound>(new FindStart(null, EventsPerStep, to)).ConfigureAwait(false)).After;
+            var events = new List<StoredEvent>();
+            for (var reached = after; reached < to;)
+            {
+                var read = new ReadEvents(null, reached, to, group.Settings.PageBytes);
+                var page = await ReadAsync<EventPage>(read).ConfigureAwait(false);
+                events.AddRange(page.Events);
+                reached = page.Reached;
+            }
+
+            var entities = await Task.WhenAll(events.GroupBy(static stored => stored.Entity).Select(LastImportedAsync))
+                .ConfigureAwait(false);
+            if (entities.DefaultIfEmpty().Max() is > 0 and var end)
+            {
+                return end;
+            }
+
+            to = after;
+        }
+
+        return OffsetEpoch.StartOf(OffsetEpoch.Of(last));
+
+        Task<T> ReadAsync<T>(EntityQuery query)
+            where T : EntityAnswer => group.ReadAsync<T>(query, null, cancellation);
+
+        // An import of no events changes nothing, and reports whether the entity has written after its import.
+        async Task<long> LastImportedAsync(IGrouping<string, StoredEvent> entity)
+        {
+            var state = await group.ApplyAsync<EntityAnswer>(new ImportEvents(entity.Key, 0, [], 0), null, cancellation)
+                .ConfigureAwait(false);
+            var importedTo = (state as WrittenOn)?.ImportedTo ?? long.MaxValue;
+            return entity.LastOrDefault(stored => stored.Data.Number <= importedTo)?.Position ?? 0;
+        }
+    }
+}

@@ -1,0 +1,92 @@
+using Akka;
+using Akka.Persistence.Journal;
+using Akka.Persistence.Query;
+using Akka.Streams;
+using Akka.Streams.Dsl;
+using Raft.Persistence.Client;
+using Raft.Persistence.Migration;
+using Raft.Tests.Infrastructure;
+using Raft.Tests.Persistence.Plugin;
+
+namespace Raft.Tests.Persistence.Migration;
+
+/// <summary>Queries of a process that keeps running while its servers are replaced by ones that restore a backup.</summary>
+public sealed class RestoredGroupQueryTests
+{
+    [Theory]
+    [InlineData(0)]
+    [InlineData(2)]
+    public async Task Running_queries_fail_after_a_restore_and_new_ones_work(int partitions)
+    {
+        using var backups = new TemporaryDirectory();
+        using var directories = new EntityGroup(1, $"partitions = {partitions}, resend-after = 200ms");
+        await directories.InitializeAsync();
+        await using var group = directories;
+        await using var application = new Application(null, group.Contacts);
+        var queries = application.Queries;
+        var entity = await application.StartAsync("order");
+        await entity.WriteAsync(Events(1));
+        var files = await BackUpAsync(group, partitions, backups);
+        await entity.WriteAsync(Events(9));
+        ISinkQueue<object>[] waiting =
+        [
+            await OpenAsync(queries.AllEvents(Offset.NoOffset()), 10),
+            await OpenAsync(queries.EventsByTag("tag", Offset.NoOffset()), 10),
+            await OpenAsync(queries.EventsByPersistenceId("order", 0, long.MaxValue), 10),
+            await OpenAsync(queries.PersistenceIds(), 1),
+        ];
+
+        // This one has no demand until the new group has more events than the old one had.
+        var backpressured = await OpenAsync(queries.EventsByPersistenceId("order", 0, long.MaxValue), 1);
+
+        await group[0].DisposeAsync();
+        group.Wipe(0);
+        group.Start(0);
+        await EntityBackup.RestoreAsync(group[0], files);
+
+        await Assert.AllAsync(waiting, stream => ExpectFailureAsync(stream, 0));
+        await using var restarted = new Application(group[0]);
+        var restored = await restarted.StartAsync("order");
+        var fresh = await OpenAsync(queries.AllEvents(Offset.NoOffset()), 1);
+        await restored.WriteAsync(Events(20));
+        Assert.Equal(2, ((EventEnvelope)(await fresh.PullAsync().WaitAsync(EntityGroup.Patience)).Value).SequenceNr);
+        await ExpectFailureAsync(backpressured, 9);
+
+        async Task<ISinkQueue<object>> OpenAsync<T>(Source<T, NotUsed> query, int count)
+        {
+            var stream = query.Select(static element => (object)element!)
+                .RunWith(Sink.Queue<object>().WithAttributes(Attributes.CreateInputBuffer(1, 1)), application.System);
+            for (var taken = 0; taken < count; taken++)
+            {
+                await stream.PullAsync().WaitAsync(EntityGroup.Patience);
+            }
+
+            return stream;
+        }
+    }
+
+    private static object[] Events(int count) => [.. Enumerable.Repeat<object>(new Tagged("event", ["tag"]), count)];
+
+    private static async Task<string[]> BackUpAsync(EntityGroup group, int partitions, TemporaryDirectory backups)
+    {
+        var names = partitions == 0 ? ["entities"] : Enumerable.Range(1, partitions).Select(id => $"entities-{partitions}.p{id}");
+        foreach (var name in names)
+        {
+            await EntityBackup.WriteAsync(group[0], group.StateDirectoryOf(0, name), backups[name]);
+        }
+
+        return [.. names.Select(name => backups[name])];
+    }
+
+    private static async Task ExpectFailureAsync(ISinkQueue<object> stream, int buffered)
+    {
+        var failure = await Assert.ThrowsAnyAsync<Exception>(async () =>
+        {
+            for (var taken = 0; taken <= buffered; taken++)
+            {
+                await stream.PullAsync().WaitAsync(EntityGroup.Patience);
+            }
+        });
+        Assert.Contains("restore", Assert.IsType<RaftPersistenceException>(failure.GetBaseException()).Message);
+    }
+}
