@@ -50,7 +50,7 @@ internal sealed class EntityGroups(ImmutableArray<EntityClient> all, PartitionCl
             var own = settings.HasServer ? provider.ResolveActorRef(addresses[0] + path) : null;
             var group = RaftClient.Start(system, client, "entity-client");
             var servers = Enumerable.Range(0, ReplicasToListenTo).Select(group.ServerAt);
-            return new([new(settings, group, [.. servers], system.Scheduler, ownServer: own)], null);
+            return new([new(settings, group, [.. servers], system.Scheduler, ownServer: own) { Logger = system.Log }], null);
         }
 
         // Only operators' orders take a session. The entities' commands say that a copy does no harm.
@@ -61,7 +61,10 @@ internal sealed class EntityGroups(ImmutableArray<EntityClient> all, PartitionCl
         {
             var slots = SlotRange.Of(place, settings.Partitions);
             var replicas = Enumerable.Range(0, ReplicasToListenTo).Select(replica => router.ReplicaOf(slots.First, replica));
-            return new EntityClient(settings, router.ForSlot(slots.First), [.. replicas], system.Scheduler, place);
+            return new EntityClient(settings, router.ForSlot(slots.First), [.. replicas], system.Scheduler, place)
+            {
+                Logger = system.Log,
+            };
         }
     }
 

@@ -186,9 +186,39 @@ public sealed class QueryTests(EntityGroup group) : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_live_query_continues_although_no_polled_server_responds()
+    {
+        var system = group[1].ActorSystem;
+        var settings = new EntitySettings($"{group.Contacts}\nakka.persistence.raft.resend-after = 100ms");
+        var client = new EntityClient(settings, group[1].Client, [system.DeadLetters], system.Scheduler);
+        await using var application = new Application(group[1].With(client));
+        await WriteAsync(1);
+        var stream = Open(application.Queries.EventsByPersistenceId(_id, 0, All));
+        await ExpectAsync(stream, 1, 1);
+
+        await WriteAsync(1);
+
+        await ExpectAsync(stream, 2, 2);
+    }
+
+    [Fact]
+    public async Task A_live_query_works_with_servers_that_know_no_versioned_read()
+    {
+        await using var way = new FaultyWay(group) { RefusesVersionedReads = true };
+        await WriteAsync(1);
+        var stream = Open(way.Application.Queries.EventsByTag(Tag, Offset.NoOffset()));
+        await ExpectAsync(stream, 1, 1);
+
+        await WriteAsync(1);
+
+        await ExpectAsync(stream, 2, 2);
+    }
+
+    [Fact]
     public async Task A_query_reads_nothing_without_demand_without_news_or_after_its_end()
     {
-        await using var way = new FaultyWay(group);
+        // A stall of a whole probe interval would wake the queries.
+        await using var way = new FaultyWay(group, "resend-after = 10s");
         var queries = way.Application.Queries;
         var quiet = "quiet calm still".Split(' ').ExceptBy([Topics.Of(_id), Topics.Of(Tag)], Topics.Of).First();
         await WriteAsync(600);

@@ -1,0 +1,30 @@
+using System.Collections.Concurrent;
+using Akka.Persistence.Query;
+
+namespace Raft.Tests.Persistence.Plugin;
+
+/// <summary>Live queries of a process without a server use the group's members, and not only its contacts.</summary>
+public sealed class QueryMembershipTests(EntityGroup group) : IClassFixture<EntityGroup>
+{
+    [Fact]
+    public async Task A_live_query_is_woken_by_other_members_after_its_only_contact_has_stopped()
+    {
+        // The periodic probe, every five times resend-after, must not be what wakes the query.
+        await using var reader = new Application(null, $$"""
+            {{group.Contacts}}
+            akka.persistence.raft { contacts = ["{{group.Addresses[2]}}"], resend-after = 20s }
+            """);
+        var seen = new ConcurrentQueue<EventEnvelope>();
+        var projection = reader.Queries.AllEvents(Offset.NoOffset()).RunForeach(seen.Enqueue, reader.System);
+        var entity = await group.Application.StartAsync(Application.NewId());
+        await entity.WriteAsync("first");
+        await EntityGroup.EventuallyAsync(() => seen.Count == 1 || projection.IsCompleted);
+
+        await group[2].DisposeAsync();
+        await entity.WriteAsync("second");
+
+        await EntityGroup.EventuallyAsync(() => seen.Count == 2 || projection.IsCompleted);
+        Assert.Equal(["first", "second"], seen.Select(static envelope => envelope.Event));
+        group.Start(2);
+    }
+}
