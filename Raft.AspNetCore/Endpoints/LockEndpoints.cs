@@ -90,7 +90,7 @@ internal sealed class LockEndpoints(RaftGateway gateway, EndpointSettings settin
         {
             // A place in line is kept for a while only: the client may never ask again.
             var enter = new Enter(owner, Math.Min(wanted.TimeToLive, PlaceIsKept));
-            var entered = await group.ApplyAsync(enter, settings.RequestTimeout, context.RequestAborted);
+            var entered = await EnterTwiceAsync(group, enter, context.RequestAborted);
             if (entered is Entered alive)
             {
                 life = alive.Life;
@@ -108,6 +108,19 @@ internal sealed class LockEndpoints(RaftGateway gateway, EndpointSettings settin
                 await EndAsync(context, new Leave(owner, life));
             }
         }
+    }
+
+    /// <summary>
+    /// Registers an owner so that only a release with the token can end its hold. The coordinator demands the token of an owner
+    /// that has entered more than once (<c>Owner.Enter</c>), and that rule cannot change: logs of version 0.1.0 must replay
+    /// unchanged, and its replicas must agree with ours. Both commands are sent at once, so they usually share one write.
+    /// </summary>
+    /// <returns>A refusal, or the earlier incarnation. If the two differ, that one has expired and gets no lock.</returns>
+    private async Task<CoordinationAnswer> EnterTwiceAsync(LockGroup group, Enter enter, CancellationToken aborted)
+    {
+        var results = await Task.WhenAll(
+            group.ApplyAsync(enter, settings.RequestTimeout, aborted), group.ApplyAsync(enter, settings.RequestTimeout, aborted));
+        return results.MinBy(static result => (result as Entered)?.Life ?? 0)!;
     }
 
     /// <returns>Whether the client was told that it has the lock.</returns>
@@ -210,17 +223,23 @@ internal sealed class LockEndpoints(RaftGateway gateway, EndpointSettings settin
     }
 
     /// <summary>
-    /// Gives the lock back that has this token, or leaves the line. A holder may leave the token out only if it has asked
-    /// once: a request that comes late must not end a later hold.
+    /// Releases the hold that has this token. Without a token it only leaves the queue, because a delayed request must not end a
+    /// later hold of the same owner.
     /// </summary>
     private async Task ReleaseAsync(HttpContext context, LockGroup group)
     {
         var held = LockRequest.Read(Target(context), NoOwner, "owner", "token");
         var release = new Release(held.Name, held.Claim.Owner, held.Claim.Ticket, held.Token);
         var answer = await group.ApplyAsync(release, settings.RequestTimeout, context.RequestAborted);
-        await (answer is Done
-            ? DoneAsync(context, new { Outcome = JsonAnswer.Text(Outcome.Done) })
-            : RefusedAsync(context, answer));
+        await (answer switch
+        {
+            Done => DoneAsync(context, new { Outcome = JsonAnswer.Text(Outcome.Done) }),
+            Refused when held.Token == 0 => throw new RequestRefusedException(
+                StatusCodes.Status400BadRequest,
+                $"owner '{held.Owner}' holds '{held.Name}', and without the parameter 'token' DELETE only leaves the queue; "
+                    + "send the token that POST returned, or let the hold expire"),
+            _ => RefusedAsync(context, answer),
+        });
     }
 
     private async Task CountAsync(HttpContext context, LockGroup group)

@@ -72,7 +72,7 @@ public sealed class HttpLockTests : IAsyncLifetime
         var first = (await SendAsync(HttpMethod.Post, "/locks/l?owner=a")).Number("token");
         if (isReleased)
         {
-            await SendAsync(HttpMethod.Delete, "/locks/l?owner=a");
+            await SendAsync(HttpMethod.Delete, $"/locks/l?owner=a&token={first}");
         }
 
         var second = (await SendAsync(HttpMethod.Post, "/locks/l?owner=a")).Number("token");
@@ -98,6 +98,20 @@ public sealed class HttpLockTests : IAsyncLifetime
 
         Assert.Equal(HttpStatusCode.BadRequest, (await SendAsync(HttpMethod.Delete, "/locks/l?owner=a")).Status);
         Assert.Equal(HttpStatusCode.Conflict, (await SendAsync(HttpMethod.Post, "/locks/l?owner=c")).Status);
+    }
+
+    [Theory]
+    [InlineData("/locks/l?owner=a")]
+    [InlineData("/locks/l")]
+    public async Task Delete_without_a_token_does_not_end_a_first_hold(string acquire)
+    {
+        var owner = (await SendAsync(HttpMethod.Post, acquire)).Text("owner");
+
+        var refused = await SendAsync(HttpMethod.Delete, $"/locks/l?owner={owner}");
+
+        Assert.Equal(HttpStatusCode.Conflict, (await SendAsync(HttpMethod.Post, "/locks/l?owner=b")).Status);
+        Assert.Equal(HttpStatusCode.BadRequest, refused.Status);
+        Assert.Contains("'token'", refused.Text("error"), StringComparison.Ordinal);
     }
 
     [Fact]
