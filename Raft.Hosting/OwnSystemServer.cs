@@ -32,7 +32,8 @@ internal sealed record RunningServers(ActorSystem System, ImmutableDictionary<st
 /// </summary>
 /// <param name="start">Starts them.</param>
 /// <param name="application">The application's actor system. It may have leases of a group, and ends first.</param>
-internal sealed class OwnSystemServer(Func<RunningServers> start, LastingActorSystem? application) : IHostedLifecycleService
+internal sealed class OwnSystemServer(Func<RunningServers> start, LastingActorSystem? application)
+    : IHostedLifecycleService, IAsyncDisposable, IDisposable
 {
     /// <summary>The actor system's name, unless the server's address has another.</summary>
     public const string DefaultName = "raft";
@@ -69,17 +70,23 @@ internal sealed class OwnSystemServer(Func<RunningServers> start, LastingActorSy
 
     public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
-    public async Task StoppedAsync(CancellationToken cancellationToken)
+    public Task StoppedAsync(CancellationToken cancellationToken) => DisposeAsync().AsTask();
+
+    public void Dispose() => DisposeAsync().AsTask().GetAwaiter().GetResult();
+
+    /// <summary>Stops the servers, once. A host whose start has failed is disposed without being stopped.</summary>
+    public async ValueTask DisposeAsync()
     {
         if (application is not null)
         {
-            await application.EndAsync();
+            await application.EndAsync().ConfigureAwait(false);
         }
 
         if (_running.IsValueCreated)
         {
             // Not cut short by the host's time: the phases of this end have limits of their own.
-            await CoordinatedShutdown.Get(_running.Value.System).Run(CoordinatedShutdown.ClrExitReason.Instance);
+            await CoordinatedShutdown.Get(_running.Value.System).Run(CoordinatedShutdown.ClrExitReason.Instance)
+                .ConfigureAwait(false);
         }
     }
 

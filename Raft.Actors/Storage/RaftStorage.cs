@@ -147,12 +147,22 @@ public sealed class RaftStorage : IDisposable
         _databases.AddTo(setups);
     }
 
-    /// <summary>Releases the storage when an actor system has terminated.</summary>
+    /// <summary>
+    /// Releases the storage after an actor system's actors have stopped, and before <see cref="ActorSystem.WhenTerminated"/>
+    /// completes. If the system has terminated already, it releases the storage at once.
+    /// </summary>
     public void ReleaseWith(ActorSystem system)
     {
         ArgumentNullException.ThrowIfNull(system);
-        _ = system.WhenTerminated.ContinueWith(
-            _ => Dispose(), CancellationToken.None, TaskContinuationOptions.None, TaskScheduler.Default);
+        try
+        {
+            system.RegisterOnTermination(Dispose);
+        }
+        catch (InvalidOperationException)
+        {
+            // Akka.NET refuses the callback only once all actors have stopped.
+            Dispose();
+        }
     }
 
     /// <summary>

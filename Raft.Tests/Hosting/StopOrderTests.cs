@@ -2,6 +2,7 @@ using Akka.Configuration;
 using Akka.Hosting;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using Raft.Actors.Storage;
 using Raft.Coordination;
 using Raft.Coordination.Client;
 using Raft.Coordination.Hosting;
@@ -45,6 +46,20 @@ public sealed class StopOrderTests
             Assert.NotNull(await next.Services.GetRequiredService<CoordinationClient>().AcquireAsync("left behind"));
             await next.StopAsync();
         }
+    }
+
+    /// <summary>A host whose start fails in a later service is disposed without being stopped.</summary>
+    [Fact]
+    public async Task Host_that_is_disposed_without_a_stop_releases_its_storage()
+    {
+        using var directory = new TemporaryDirectory();
+        using (var host = Build(Order.OwnSystem, stopsAllAtOnce: false, directory.Path, HostGroup.FreePorts(1)[0]))
+        {
+            await host.StartAsync();
+        }
+
+        var settings = new RaftStorageSettings { Directory = directory.Path };
+        Assert.Null(Record.Exception(() => RaftStorage.Open(settings, new ServerId("n1"), "g").Dispose()));
     }
 
     private static IHost Build(Order order, bool stopsAllAtOnce, string directory, int port)

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Akka.Configuration;
 using Akka.Persistence;
 using LinqToDB.Data;
@@ -178,25 +177,20 @@ public sealed class SqliteStorageTests : IDisposable
     }
 
     [Fact]
-    public async Task The_storage_is_released_when_the_system_terminates()
+    public async Task Storage_is_released_before_termination_completes()
     {
         var storage = RaftStorage.Open(Settings, N1, "kv");
         var system = Akka.Actor.ActorSystem.Create("released", storage.Apply(Akka.Actor.BootstrapSetup.Create()));
+        var reopening = new Task(() => RaftStorage.Open(Settings, N1, "kv").Dispose());
+
+        // Termination callbacks run in reverse order, so this is the last step before WhenTerminated completes.
+        system.RegisterOnTermination(reopening.RunSynchronously);
         storage.ReleaseWith(system);
         await system.Terminate();
-        var clock = Stopwatch.StartNew();
-        while (true)
-        {
-            try
-            {
-                RaftStorage.Open(Settings, N1, "kv").Dispose();
-                return;
-            }
-            catch (JournalInUseException) when (clock.Elapsed < TimeSpan.FromSeconds(10))
-            {
-                await Task.Delay(20);
-            }
-        }
+
+        await reopening;
+        RaftStorage.Open(Settings, N1, "kv").ReleaseWith(system);
+        RaftStorage.Open(Settings, N1, "kv").Dispose();
     }
 
     [Fact]
