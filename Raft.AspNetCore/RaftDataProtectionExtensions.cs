@@ -28,6 +28,7 @@ public static class RaftDataProtectionExtensions
             new DictionaryXmlRepository(provider.GetRequiredKeyedService<IReplicatedDictionary<Guid, string>>(name)));
         services.AddSingleton<XmlKeyManager>().AddSingleton<WatchfulKeyManager>();
         services.AddSingleton<IKeyManager>(static provider => provider.GetRequiredService<WatchfulKeyManager>());
+        DecryptableKeyResolver.AddTo(services);
         CollectionsHostingExtensions.Follow(services, name, group, holdsUpStart: false, static (provider, _, stopping) =>
             provider.GetRequiredService<WatchfulKeyManager>().RefreshAsync(provider.GetDataProtector("Raft"), stopping));
         return builder;

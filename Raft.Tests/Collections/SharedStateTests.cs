@@ -1,11 +1,15 @@
 using System.Collections.Concurrent;
 using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
 using Microsoft.AspNetCore.DataProtection;
 using Microsoft.AspNetCore.DataProtection.KeyManagement;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
 using Raft.Actors.Client;
+using Raft.AspNetCore;
+using Raft.AspNetCore.DataProtection;
+using Raft.Collections;
 using static Raft.Tests.Collections.CollectionsGroup;
 using static Raft.Tests.Documentation.CollectionsExample;
 
@@ -103,5 +107,39 @@ public sealed class SharedStateTests(CollectionsGroup group) : IClassFixture<Col
                 return refused.Message;
             }
         });
+    }
+
+    [Fact]
+    public async Task Key_ring_refresh_after_an_undecryptable_key_creates_no_further_key()
+    {
+        using X509Certificate2 oldCertificate = CreateCertificate("old"), newCertificate = CreateCertificate("new");
+        var keys = new ReplicatedDictionary<Guid, string>(group.Client(0), "rollout");
+        await using ServiceProvider oldProcess = Build(oldCertificate), newProcess = Build(newCertificate);
+        var protector = oldProcess.GetDataProtector("cookies");
+        protector.Protect("ann");
+        var now = DateTimeOffset.UtcNow;
+        newProcess.GetRequiredService<IKeyManager>().CreateNewKey(now, now.AddDays(90));
+
+        await oldProcess.GetRequiredService<WatchfulKeyManager>().RefreshAsync(protector, CancellationToken.None);
+
+        // The refresh continues in the background. An unknown key id makes Unprotect wait for it.
+        var unknownKey = new EphemeralDataProtectionProvider().CreateProtector("cookies").Protect("ann");
+        Assert.Throws<CryptographicException>(() => protector.Unprotect(unknownKey));
+        Assert.Equal(2, (await keys.GetAllAsync()).Value.Count);
+        Assert.Equal("ann", protector.Unprotect(protector.Protect("ann")));
+
+        ServiceProvider Build(X509Certificate2 certificate)
+        {
+            var services = new ServiceCollection().AddLogging();
+            services.AddDataProtection().PersistKeysToRaft("rollout").ProtectKeysWithCertificate(certificate);
+            return services.AddKeyedSingleton<IReplicatedDictionary<Guid, string>>("rollout", keys).BuildServiceProvider();
+        }
+
+        static X509Certificate2 CreateCertificate(string name)
+        {
+            using var key = RSA.Create(2048);
+            return new CertificateRequest($"CN={name}", key, HashAlgorithmName.SHA256, RSASignaturePadding.Pkcs1)
+                .CreateSelfSigned(DateTimeOffset.UtcNow, DateTimeOffset.UtcNow.AddDays(1));
+        }
     }
 }
