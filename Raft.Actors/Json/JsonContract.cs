@@ -213,9 +213,9 @@ internal sealed class JsonContract
             _ = Empty(info.Type, _options);
             return null;
         }
-        catch (NotSupportedException)
+        catch (NotSupportedException cause)
         {
-            return $"a '{info.Type}' cannot be made from JSON; use a list, an array, a HashSet or a Dictionary";
+            return $"a '{info.Type}' cannot be made from JSON; use a list, an array, a HashSet or a Dictionary ({cause.Message})";
         }
     }
 

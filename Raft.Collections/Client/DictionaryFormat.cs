@@ -88,6 +88,7 @@ internal sealed class DictionaryFormat<TKey, TValue>
     }
 
     private InvalidDataException Unreadable(string what, ReadOnlyMemory<byte> key, Type type, Exception cause) => new(
-        $"The {what} '{Encoding.UTF8.GetString(key.Span)}' is no '{type}'; open '{_name}' with the same types everywhere.",
+        $"The {what} '{Encoding.UTF8.GetString(key.Span)}' is no '{type}'; open '{_name}' with the same types everywhere. "
+            + $"Cause: {cause.Message}",
         cause);
 }

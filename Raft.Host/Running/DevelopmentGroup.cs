@@ -92,7 +92,8 @@ internal static class DevelopmentGroup
         }
         catch (Exception malformed) when (malformed is not RaftConfigurationException)
         {
-            throw new RaftConfigurationException($"{setting}: must be a list of ports such as [4053, 4054, 4055]", malformed);
+            throw new RaftConfigurationException(
+                $"{setting}: must be a list of ports such as [4053, 4054, 4055] ({malformed.Message})", malformed);
         }
     }
 }

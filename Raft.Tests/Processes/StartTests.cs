@@ -46,11 +46,11 @@ public sealed class StartTests(ITestOutputHelper output)
     [InlineData(
         "node.conf",
         "x",
-        "it is not a .pfx file (PKCS #12), or akka.remote.dot-netty.tcp.ssl.certificate.password is not its password")]
+        ".pfx file (PKCS #12) within .NET's limits, and akka.remote.dot-netty.tcp.ssl.certificate.password its password")]
     [InlineData(
         "n1.pfx",
         "another",
-        "it is not a .pfx file (PKCS #12), or akka.remote.dot-netty.tcp.ssl.certificate.password is not its password")]
+        ".pfx file (PKCS #12) within .NET's limits, and akka.remote.dot-netty.tcp.ssl.certificate.password its password")]
     public async Task A_certificate_that_cannot_be_used_is_one_line(string path, string password, string named)
     {
         using var authority = new Certificates("the group's authority");

@@ -61,7 +61,8 @@ internal sealed record CertificateFile(string Path, string Password, X509KeyStor
         catch (CryptographicException malformed)
         {
             throw new ConfigurationException(
-                $"{Setting}.path = '{Path}': it is not a .pfx file (PKCS #12), or {Setting}.password is not its password",
+                $"{Setting}.path = '{Path}': .NET failed to load it ({malformed.Message}); "
+                    + $"it must be a .pfx file (PKCS #12) within .NET's limits, and {Setting}.password its password",
                 malformed);
         }
     }
