@@ -16,6 +16,13 @@ public sealed record SnapshotTaken(long Index, long Term, long Size) : IRaftRepl
 /// <param name="Reason">Why.</param>
 public sealed record SnapshotNotTaken(string Reason) : RaftFailure(Outcome.NotDone)
 {
+    internal const string Receiving = "one is being received from the leader";
+    internal const string InProgress = "one is under way";
+    internal const string UpToDate = "nothing is new since the last one";
+
+    /// <summary>Whether another snapshot, in progress or complete, made this one unnecessary. Otherwise it failed.</summary>
+    internal bool IsRedundant => Reason is Receiving or InProgress or UpToDate;
+
     /// <inheritdoc />
     public override string Message => $"no snapshot was taken: {Reason}";
 }

@@ -10,10 +10,10 @@ using Raft.AspNetCore.Requests;
 namespace Raft.AspNetCore.Endpoints;
 
 /// <summary>
-/// Snapshots, for operators: <c>POST /snapshots</c> takes one, <c>GET /snapshots/latest</c> gives the latest as a file, and
-/// <c>PUT /snapshots/latest</c> restores one into the group.
+/// Snapshots, for operators: <c>POST /snapshots</c> takes one, <c>GET /snapshots/latest</c> gives the latest as a file,
+/// <c>POST /snapshots/export</c> gives a file of the current state, and <c>PUT /snapshots/latest</c> restores one into the group.
 /// </summary>
-internal sealed class SnapshotEndpoints(RaftGateway gateway, EndpointSettings settings)
+internal sealed partial class SnapshotEndpoints(RaftGateway gateway, EndpointSettings settings)
 {
     /// <summary>How long a snapshot may take, because the state may be large.</summary>
     public static readonly TimeSpan Patience = TimeSpan.FromMinutes(10);
@@ -28,17 +28,94 @@ internal sealed class SnapshotEndpoints(RaftGateway gateway, EndpointSettings se
     public static void Map(IEndpointRouteBuilder routes, Func<HttpContext, SnapshotEndpoints> of)
     {
         routes.MapPost("/snapshots", context => of(context).TakeAsync(context));
+        routes.MapPost("/snapshots/export", context => of(context).ExportCurrentAsync(context));
         routes.MapGet("/snapshots/latest", context => of(context).ExportAsync(context));
         routes.MapPut("/snapshots/latest", context => of(context).ImportAsync(context));
     }
 
     private static RequestTarget Target(HttpContext context) => context.Features.GetRequired<RequestTargetFeature>().Target;
 
+    [LoggerMessage(LogLevel.Error, "Failed to export the snapshot of group {Group} at offset {Offset}: {Reason}")]
+    private static partial void LogExportFailed(ILogger logger, string group, long offset, string reason);
+
     private async Task TakeAsync(HttpContext context)
     {
         Target(context).Allow();
         await AnswerAsync(context, await gateway.OwnAsync(new TakeSnapshot(), Deadline.After(Patience), context.RequestAborted));
     }
+
+    /// <summary>
+    /// Sends a snapshot that contains every write acknowledged before the request. It is one request, because a load balancer may
+    /// send a second one to another server.
+    /// </summary>
+    private async Task ExportCurrentAsync(HttpContext context)
+    {
+        Target(context).Allow();
+        var response = await gateway.AskLeaderAsync(new VerifyLeader(), StepPatience, context.RequestAborted);
+        if (response is GatewayAnswer.Answered { Reply: LeaderVerified verified })
+        {
+            await EnsureSnapshotAsync(verified.CommitIndex, context.RequestAborted);
+            await ExportAsync(context);
+        }
+        else
+        {
+            throw NotCurrent(StatusCodes.Status503ServiceUnavailable, $"no leader confirmed the commit index: {Cause(response)}");
+        }
+    }
+
+    /// <summary>Waits until this server has applied an index, and takes a snapshot unless its newest covers that index.</summary>
+    /// <exception cref="RequestRefusedException">The server does not catch up in time, or the snapshot fails.</exception>
+    private async Task EnsureSnapshotAsync(long index, CancellationToken aborted)
+    {
+        var (catchUp, deadline) = (Deadline.After(StepPatience), Deadline.After(Patience));
+        while (true)
+        {
+            var (status, silence) = await gateway.StatusAsync(Deadline.After(settings.RequestTimeout), aborted);
+            if (status is null)
+            {
+                throw NotCurrent(StatusCodes.Status503ServiceUnavailable, silence!);
+            }
+
+            if (status.Snapshot.Index >= index)
+            {
+                return;
+            }
+
+            if (status.LastApplied >= index)
+            {
+                switch (await gateway.OwnAsync(new TakeSnapshot(), deadline, aborted))
+                {
+                    case GatewayAnswer.Answered { Reply: SnapshotTaken taken } when taken.Index >= index:
+                        return;
+                    case GatewayAnswer.Failed { Failure: SnapshotNotTaken { IsRedundant: true } } when deadline.Remaining > Pause:
+                        break;
+                    case var failure:
+                        throw NotCurrent(StatusCodes.Status409Conflict, Cause(failure));
+                }
+            }
+            else if (catchUp.Remaining == TimeSpan.Zero)
+            {
+                throw NotCurrent(
+                    StatusCodes.Status503ServiceUnavailable,
+                    $"server {status.ServerId} has applied entry {status.LastApplied} of {index} after "
+                        + $"{StepPatience.TotalSeconds:0} s ({status.NotServing ?? "it lags behind the leader"})");
+            }
+
+            await Task.Delay(Pause, aborted);
+        }
+    }
+
+    private static string Cause(GatewayAnswer response) => response switch
+    {
+        GatewayAnswer.Failed failed => failed.Failure.Message,
+        GatewayAnswer.Silent silent => silent.Error,
+        _ => $"unexpected response {response}",
+    };
+
+    private static RequestRefusedException NotCurrent(int status, string cause) => new(
+        status,
+        $"failed to export the current state: {cause}. Try again or ask another server; "
+            + "'snapshot export --stale' (GET snapshots/latest) accepts an older state");
 
     /// <summary>
     /// Sends the file piece by piece. A failure after the first piece cuts the connection, so that half a file does not look
@@ -75,6 +152,8 @@ internal sealed class SnapshotEndpoints(RaftGateway gateway, EndpointSettings se
             var more = await PieceAsync(context, piece.Number, next);
             if (more is not GatewayAnswer.Answered { Reply: SnapshotPiece { Bytes.IsEmpty: false } following })
             {
+                var logger = context.RequestServices.GetRequiredService<ILogger<SnapshotEndpoints>>();
+                LogExportFailed(logger, gateway.Group, next, Cause(more));
                 context.Abort();
                 return;
             }
@@ -200,11 +279,11 @@ internal sealed class SnapshotEndpoints(RaftGateway gateway, EndpointSettings se
 
             if (step is not CompleteRestore)
             {
-                return await gateway.RestoreAsync(step, StepPatience, aborted);
+                return await gateway.AskLeaderAsync(step, StepPatience, aborted);
             }
 
             return await body.ReadAsync(new byte[1], aborted) == 0
-                ? await gateway.RestoreAsync(step, Patience, aborted)
+                ? await gateway.AskLeaderAsync(step, Patience, aborted)
                 : throw Refused("the snapshot file is followed by something else; send the file alone");
         }
     }

@@ -10,7 +10,7 @@ namespace Raft.AspNetCore.Gateway;
 
 /// <summary>
 /// Passes requests from HTTP to this server's node, once, and reports their outcome. A node that does not lead passes them on to
-/// the leader, or names it (<c>raft.apply-on-follower</c>). Only a restore, which has many steps, follows the leader from here.
+/// the leader, or names it (<c>raft.apply-on-follower</c>). Only snapshot imports and exports follow the leader from here.
 /// </summary>
 internal sealed class RaftGateway(ActorSystem system, string group, IActorRef raft, EndpointSettings settings)
 {
@@ -66,10 +66,9 @@ internal sealed class RaftGateway(ActorSystem system, string group, IActorRef ra
         AskAsync(request, deadline, Outcome.NotDone, aborted);
 
     /// <summary>
-    /// Brings a step of a restore to the leader, whoever that is meanwhile, and repeats it until it is answered or the time is
-    /// over.
+    /// Sends an idempotent request to the current leader, and retries it until it gets a response or the timeout expires.
     /// </summary>
-    public async Task<GatewayAnswer> RestoreAsync(RestoreRequest step, TimeSpan patience, CancellationToken aborted)
+    public async Task<GatewayAnswer> AskLeaderAsync(IRaftRequest request, TimeSpan timeout, CancellationToken aborted)
     {
         if (_stopped.IsCompleted)
         {
@@ -78,7 +77,7 @@ internal sealed class RaftGateway(ActorSystem system, string group, IActorRef ra
 
         try
         {
-            return new GatewayAnswer.Answered(await _client.Value.RequestAsync<IRaftReply>(step, patience, aborted));
+            return new GatewayAnswer.Answered(await _client.Value.RequestAsync<IRaftReply>(request, timeout, aborted));
         }
         catch (RaftRequestException failed)
         {

@@ -14,14 +14,19 @@ internal static class SnapshotCommands
     {
         var from = new Option<string?>("--from") { Description = "The group that the file belongs to, if that is another one" };
         var yes = CommandParts.Yes();
+        var stale = new Option<bool>("--stale")
+        {
+            Description = "Accept a state that may lack acknowledged writes: without a leader, or from a server of version 0.1.0",
+        };
         return new Command("snapshot", "Take, export, import and check snapshots")
         {
             options.Requesting(
                 new("take", "Have the server take a snapshot"),
                 static _ => (HttpMethod.Post, "snapshots"),
                 SnapshotEndpoints.Patience),
-            WithFile(new("export", "Write the group's state to a file"), (parsed, name) =>
-                CopyAsync(options, parsed, (client, progress) => ExportAsync(client, name, parsed, progress))),
+            WithFile(new("export", "Write the group's state to a file") { stale }, (parsed, name) =>
+                CopyAsync(options, parsed, (client, progress) =>
+                    ExportAsync(client, name, parsed.GetValue(stale), parsed, progress))),
             WithFile(new("import", "Replace the group's state by a file's") { from, yes }, (parsed, name) =>
                 CopyAsync(options, parsed, (client, progress) =>
                     ImportAsync(client, name, parsed.GetValue(from), parsed.GetValue(yes), parsed, progress))),
@@ -85,21 +90,15 @@ internal static class SnapshotCommands
     /// <summary>
     /// Takes a snapshot, writes it under another name, checks all of it, and only then gives it the file's name.
     /// </summary>
-    private static async Task<int> ExportAsync(HttpClient client, string file, ParseResult parsed, Action<long, long?>? progress)
+    private static async Task<int> ExportAsync(
+        HttpClient client, string file, bool allowsStale, ParseResult parsed, Action<long, long?>? progress)
     {
         if (File.Exists(file))
         {
             throw new IOException("the file exists already; name another one");
         }
 
-        using var taken = await client.PostAsync("snapshots", null);
-        if (!taken.IsSuccessStatusCode && taken.StatusCode != HttpStatusCode.Conflict)
-        {
-            return await FailAsync(taken, parsed);
-        }
-
-        // Conflict: nothing is new, or the server is taking a snapshot. The latest one is good enough.
-        using var response = await client.GetAsync("snapshots/latest", HttpCompletionOption.ResponseHeadersRead);
+        using var response = await (allowsStale ? RequestLatestAsync(client) : RequestCurrentAsync(client));
         if (!response.IsSuccessStatusCode)
         {
             return await FailAsync(response, parsed);
@@ -134,6 +133,25 @@ internal static class SnapshotCommands
         {
             File.Delete(part);
         }
+    }
+
+    private static async Task<HttpResponseMessage> RequestCurrentAsync(HttpClient client)
+    {
+        using var request = new HttpRequestMessage(HttpMethod.Post, "snapshots/export");
+        return await client.SendAsync(request, HttpCompletionOption.ResponseHeadersRead);
+    }
+
+    /// <summary>Requests a new snapshot, and then the latest one, even if the server declined to take a new one.</summary>
+    private static async Task<HttpResponseMessage> RequestLatestAsync(HttpClient client)
+    {
+        var taken = await client.PostAsync("snapshots", null);
+        if (!taken.IsSuccessStatusCode && taken.StatusCode != HttpStatusCode.Conflict)
+        {
+            return taken;
+        }
+
+        taken.Dispose();
+        return await client.GetAsync("snapshots/latest", HttpCompletionOption.ResponseHeadersRead);
     }
 
     private static async Task<int> ImportAsync(

@@ -1,11 +1,15 @@
 using System.CommandLine;
 using System.IO.Compression;
+using System.Text.Json.Nodes;
 
 namespace Raft.Host.CommandLine;
 
 /// <summary><c>log</c>, <c>settings</c>, <c>bundle</c> and <c>entry</c>: finds out what is wrong, and mends it.</summary>
 internal static class SupportCommands
 {
+    // A load balancer that picks one of three servers at random passes this many probes once in 2,187 times.
+    private const int IdentityProbes = 8;
+
     private static readonly (string Name, string Path)[] Parts =
     [
         ("status.json", "status"), ("members.json", "members"), ("health.json", "health"), ("history.json", "dashboard"),
@@ -45,6 +49,11 @@ internal static class SupportCommands
         ServerOptions options, ParseResult parsed, string file, CancellationToken cancellation)
     {
         var urls = options.UrlsOf(parsed);
+        foreach (var url in urls)
+        {
+            await RequireSingleServerAsync(url, cancellation);
+        }
+
         await using var written = new FileStream(file, FileMode.CreateNew);
         await using var bundle = new ZipArchive(written, ZipArchiveMode.Create);
         foreach (var url in urls)
@@ -69,5 +78,40 @@ internal static class SupportCommands
 
         await parsed.Output().WriteLineAsync($"{file}: {urls.Length} servers");
         return ExitCode.Success;
+    }
+
+    /// <summary>Rejects a URL that leads to several servers: the bundle would show their parts as one server's.</summary>
+    private static async Task RequireSingleServerAsync(Uri url, CancellationToken cancellation)
+    {
+        using var server = new Servers([url]);
+        var ids = new SortedSet<string>(StringComparer.Ordinal);
+        for (var probe = 0; probe < IdentityProbes && await ServerIdAsync(server, cancellation) is { } id; probe++)
+        {
+            ids.Add(id);
+        }
+
+        if (ids.Count > 1)
+        {
+            throw new HttpRequestException(
+                $"{url} is a load balancer for the servers {string.Join(", ", ids)}, so the bundle would mix their logs and "
+                + "settings; give each server's own address to --url");
+        }
+    }
+
+    /// <summary>Returns the id of the server that responds, or null if it reports no status.</summary>
+    private static async Task<string?> ServerIdAsync(Servers server, CancellationToken cancellation)
+    {
+        try
+        {
+            using var response = await server.SendAsync(HttpMethod.Get, "status", cancellation: cancellation);
+            return response is { IsSuccessStatusCode: true, Content.Headers.ContentType.MediaType: "application/json" }
+                ? (string?)JsonNode.Parse(await response.Content.ReadAsStringAsync(cancellation))?["serverId"]
+                : null;
+        }
+        catch (HttpRequestException)
+        {
+            // The bundle repeats this request, and records the failure.
+            return null;
+        }
     }
 }

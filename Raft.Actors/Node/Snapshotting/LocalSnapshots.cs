@@ -115,12 +115,12 @@ internal sealed class LocalSnapshots(
 
     private string? WhyNot() =>
         !state.Settings.Snapshots.AreOn ? "there is no snapshot store; name one by raft.snapshots.plugin"
-        : UnderWay is { IsReceived: true } ? "one is being received from the leader"
-        : UnderWay is not null ? "one is under way"
+        : UnderWay is { IsReceived: true } ? SnapshotNotTaken.Receiving
+        : UnderWay is not null ? SnapshotNotTaken.InProgress
         : !machine.HasState ? "the state machine waits for its own state"
         : machine.StoppedInWords is { } stopped ? stopped
         : state.Log.Skips.Cover(machine.LastApplied) ? "an entry is being skipped"
-        : machine.LastApplied <= kept.NewestIndex ? "nothing is new since the last one"
+        : machine.LastApplied <= kept.NewestIndex ? SnapshotNotTaken.UpToDate
         : null;
 
     private void BeginTaking()
