@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Net;
+using System.Text;
 using Raft.Actors.Snapshots;
 using Raft.Actors.Storage.Files;
 using Raft.AspNetCore.Endpoints;
@@ -10,6 +11,9 @@ namespace Raft.Host.CommandLine;
 /// <summary><c>snapshot</c>: takes them, and copies the group's state into files and back.</summary>
 internal static class SnapshotCommands
 {
+    // A partition map's snapshot has only client sessions before the map, and their cached results contain the map too.
+    private const int MapSearchBytes = 4 << 20;
+
     public static Command Create(ServerOptions options)
     {
         var from = new Option<string?>("--from") { Description = "The group that the file belongs to, if that is another one" };
@@ -56,10 +60,33 @@ internal static class SnapshotCommands
     private static async Task<int> VerifyAsync(ParseResult parsed, string file)
     {
         await using var stream = File.OpenRead(file);
-        var head = await SnapshotFile.VerifyAsync(stream);
+        var head = await VerifyBackupAsync(stream);
         await parsed.Output().WriteLineAsync(
             $"{file}: whole; group {head.Group} at entry {head.Content.Index}, {head.Content.Bytes} bytes");
         return ExitCode.Success;
+    }
+
+    /// <summary>
+    /// Verifies a file's checksums, and rejects the partition maps that version 0.1.0 exported. The header does not name the kind
+    /// of group, so a map is recognized by its JSON, which begins with the group's identity.
+    /// </summary>
+    private static async Task<SnapshotFileHead> VerifyBackupAsync(FileStream file)
+    {
+        var head = await SnapshotFile.VerifyAsync(file);
+        if (!file.CanSeek)
+        {
+            return head;
+        }
+
+        var content = new byte[Math.Min(head.Content.Bytes, MapSearchBytes)];
+        file.Position = file.Length - head.Content.Bytes;
+        await file.ReadExactlyAsync(content);
+        var map = Encoding.UTF8.GetBytes($"{{\"Identity\":\"{head.Content.Configuration.Identity}\",\"Generation\":");
+        return content.AsSpan().IndexOf(map) < 0
+            ? head
+            : throw new InvalidDataException(
+                $"the file holds only the partition map of '{head.Group}', without the data, and cannot be imported; "
+                + "export a partitioned state's data by queries (docs/partitions.md, Limits)");
     }
 
     /// <summary>Copies from or to the first server that answers. A terminal shows the progress.</summary>
@@ -120,7 +147,7 @@ internal static class SnapshotCommands
                 await written.FlushAsync();
                 DurableFile.Sync(written.SafeFileHandle, part);
                 written.Position = 0;
-                head = await SnapshotFile.VerifyAsync(written);
+                head = await VerifyBackupAsync(written);
             }
 
             File.Move(part, file);
@@ -158,7 +185,7 @@ internal static class SnapshotCommands
         HttpClient client, string name, string? from, bool isConfirmed, ParseResult parsed, Action<long, long?>? progress)
     {
         await using var file = new FileStream(name, FileMode.Open, FileAccess.Read);
-        var head = await SnapshotFile.VerifyAsync(file);
+        var head = await VerifyBackupAsync(file);
         if (!isConfirmed)
         {
             await parsed.Output().WriteLineAsync(

@@ -3,6 +3,7 @@ using System.Text.Json;
 using Raft.Actors.Serialization;
 using Raft.Actors.Snapshots;
 using Raft.AspNetCore.Requests;
+using Raft.Partitions.State;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Host;
@@ -35,6 +36,44 @@ public sealed class HttpSnapshotTests : IDisposable
 
         Assert.Equal(Content, group.Restored);
         Assert.Equal([FileName], Directory.GetFiles(_directory.Path));
+    }
+
+    [Fact]
+    public async Task Export_from_a_lagging_server_waits_for_a_snapshot_of_the_commit_index()
+    {
+        var group = new RestoringGroup();
+        var (polls, snapshot) = (0, 100L);
+        await using var fixture = await HttpFrontFixture.StartAsync(request => request switch
+        {
+            GetStatus => HttpFrontFixture.Status with { LastApplied = ++polls < 3 ? 120 : 130, Snapshot = new(snapshot, 3, 1) },
+            TakeSnapshot when polls == 3 => new SnapshotNotTaken("one is under way"),
+            TakeSnapshot => new SnapshotTaken(snapshot = polls < 3 ? 120 : 130, 3, 1),
+            ReadSnapshot => (SnapshotPiece)group.Answer(request)! with { Content = Descriptor with { Index = snapshot } },
+            _ => group.Answer(request),
+        });
+
+        var (code, output, error) = await RunAsync(fixture, "export", FileName);
+
+        Assert.Equal((0, string.Empty), (code, error));
+        Assert.Contains("entry 130", output, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Export_fails_when_the_snapshot_fails_unless_stale_data_is_allowed()
+    {
+        await using var fixture = await HttpFrontFixture.StartAsync(static request => request switch
+        {
+            GetStatus => HttpFrontFixture.Status with { LastApplied = 200, Snapshot = new(130, 3, 1) },
+            VerifyLeader => new LeaderVerified(3, 200),
+            TakeSnapshot => new SnapshotNotTaken("the disk is full"),
+            _ => new RestoringGroup().Answer(request),
+        });
+
+        var (code, _, error) = await RunAsync(fixture, "export", FileName);
+
+        Assert.Equal(1, code);
+        Assert.Contains("the disk is full", error, StringComparison.Ordinal);
+        Assert.Equal(0, (await RunAsync(fixture, "export", FileName, "--stale")).Code);
     }
 
     [Fact]
@@ -73,6 +112,24 @@ public sealed class HttpSnapshotTests : IDisposable
         Assert.Equal(1, code);
         Assert.NotEmpty(error);
         Assert.Empty(Directory.GetFiles(_directory.Path));
+    }
+
+    /// <summary>Version 0.1.0 exported such files.</summary>
+    [Fact]
+    public async Task Verify_rejects_a_file_that_holds_only_a_partition_map()
+    {
+        var configuration = new Configuration(Descriptor.Configuration.Servers, new GroupIdentity(7), 1);
+        var map = new MapMachine();
+        map.OnConfiguration(1, configuration);
+        using var snapshot = map.TakeSnapshot();
+        byte[] content = [.. Content, .. snapshot.Blocks().Single().Span];
+        var descriptor = new SnapshotDescriptor(130, 3, configuration, 1, content.Length, Crc32C.Of(content));
+        await File.WriteAllBytesAsync(FileName, [.. SnapshotFile.Head(new SnapshotFileHead("notes", descriptor)), .. content]);
+
+        var (code, _, error) = await HostCommands.RunAsync("snapshot", "verify", FileName);
+
+        Assert.Equal(1, code);
+        Assert.Contains("only the partition map of 'notes'", error, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -297,7 +354,10 @@ public sealed class HttpSnapshotTests : IDisposable
                         Configuration.Empty.WithStateMachineVersion(Version), 0, null, [])
                     {
                         Identity = Identity,
+                        Snapshot = new(Descriptor.Index, Descriptor.Term, Descriptor.Bytes),
                     };
+                case VerifyLeader:
+                    return new LeaderVerified(Descriptor.Term, Descriptor.Index);
                 case TakeSnapshot:
                     return new SnapshotNotTaken("nothing is new since the last one");
                 case ReadSnapshot read:

@@ -19,6 +19,14 @@ internal sealed class Exports(NodeState state, Outbox outbox, KeptSnapshots kept
     /// <summary>Somebody wants a piece of a snapshot.</summary>
     public void Read(ReadSnapshot request)
     {
+        if (state.Settings.Kind != GroupKind.Ordinary)
+        {
+            outbox.Reply(new SnapshotNotFound(
+                $"'{state.Settings.Group}' is a partitioned state, and its snapshot holds only the partition map, without the "
+                + "data. There is no backup across partitions yet; export the data by queries (docs/partitions.md, Limits)"));
+            return;
+        }
+
         var snapshot = request.Number == 0 ? kept.Newest : kept.All.FirstOrDefault(known => known.Number == request.Number);
         var number = snapshot?.Number ?? request.Number;
         if (!_readers.TryGetValue(number, out var reader))
