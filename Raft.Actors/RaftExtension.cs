@@ -49,6 +49,9 @@ public sealed class RaftExtension : IExtension
     /// <summary>By group: says within a time why its server is not ready although its node is; null if it is.</summary>
     internal ConcurrentDictionary<string, Func<TimeSpan, CancellationToken, Task<string?>>> FurtherReadiness { get; } = new();
 
+    /// <summary>By group: reports, within a timeout, a replication problem that the group's own node cannot see.</summary>
+    internal ConcurrentDictionary<string, Func<TimeSpan, CancellationToken, Task<string?>>> ReplicationChecks { get; } = new();
+
     /// <summary>The extension of an actor system; made at the first call, which registers the library's serializer.</summary>
     /// <exception cref="RaftConfigurationException">
     /// The actor system has another serializer in its place, or serializes what its actors tell one another.

@@ -331,6 +331,7 @@ internal sealed partial class StateMachineActor(
     private void Report(long index, long term)
     {
         _reported = (index, term);
-        Context.Parent.Tell(new AppliedUpTo(index, _replacement.Status));
+        var removalCheck = (_stateMachine as IRemovalGuard)?.CreateRemovalCheck();
+        Context.Parent.Tell(new AppliedUpTo(index, _replacement.Status) { RemovalCheck = removalCheck });
     }
 }

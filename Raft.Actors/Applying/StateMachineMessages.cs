@@ -46,7 +46,11 @@ internal readonly record struct ClientQuery(object Query, IActorRef Client, Time
 /// <summary>To the node: the state machine has applied everything up to an index.</summary>
 /// <param name="Index">The index.</param>
 /// <param name="Restore">The snapshot that is being restored by hand there; null if there is none.</param>
-internal sealed record AppliedUpTo(long Index, RestoreStatus? Restore);
+internal sealed record AppliedUpTo(long Index, RestoreStatus? Restore)
+{
+    /// <summary>The check of an <see cref="StateMachine.IRemovalGuard"/> at that index; null for other state machines.</summary>
+    public Func<ServerId, string?>? RemovalCheck { get; init; }
+}
 
 /// <summary>To the node: the version that the state machine supports, if it is above 0 or the node has asked.</summary>
 internal sealed record VersionSupported(int Version);

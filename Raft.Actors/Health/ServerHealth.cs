@@ -16,6 +16,8 @@ internal sealed class ServerHealth(ActorSystem system, string group, HealthLimit
     private readonly Lazy<RaftStorageSettings> _storage =
         new(() => GroupSections.Read(system.Settings.Config, group, RaftStorageSettings.Read));
 
+    private RaftExtension? Extension => system.HasExtension<RaftExtension>() ? RaftExtension.Get(system) : null;
+
     /// <summary>Why the answer is no, in words; null if it is yes.</summary>
     /// <param name="question">The question.</param>
     /// <param name="patience">How long the server may take to answer.</param>
@@ -34,7 +36,13 @@ internal sealed class ServerHealth(ActorSystem system, string group, HealthLimit
             var reason = server is null
                 ? "the node was shut down, and does not start again in this process"
                 : WhyNot(question, await server.Ask<object>(new GetStatus(), patience, cancellation));
-            return reason ?? (question == HealthQuestion.Ready ? await WhyElseNotReadyAsync(patience, cancellation) : null);
+            return reason ?? question switch
+            {
+                HealthQuestion.Ready => await WhyElseNotReadyAsync(patience, cancellation),
+                HealthQuestion.Replication when Extension?.ReplicationChecks.GetValueOrDefault(group) is { } check =>
+                    await check(patience, cancellation),
+                _ => null,
+            };
         }
         catch (AskTimeoutException)
         {
@@ -45,9 +53,7 @@ internal sealed class ServerHealth(ActorSystem system, string group, HealthLimit
 
     /// <summary>Why a server is not ready although its node is, such as for the replicas of partitions; null if it is.</summary>
     public async Task<string?> WhyElseNotReadyAsync(TimeSpan patience, CancellationToken cancellation) =>
-        system.HasExtension<RaftExtension>() && RaftExtension.Get(system).FurtherReadiness.TryGetValue(group, out var check)
-            ? await check(patience, cancellation)
-            : null;
+        Extension?.FurtherReadiness.GetValueOrDefault(group) is { } check ? await check(patience, cancellation) : null;
 
     /// <summary>The room on the disk of the server's data, in bytes; null if they are in a database elsewhere.</summary>
     public (long Free, long Total)? DiskRoom()

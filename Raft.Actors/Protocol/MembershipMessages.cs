@@ -16,7 +16,7 @@ public abstract record MembershipRequest(ServerId Server) : IRaftRequest
 
     /// <summary>
     /// Makes the change even if no majority that follows the leader at present would be left, or if no server answers at the
-    /// address under that id. Otherwise such changes are refused.
+    /// address under that id, or if the server to remove still holds replicas of partitions. Otherwise such changes are refused.
     /// </summary>
     public bool Force { get; init; }
 }

@@ -10,7 +10,8 @@ internal static class MemberCommands
     {
         var force = new Option<bool>("--force")
         {
-            Description = "Even if nobody answers at the address, or if the remaining servers could commit nothing",
+            Description = "Even if nobody answers at the address, if the remaining servers could commit nothing, "
+                + "or if the server still holds replicas of partitions",
         };
         var previous = CommandParts.Number("--previous", "Only if the configuration of this index is in force", least: 0);
         var id = new Argument<string>("id") { Description = "A server's id, such as n4" };

@@ -67,7 +67,9 @@ internal sealed class PartitionedServer
     public void Start(ActorSystem system)
     {
         var (name, codec) = (_settings.Group, RaftSerialization.CodecOf(system));
-        RaftExtension.Get(system).FurtherReadiness[name] = new ReplicaReadiness(system, _settings).WhyNotAsync;
+        var health = new ReplicaReadiness(system, _settings);
+        RaftExtension.Get(system).FurtherReadiness[name] = health.WhyNotAsync;
+        RaftExtension.Get(system).ReplicationChecks[name] = health.WhyNotReplicatingAsync;
         var client = new RaftClientSettings { Group = name, Contacts = ListeningAddress.ContactsOf(system, _settings) };
         var environment = new ServerEnvironment(
             _settings.ServerId.Value,

@@ -33,9 +33,7 @@ internal sealed class ReplicaReadiness(ActorSystem system, RaftSettings settings
             return "the partitions have not begun yet";
         }
 
-        var own = map.Partitions
-            .Where(one => one.IsFounded && !map.IsUnused(one.Id) && one.Replicas.Contains(settings.ServerId.Value))
-            .Select(static one => one.Id).Where(id => before is null || before.Contains(id)).ToList();
+        var own = OwnPartitions(map).Where(id => before is null || before.Contains(id)).ToList();
         var query = PartitionJson.Write<PartitionQuery>(new ReadMembers());
         var answers = await Task.WhenAll(own.Select(id => ReadAsync(id, query))).ConfigureAwait(false);
         int[] behind = [.. own.Where((_, place) => answers[place] is null)];
@@ -47,18 +45,49 @@ internal sealed class ReplicaReadiness(ActorSystem system, RaftSettings settings
         return behind is [] ? null : $"the replicas of these partitions have not caught up yet: {string.Join(", ", behind)}";
 
         // A replica answers such a read once it has applied all that its leader had committed.
-        async Task<ReadResult?> ReadAsync(int partition, byte[] question)
+        async Task<ReadResult?> ReadAsync(int partition, byte[] question) =>
+            await AskAsync(partition, new Read(question, ReadConsistency.Follower), patience / 2, cancellation)
+                .ConfigureAwait(false) as ReadResult;
+    }
+
+    /// <summary>
+    /// Reports the partitions in which this server votes and knows no leader, such as after the loss of their majority. Returns
+    /// null if there are none, or if the map is not known yet, which the readiness check reports.
+    /// </summary>
+    public async Task<string?> WhyNotReplicatingAsync(TimeSpan timeout, CancellationToken cancellation)
+    {
+        var read = new Read(PartitionJson.Write(new ReadMap(Known: -1)), ReadConsistency.Stale);
+        var result = await AskAsync(Partition.OfMap, read, timeout / 2, cancellation).ConfigureAwait(false) as ReadResult;
+        if (PartitionJson.TryRead<MapAnswer>(result?.Result)?.Map is not { } map)
         {
-            try
-            {
-                return await system.ActorSelection($"/user/{RaftSupervisor.NameOf(Partition.GroupOf(settings.Group, partition))}")
-                    .Ask<object>(new Read(question, ReadConsistency.Follower), patience / 2, cancellation)
-                    .ConfigureAwait(false) as ReadResult;
-            }
-            catch (AskTimeoutException)
-            {
-                return null;
-            }
+            return null;
+        }
+
+        var own = OwnPartitions(map).ToList();
+        var statuses = await Task.WhenAll(own.Select(id => AskAsync(id, new GetStatus(), timeout / 2, cancellation)))
+            .ConfigureAwait(false);
+        var leaderless = own.Where((_, index) =>
+            statuses[index] is RaftStatus { LeaderId.IsNone: true } status && status.Configuration.IsVoter(status.ServerId));
+        return string.Join(", ", leaderless) is { Length: > 0 } ids
+            ? $"the replicas of these partitions know no leader: {ids}; 'raftctl partitions' shows their servers"
+            : null;
+    }
+
+    private IEnumerable<int> OwnPartitions(PartitionMap map) => map.Partitions
+        .Where(one => one.IsFounded && !map.IsUnused(one.Id) && one.Replicas.Contains(settings.ServerId.Value))
+        .Select(static one => one.Id);
+
+    /// <summary>Returns the response of this server's replica, or null after the timeout.</summary>
+    private async Task<object?> AskAsync(int partition, IRaftRequest request, TimeSpan timeout, CancellationToken cancellation)
+    {
+        try
+        {
+            return await system.ActorSelection($"/user/{RaftSupervisor.NameOf(Partition.GroupOf(settings.Group, partition))}")
+                .Ask<object>(request, timeout, cancellation).ConfigureAwait(false);
+        }
+        catch (AskTimeoutException)
+        {
+            return null;
         }
     }
 }

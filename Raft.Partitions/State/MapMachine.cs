@@ -5,7 +5,7 @@ using Raft.Partitions.Model;
 namespace Raft.Partitions.State;
 
 /// <summary>The state machine of the map's group.</summary>
-internal sealed class MapMachine : IStateMachine, IConfigurationObserver, IVersionedStateMachine, ICommandFilter
+internal sealed class MapMachine : IStateMachine, IConfigurationObserver, IVersionedStateMachine, ICommandFilter, IRemovalGuard
 {
     /// <summary>Above 0, so that a release with an ordinary state machine of this name leaves the map alone.</summary>
     public int SupportedVersion => 1;
@@ -14,6 +14,12 @@ internal sealed class MapMachine : IStateMachine, IConfigurationObserver, IVersi
 
     public string? WhyNot(EncodedPayload command) =>
         command.IsObject || PartitionJson.TryRead<MapCommand>(command.Bytes) is null ? MapRules.NoMapCommand : null;
+
+    public Func<ServerId, string?> CreateRemovalCheck()
+    {
+        var map = Map;
+        return server => MapRules.WhyNotRemovable(map, server.Value);
+    }
 
     public object? Apply(in Command command)
     {

@@ -57,6 +57,23 @@ internal static class MapRules
         });
     }
 
+    /// <summary>Returns the reason against removing a server that has replicas of partitions in use, or null.</summary>
+    public static string? WhyNotRemovable(PartitionMap map, string server)
+    {
+        var held = map.Partitions.Where(partition => partition.Replicas.Contains(server) && !map.IsUnused(partition.Id)).ToList();
+        if (held.Count == 0)
+        {
+            return null;
+        }
+
+        var remedy = map.FindServer(server)!.Use == ServerUse.None
+            ? "It is being drained: try again when 'partitions' shows no replica on it"
+            : $"Drain it first: 'partitions use {server} none', or PartitionClient.SetUseAsync with ServerUse.None";
+        return $"server {server} still holds replicas of the partitions {string.Join(", ", held.Select(static one => one.Id))}, "
+            + $"which could lose their majority when it stops. {remedy}. Replicas move only if another server can take them. "
+            + "Force the removal only if the server is gone for good";
+    }
+
     private static MapAnswer Refuse(string reason) => new(null, reason);
 
     private static PartitionMap Begin(PartitionMap map, int count) => map with

@@ -81,7 +81,7 @@ internal sealed class PartitionNemesis
         {
             _hasRemoved = true;
             _state.Rules.Count("remove a server");
-            Request(new RemoveServer(process.Id));
+            Request(new RemoveServer(process.Id) { Force = true });
         }
         else
         {

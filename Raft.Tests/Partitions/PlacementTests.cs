@@ -95,11 +95,33 @@ public sealed class PlacementTests
     }
 
     [Fact]
-    public void A_server_that_is_removed_from_the_map_leaves_all_partitions()
+    public void Removal_is_refused_until_the_server_is_drained()
+    {
+        Start(new PartitionPlan(4, 3));
+        var remove = new RemoveServer(new ServerId("n1"));
+
+        Assert.Contains("partitions use n1 none", Assert.IsAssignableFrom<RaftFailure>(ResponseTo(remove)).Message);
+        Assert.True(_state.Map.FindServer("n1")!.IsMember);
+
+        Request(new Apply(PartitionJson.Write<MapCommand>(new SetUse("n1", ServerUse.None))));
+        Within(60, () => _state.IsSettled && !Replicas.Contains("n1"));
+        Assert.IsType<ConfigurationChanged>(ResponseTo(remove));
+
+        object? ResponseTo(IRaftRequest request)
+        {
+            object? response = null;
+            _ask(new ClientRequest(request), received => response = received);
+            Within(60, () => response is not null);
+            return response;
+        }
+    }
+
+    [Fact]
+    public void A_server_that_is_removed_by_force_leaves_all_partitions()
     {
         Start(new PartitionPlan(4, 3));
 
-        Request(new RemoveServer(new ServerId("n1")));
+        Request(new RemoveServer(new ServerId("n1")) { Force = true });
 
         Within(60, () => _state.IsSettled && _state.Map.FindServer("n1") is null);
         Assert.Equal(9, Replicas.Count());

@@ -2,6 +2,7 @@ using Akka.Event;
 using Raft.Actors.Dispatch;
 using Raft.Actors.Membership;
 using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.Machine;
 using Raft.Actors.Node.State;
 using Raft.Actors.Replication;
 using Raft.Actors.Serialization;
@@ -14,7 +15,7 @@ namespace Raft.Actors.Node.Leading;
 /// </summary>
 internal sealed class ConfigurationChanges(
     NodeState state, Outbox outbox, Leadership leadership, Followers followers, HandOver handOver, Intake intake,
-    CommandTypes types)
+    CommandTypes types, MachineState machine)
 {
     private PendingChange? _change;
 
@@ -51,7 +52,7 @@ internal sealed class ConfigurationChanges(
         }
 
         MakeWayFor(request);
-        if ((WhyNotNow ?? WhyNoCompany(request)) is { } reason)
+        if ((WhyNotNow ?? WhyNoCompany(request) ?? WhyNotRemovable(request)) is { } reason)
         {
             outbox.Reply(new ConfigurationRefused(reason));
             return;
@@ -267,6 +268,16 @@ internal sealed class ConfigurationChanges(
             ? $"{setting}: if it lost its disk it would begin another group by itself. "
                 + "Name the servers to come too, or none, and restart it; its data stay as they are"
             : null;
+
+    /// <summary>
+    /// Returns the reason against removing a server from a partition map's group, or null. The map of a new leader may be
+    /// outdated until it has applied the first entry of its term.
+    /// </summary>
+    private string? WhyNotRemovable(MembershipRequest request) =>
+        request is not RemoveServer { Force: false } || state.Settings.Kind == GroupKind.Ordinary
+            || !state.Configuration.Contains(request.Server) ? null
+        : machine.RemovalCheck is { } check && machine.LastApplied >= leadership.Commitment.StartIndex ? check(request.Server)
+        : "the leader has not applied the current partition map yet; try again in a moment";
 
     /// <summary>Why the change would leave no majority that follows; null where it would not, or is forced.</summary>
     private string? WhyNoMajority(MembershipRequest request, Configuration next) =>

@@ -43,7 +43,7 @@ internal sealed class LeaderRole
         _version = new CommandVersion(state, outbox, machine, Followers);
         var types = new CommandTypes(state, machine, Followers);
         Intake = new Intake(state, outbox, machine, _leadership, proposals, types, _version);
-        Changes = new ConfigurationChanges(state, outbox, _leadership, Followers, handOver, Intake, types);
+        Changes = new ConfigurationChanges(state, outbox, _leadership, Followers, handOver, Intake, types, machine);
         _journals = new MemberJournals(state, outbox, Followers, Changes);
         Succession = new Succession(state, outbox, machine, _leadership, Followers, handOver, proposals);
         var skips = new SkipRequests(state, outbox, machine, _leadership, Followers, Intake);

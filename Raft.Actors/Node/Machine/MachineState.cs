@@ -42,6 +42,9 @@ internal sealed class MachineState(NodeState state, Outbox outbox, VersionSuppor
     /// <summary>The restore by hand that is under way where the state machine is; null where none is.</summary>
     public RestoreStatus? RestoreByHand { get; private set; }
 
+    /// <summary>Gives the reason against removing a server, as of <see cref="LastApplied"/>; null if there is no check.</summary>
+    public Func<ServerId, string?>? RemovalCheck { get; private set; }
+
     /// <summary>Up to where the state machine was given the log, whether it has come so far or not.</summary>
     public long HandedOut { get; private set; }
 
@@ -153,7 +156,7 @@ internal sealed class MachineState(NodeState state, Outbox outbox, VersionSuppor
     /// <summary>The state machine has come further.</summary>
     public void Advance(AppliedUpTo applied)
     {
-        (LastApplied, RestoreByHand) = (applied.Index, applied.Restore);
+        (LastApplied, RestoreByHand, RemovalCheck) = (applied.Index, applied.Restore, applied.RemovalCheck);
         state.Metrics.LastApplied = applied.Index;
         state.Configurations.Forget(applied.Index);
     }
