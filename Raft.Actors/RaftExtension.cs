@@ -52,6 +52,9 @@ public sealed class RaftExtension : IExtension
     /// <summary>By group: reports, within a timeout, a replication problem that the group's own node cannot see.</summary>
     internal ConcurrentDictionary<string, Func<TimeSpan, CancellationToken, Task<string?>>> ReplicationChecks { get; } = new();
 
+    /// <summary>By group: the evidence that this server was removed without being notified; null if there is none.</summary>
+    internal ConcurrentDictionary<string, string?> MissedRemovals { get; } = new();
+
     /// <summary>The extension of an actor system; made at the first call, which registers the library's serializer.</summary>
     /// <exception cref="RaftConfigurationException">
     /// The actor system has another serializer in its place, or serializes what its actors tell one another.
@@ -162,6 +165,7 @@ public sealed class RaftExtension : IExtension
                 listed.Look,
                 resolver,
                 static _ => { });
+        environment = environment with { ReportMissedRemoval = evidence => MissedRemovals[settings.Group] = evidence };
         _system.ActorOf(DiscoveryActor.Props(environment), DiscoveryActor.NameOf(settings.Group));
     }
 

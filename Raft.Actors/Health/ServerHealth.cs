@@ -51,6 +51,12 @@ internal sealed class ServerHealth(ActorSystem system, string group, HealthLimit
         }
     }
 
+    /// <summary>Returns the reason why the node with this status is not ready, or null.</summary>
+    public string? WhyNotReady(RaftStatus status) => MissedRemoval(status) ?? HealthRules.WhyNotReady(status);
+
+    /// <summary>Returns whether the server's own configuration lists it, and the other servers do not contradict that.</summary>
+    public bool IsMember(RaftStatus status) => status.Configuration.Contains(status.ServerId) && MissedRemoval(status) is null;
+
     /// <summary>Why a server is not ready although its node is, such as for the replicas of partitions; null if it is.</summary>
     public async Task<string?> WhyElseNotReadyAsync(TimeSpan patience, CancellationToken cancellation) =>
         Extension?.FurtherReadiness.GetValueOrDefault(group) is { } check ? await check(patience, cancellation) : null;
@@ -70,7 +76,7 @@ internal sealed class ServerHealth(ActorSystem system, string group, HealthLimit
     private string? WhyNot(HealthQuestion question, object answer) => (question, answer) switch
     {
         (HealthQuestion.Live, Unavailable { OnlyRestartHelps: true } dead) => dead.Reason,
-        (HealthQuestion.Ready, RaftStatus status) => HealthRules.WhyNotReady(status),
+        (HealthQuestion.Ready, RaftStatus status) => WhyNotReady(status),
         (HealthQuestion.Replication, RaftStatus status) => HealthRules.WhyBehind(status, limits.Lag),
         (HealthQuestion.Snapshots, RaftStatus status) => HealthRules.WhyWithoutSnapshot(
             status,
@@ -83,6 +89,9 @@ internal sealed class ServerHealth(ActorSystem system, string group, HealthLimit
         // A server without a status is not ready, and the check of readiness says so.
         _ => null,
     };
+
+    private string? MissedRemoval(RaftStatus status) =>
+        status.LeaderId.IsNone ? Extension?.MissedRemovals.GetValueOrDefault(group) : null;
 
     private string? WhyFull() => DiskRoom() is { } disk && disk.Free < limits.FreeBytes
         ? $"the disk of {Path.GetFullPath(_storage.Value.Directory)} has only {disk.Free >> 20} MiB left"

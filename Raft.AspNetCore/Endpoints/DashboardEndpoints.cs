@@ -68,7 +68,7 @@ internal sealed class DashboardEndpoints(IActorRef history, ServerHealth health,
             own?.NotServing,
 
             // A server that waits to be added has an empty log.
-            WasRemoved = own is { LastLogIndex: > 0 } && !own.Configuration.Contains(own.ServerId),
+            WasRemoved = own is { LastLogIndex: > 0 } && !health.IsMember(own),
             Leader = leader?.ServerId.Value,
             latest?.Term,
             latest?.CommitIndex,

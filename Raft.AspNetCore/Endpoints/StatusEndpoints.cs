@@ -38,12 +38,6 @@ internal sealed class StatusEndpoints(RaftGateway gateway, ServerHealth health, 
         return char.ToLowerInvariant(name[0]) + name[1..];
     }
 
-    /// <summary>
-    /// Whether the server is in the configuration that it knows. A server that waits to be added knows none, or one without
-    /// itself.
-    /// </summary>
-    private static bool IsMember(RaftStatus status) => status.Configuration.Contains(status.ServerId);
-
     private Task<(RaftStatus? Status, string? Reason)> AskAsync(HttpContext context) =>
         gateway.StatusAsync(Deadline.After(settings.RequestTimeout).AtMost(Patience), context.RequestAborted);
 
@@ -86,7 +80,7 @@ internal sealed class StatusEndpoints(RaftGateway gateway, ServerHealth health, 
     private async Task ReadyAsync(HttpContext context)
     {
         var (status, silence) = await AskAsync(context);
-        var reason = status is null ? silence : HealthRules.WhyNotReady(status);
+        var reason = status is null ? silence : health.WhyNotReady(status);
         reason ??= await health.WhyElseNotReadyAsync(Patience, context.RequestAborted);
         reason = await ShownAsync(reason, context);
         await JsonAnswer.WriteAsync(
@@ -112,7 +106,7 @@ internal sealed class StatusEndpoints(RaftGateway gateway, ServerHealth health, 
             Journal = status.Journal.IsNone ? null : status.Journal.ToString(),
             ServerId = status.ServerId.Value,
             Role = Name(status.Role),
-            IsMember = IsMember(status),
+            IsMember = health.IsMember(status),
             status.Term,
             VotedFor = Id(status.VotedFor),
             Leader = Id(status.LeaderId),

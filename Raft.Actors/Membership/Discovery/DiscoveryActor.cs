@@ -16,7 +16,11 @@ internal sealed record DiscoveryEnvironment(
     IActorRef Raft,
     Func<RaftStatus?, ImmutableArray<SeenServer>, ClusterView> View,
     DiscoveredPeerResolver Resolver,
-    Action<string> Down);
+    Action<string> Down)
+{
+    /// <summary>Receives the current <see cref="MissedRemoval.Evidence"/> after each round.</summary>
+    public Action<string?>? ReportMissedRemoval { get; init; }
+}
 
 /// <summary>
 /// Stands at <c>/user/raft-{group}-discovery</c> beside the node: it asks the cluster's members who they are, begins the group
@@ -141,7 +145,9 @@ internal sealed class DiscoveryActor : UntypedActor, IWithTimers
         _environment.Resolver.Update(seen, _configuration?.Configuration ?? Configuration.Empty);
         if (IsStatusFresh && _status is { } status)
         {
-            if (LostMajority.Remedy(status, seen) is { } remedy)
+            var removal = MissedRemoval.Evidence(status, seen);
+            _environment.ReportMissedRemoval?.Invoke(removal);
+            if ((removal ?? LostMajority.Remedy(status, seen)) is { } remedy)
             {
                 Say(remedy, isWarning: true);
             }

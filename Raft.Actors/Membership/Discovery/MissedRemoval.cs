@@ -1,0 +1,34 @@
+namespace Raft.Actors.Membership.Discovery;
+
+/// <summary>
+/// Detects that this server was removed while it was unreachable. No leader sends it entries afterwards, so its own configuration
+/// lists it forever. The result is only reported: the node does not act on it.
+/// </summary>
+internal static class MissedRemoval
+{
+    /// <summary>
+    /// Returns the evidence of a removal, or null. A committed configuration is on a quorum of its voters, so a few lagging
+    /// voters that do not know this server yet are no evidence.
+    /// </summary>
+    /// <param name="status">This server's status.</param>
+    /// <param name="seen">The servers that have responded recently.</param>
+    public static string? Evidence(RaftStatus status, ImmutableArray<SeenServer> seen)
+    {
+        var own = status.Configuration;
+        if (!status.LeaderId.IsNone || !own.Contains(status.ServerId))
+        {
+            return null;
+        }
+
+        var witnesses = seen
+            .Where(server => own.IsVoter(server.Id) && !server.Configuration.IsEmpty
+                && server.Configuration.Identity == own.Identity && !server.Configuration.Contains(status.ServerId))
+            .Select(static server => server.Id.Value)
+            .Distinct()
+            .ToList();
+        return witnesses.Count > own.Voters.Length - own.QuorumSize
+            ? $"server {status.ServerId} was removed from its group without being notified: the configurations of "
+                + $"{string.Join(", ", witnesses)} do not list it. Stop it, or add it again"
+            : null;
+    }
+}

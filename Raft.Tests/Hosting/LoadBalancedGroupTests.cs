@@ -1,0 +1,221 @@
+using System.Net;
+using System.Text.Json.Nodes;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Hosting;
+using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection;
+using Raft.Actors.Client;
+using Raft.AspNetCore;
+using Raft.Collections;
+using Raft.Hosting;
+using Raft.Partitions.Hosting;
+using Raft.Tests.Documentation;
+using Raft.Tests.Infrastructure;
+using Raft.Tests.Partitions;
+using Raft.Tests.Processes;
+
+namespace Raft.Tests.Hosting;
+
+/// <summary>Operator commands and health checks of three application servers behind a round-robin proxy.</summary>
+public sealed class LoadBalancedGroupTests(LoadBalancedGroupTests.Deployment deployment)
+    : IClassFixture<LoadBalancedGroupTests.Deployment>, IDisposable
+{
+    private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(2);
+
+    private readonly TemporaryDirectory _directory = new();
+
+    [Fact]
+    public async Task Export_through_the_proxy_contains_every_acknowledged_write()
+    {
+        var client = new RaftClient(deployment[0].GetRequiredKeyedService<RaftClient>("collections").Actor, Timeout);
+        var days = new ReplicatedDictionary<string, string>(client, "days");
+        foreach (var day in new[] { "monday", "tuesday", "wednesday" })
+        {
+            await days.SetAsync("today", day);
+
+            var (code, _, error) = await RunAsync("collections", "snapshot", "export", _directory[day]);
+
+            Assert.Equal((0, string.Empty), (code, error));
+            Assert.Contains(day, await File.ReadAllTextAsync(_directory[day]), StringComparison.Ordinal);
+        }
+    }
+
+    [Fact]
+    public async Task Bundle_through_the_proxy_fails_instead_of_mixing_servers()
+    {
+        var (code, _, error) = await RunAsync("collections", "bundle", _directory["bundle.zip"]);
+
+        Assert.Equal(1, code);
+        Assert.Contains("load balancer", error, StringComparison.Ordinal);
+        Assert.False(File.Exists(_directory["bundle.zip"]));
+    }
+
+    [Fact]
+    public async Task Export_of_a_partitioned_state_is_refused()
+    {
+        var (code, _, error) = await HostCommands.RunAsync(
+            "snapshot", "export", _directory["notes"], "--url", deployment.UrlOf(0, "notes"));
+
+        Assert.Equal(1, code);
+        Assert.Contains("'notes' is a partitioned state", error, StringComparison.Ordinal);
+        Assert.False(File.Exists(_directory["notes"]));
+    }
+
+    [Fact]
+    public async Task Replication_health_reports_a_partition_without_a_leader()
+    {
+        await deployment.AwaitAsync(0, "notes", "health", static health => (string?)health["replication"] == "ok");
+        await Task.WhenAll(deployment.StopAsync(1), deployment.StopAsync(2));
+        try
+        {
+            await deployment.AwaitAsync(0, "notes", "health", static health =>
+                $"{health["replication"]}".Contains("know no leader: 1", StringComparison.Ordinal));
+        }
+        finally
+        {
+            await Task.WhenAll(deployment.StartAsync(1), deployment.StartAsync(2));
+            await deployment.AwaitReadyAsync();
+        }
+    }
+
+    [Fact]
+    public async Task Server_that_was_removed_while_down_reports_that_it_is_no_member()
+    {
+        await deployment.StopAsync(2);
+        await RepeatAsync("member", "remove", "n2");
+
+        // Only the leader that removed a server tries to notify it.
+        await RepeatAsync("transfer");
+        await deployment.StartAsync(2);
+        await deployment.AwaitReadyAsync();
+
+        var status = await deployment.AwaitAsync(2, "counter", "status", static status => (bool?)status["isMember"] == false);
+        Assert.Equal(3, status["servers"]!.AsArray().Count);
+        await deployment.AwaitAsync(2, "counter", "health/ready", static ready =>
+            $"{ready["reason"]}".Contains("was removed", StringComparison.Ordinal));
+        await deployment.AwaitAsync(2, "counter", "dashboard", static dashboard => (bool?)dashboard["wasRemoved"] == true);
+
+        async Task RepeatAsync(params string[] words)
+        {
+            using var timeout = new CancellationTokenSource(Timeout);
+            while (await HostCommands.RunAsync([.. words, "--url", deployment.UrlOf(0, "counter")]) is (not 0, _, var error)
+                && !error.Contains("n2 is not a member", StringComparison.Ordinal))
+            {
+                Assert.False(timeout.IsCancellationRequested, error);
+                await Task.Delay(100);
+            }
+        }
+    }
+
+    public void Dispose() => _directory.Dispose();
+
+    private Task<(int Code, string Output, string Error)> RunAsync(string group, params string[] words) =>
+        HostCommands.RunAsync([.. words, "--url", $"{deployment.ProxyUrl}/raft/groups/{group}"]);
+
+    /// <summary>Runs the servers n0 to n2 and the proxy in this process.</summary>
+    public sealed class Deployment : IAsyncLifetime, IDisposable
+    {
+        private readonly TemporaryDirectory _directory = new();
+        private readonly int[] _ports = HostGroup.FreePorts(3);
+        private readonly WebApplication[] _servers = new WebApplication[3];
+        private readonly WebApplication _proxy = CreateBuilder().Build();
+        private readonly HttpClient _http = new();
+        private int _requests;
+
+        public string ProxyUrl => _proxy.Urls.Single();
+
+        public IServiceProvider this[int server] => _servers[server].Services;
+
+        public string UrlOf(int server, string group) => $"{_servers[server].Urls.Single()}/raft/groups/{group}";
+
+        public Task StartAsync(int server) => Task.Run(() =>
+        {
+            var builder = CreateBuilder();
+            builder.Configuration.AddConfiguration(RaftConfigurationTests.Of(
+                $"ServerId=n{server}",
+                $"Servers={string.Join(',', _ports.Select(static (port, id) => $"n{id}@127.0.0.1:{port}"))}",
+                $"Storage:Directory={_directory.Path}",
+                "Partitions:Interval=200ms",
+                "Hocon=akka.loglevel = OFF"));
+            builder.Services.AddRouting()
+                .AddRaftPartitions("notes", 1, static () => new Notebook(), Notebook.Types)
+                .AddRaftGroup("counter", static () => new CounterExample.Counter())
+                .AddReplicatedDictionary<string, string>("days");
+            builder.Services.AddAuthorizationBuilder()
+                .AddPolicy("all", static policy => policy.RequireAssertion(static _ => true));
+            var application = _servers[server] = builder.Build();
+            application.MapRaft(operate: "all");
+            return application.StartAsync();
+        });
+
+        public async Task StopAsync(int server)
+        {
+            await using var application = _servers[server];
+            await application.StopAsync();
+        }
+
+        /// <summary>Polls an endpoint until its response satisfies a condition.</summary>
+        public async Task<JsonNode> AwaitAsync(int server, string group, string path, Func<JsonNode, bool> condition)
+        {
+            using var timeout = new CancellationTokenSource(Timeout);
+            while (true)
+            {
+                using var response = await _http.GetAsync($"{UrlOf(server, group)}/{path}");
+                var body = JsonNode.Parse(await response.Content.ReadAsStringAsync())!;
+                if (condition(body))
+                {
+                    return body;
+                }
+
+                Assert.False(timeout.IsCancellationRequested, body.ToJsonString());
+                await Task.Delay(100);
+            }
+        }
+
+        public Task AwaitReadyAsync() => Task.WhenAll(
+            from server in Enumerable.Range(0, _servers.Length)
+            from name in new[] { "notes", "collections" }
+            select AwaitAsync(server, name, "health/ready", static ready => (bool?)ready["ready"] == true));
+
+        public async Task InitializeAsync()
+        {
+            _proxy.Run(ForwardAsync);
+            await Task.WhenAll(Enumerable.Range(0, _servers.Length).Select(StartAsync).Append(_proxy.StartAsync()));
+            await AwaitReadyAsync();
+
+            // The removal test needs a last server that has the group's configuration.
+            await AwaitAsync(2, "counter", "health/ready", static ready => (bool?)ready["ready"] == true);
+        }
+
+        public async Task DisposeAsync()
+        {
+            await _proxy.DisposeAsync();
+            await Task.WhenAll(Enumerable.Range(0, _servers.Length).Select(StopAsync));
+        }
+
+        public void Dispose()
+        {
+            _http.Dispose();
+            _directory.Dispose();
+        }
+
+        private static WebApplicationBuilder CreateBuilder()
+        {
+            var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
+            builder.WebHost.UseKestrelCore().ConfigureKestrel(static kestrel => kestrel.Listen(IPAddress.Loopback, 0));
+            return builder;
+        }
+
+        private async Task ForwardAsync(HttpContext context)
+        {
+            var server = _servers[Interlocked.Increment(ref _requests) % _servers.Length];
+            var url = server.Urls.Single() + context.Request.Path + context.Request.QueryString;
+            using var request = new HttpRequestMessage(new HttpMethod(context.Request.Method), url);
+            using var response = await _http.SendAsync(request);
+            context.Response.StatusCode = (int)response.StatusCode;
+            context.Response.ContentType = response.Content.Headers.ContentType?.ToString();
+            await response.Content.CopyToAsync(context.Response.Body);
+        }
+    }
+}
