@@ -35,7 +35,7 @@ public sealed class OwnCertificateTests : Akka.TestKit.Xunit2.TestKit
         using var own = New();
         var before = own.Current.TargetCertificate.Thumbprint;
         File.WriteAllText(PfxFile.Path, "half a");
-        EventFilter.Warning(contains: "it is not a .pfx file").ExpectOne(own.Refresh);
+        EventFilter.Warning(contains: "it must be a .pfx file").ExpectOne(own.Refresh);
         EventFilter.Warning().Expect(0, own.Refresh);
         File.Delete(PfxFile.Path);
         EventFilter.Warning(contains: "there is no such file").ExpectOne(own.Refresh);
@@ -90,7 +90,7 @@ public sealed class OwnCertificateTests : Akka.TestKit.Xunit2.TestKit
 
     [Theory]
     [InlineData("", "there is no such file")]
-    [InlineData("text", "it is not a .pfx file")]
+    [InlineData("text", "it must be a .pfx file")]
     [InlineData("no key", "it holds no certificate with a private key")]
     public void An_unusable_certificate_is_refused_at_the_start_with_the_reason(string content, string reason)
     {
