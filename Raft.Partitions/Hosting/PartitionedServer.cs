@@ -67,8 +67,8 @@ internal sealed class PartitionedServer
     public void Start(ActorSystem system)
     {
         var (name, codec) = (_settings.Group, RaftSerialization.CodecOf(system));
-        var health = new ReplicaReadiness(system, _settings);
-        RaftExtension.Get(system).FurtherReadiness[name] = health.WhyNotAsync;
+        var health = new ReplicaHealth(system, _settings);
+        RaftExtension.Get(system).FurtherReadiness[name] = health.WhyNotReadyAsync;
         RaftExtension.Get(system).ReplicationChecks[name] = health.WhyNotReplicatingAsync;
         var client = new RaftClientSettings { Group = name, Contacts = ListeningAddress.ContactsOf(system, _settings) };
         var environment = new ServerEnvironment(

@@ -5,16 +5,17 @@ using Raft.Partitions.Model;
 
 namespace Raft.Partitions.Serving;
 
-/// <summary>
-/// Holds a rolling restart up until each replica of this server has caught up once. Later troubles do not count: one partition
-/// that moves or has no leader must not take the server away from the clients of all others.
-/// </summary>
-internal sealed class ReplicaReadiness(ActorSystem system, RaftSettings settings)
+/// <summary>Checks the health of this server's replicas.</summary>
+internal sealed class ReplicaHealth(ActorSystem system, RaftSettings settings)
 {
     // Null until the map is known. Checks may overlap; at worst a replica is asked again.
     private volatile int[]? _behind;
 
-    public async Task<string?> WhyNotAsync(TimeSpan patience, CancellationToken cancellation)
+    /// <summary>
+    /// Delays readiness, and so a rolling restart, until each replica has caught up once. Later problems do not count: one
+    /// partition that moves or has no leader must not take the server away from the clients of all others.
+    /// </summary>
+    public async Task<string?> WhyNotReadyAsync(TimeSpan patience, CancellationToken cancellation)
     {
         var before = _behind;
         if (before is [])
