@@ -83,7 +83,9 @@ internal static class ServerClient
             {
                 throw new HttpRequestException(
                     $"{request.RequestUri} gives {(int)answer.StatusCode} with {(type is null ? "no text" : "a web page")}, "
-                    + "which is not Raft's answer; an application's URL includes the prefix of MapRaft, such as /raft");
+                    + "which is not Raft's answer; an application's URL includes the prefix of MapRaft, such as /raft",
+                    inner: null,
+                    answer.StatusCode);
             }
         }
     }

@@ -165,7 +165,19 @@ internal static class SnapshotCommands
     private static async Task<HttpResponseMessage> RequestCurrentAsync(HttpClient client)
     {
         using var request = new HttpRequestMessage(HttpMethod.Post, "snapshots/export");
-        return await client.SendAsync(request, HttpCompletionOption.ResponseHeadersRead);
+        try
+        {
+            return await client.SendAsync(request, HttpCompletionOption.ResponseHeadersRead);
+        }
+        catch (HttpRequestException unknown) when (unknown.StatusCode == HttpStatusCode.NotFound)
+        {
+            // The prefix is right, because health/live has responded below it.
+            throw new HttpRequestException(
+                "POST snapshots/export returned 404. A server of version 0.1.0 lacks that endpoint: upgrade it, "
+                + "or add --stale and use the server's own address",
+                inner: null,
+                unknown.StatusCode);
+        }
     }
 
     /// <summary>Requests a new snapshot, and then the latest one, even if the server declined to take a new one.</summary>

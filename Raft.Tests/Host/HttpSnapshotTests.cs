@@ -1,5 +1,8 @@
 using System.Net;
 using System.Text.Json;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Hosting;
+using Microsoft.AspNetCore.Http;
 using Raft.Actors.Serialization;
 using Raft.Actors.Snapshots;
 using Raft.AspNetCore.Requests;
@@ -74,6 +77,21 @@ public sealed class HttpSnapshotTests : IDisposable
         Assert.Equal(1, code);
         Assert.Contains("the disk is full", error, StringComparison.Ordinal);
         Assert.Equal(0, (await RunAsync(fixture, "export", FileName, "--stale")).Code);
+    }
+
+    [Fact]
+    public async Task Export_from_a_server_without_the_endpoint_names_the_stale_option()
+    {
+        var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
+        builder.WebHost.UseKestrelCore().ConfigureKestrel(static kestrel => kestrel.Listen(IPAddress.Loopback, 0));
+        await using var server = builder.Build();
+        server.Map("/health/live", static live => live.Run(static context => context.Response.WriteAsJsonAsync(true)));
+        await server.StartAsync();
+
+        var (code, _, error) = await HostCommands.RunAsync("snapshot", "export", FileName, "--url", server.Urls.Single());
+
+        Assert.Equal(1, code);
+        Assert.Contains("--stale", error, StringComparison.Ordinal);
     }
 
     [Fact]
