@@ -167,17 +167,25 @@ internal static class SnapshotCommands
         using var request = new HttpRequestMessage(HttpMethod.Post, "snapshots/export");
         try
         {
-            return await client.SendAsync(request, HttpCompletionOption.ResponseHeadersRead);
+            // Version 0.1.0 responds to an unknown path with this text in Raft.Host, and without a body in an application.
+            var response = await client.SendAsync(request, HttpCompletionOption.ResponseHeadersRead);
+            if (response.StatusCode != HttpStatusCode.NotFound
+                || !(await response.Content.ReadAsStringAsync()).Contains("there is nothing here", StringComparison.Ordinal))
+            {
+                return response;
+            }
+
+            response.Dispose();
+            throw EndpointMissing();
         }
         catch (HttpRequestException unknown) when (unknown.StatusCode == HttpStatusCode.NotFound)
         {
-            // The prefix is right, because health/live has responded below it.
-            throw new HttpRequestException(
-                "POST snapshots/export returned 404. A server of version 0.1.0 lacks that endpoint: upgrade it, "
-                + "or add --stale and use the server's own address",
-                inner: null,
-                unknown.StatusCode);
+            throw EndpointMissing();
         }
+
+        static HttpRequestException EndpointMissing() => new(
+            "POST snapshots/export returned 404. Check the URL and its group. A server of version 0.1.0 lacks that endpoint: "
+            + "upgrade it, or add --stale and use the server's own address");
     }
 
     /// <summary>Requests a new snapshot, and then the latest one, even if the server declined to take a new one.</summary>

@@ -79,13 +79,20 @@ public sealed class HttpSnapshotTests : IDisposable
         Assert.Equal(0, (await RunAsync(fixture, "export", FileName, "--stale")).Code);
     }
 
-    [Fact]
-    public async Task Export_from_a_server_without_the_endpoint_names_the_stale_option()
+    [Theory]
+    [InlineData(null)]
+    [InlineData("there is nothing here; open / in a browser")]
+    public async Task Export_from_a_server_without_the_endpoint_names_the_stale_option(string? notFoundBody)
     {
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
         builder.WebHost.UseKestrelCore().ConfigureKestrel(static kestrel => kestrel.Listen(IPAddress.Loopback, 0));
         await using var server = builder.Build();
         server.Map("/health/live", static live => live.Run(static context => context.Response.WriteAsJsonAsync(true)));
+        server.Run(context =>
+        {
+            context.Response.StatusCode = StatusCodes.Status404NotFound;
+            return notFoundBody is null ? Task.CompletedTask : context.Response.WriteAsJsonAsync(new { Error = notFoundBody });
+        });
         await server.StartAsync();
 
         var (code, _, error) = await HostCommands.RunAsync("snapshot", "export", FileName, "--url", server.Urls.Single());
