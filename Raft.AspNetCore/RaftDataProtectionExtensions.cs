@@ -1,3 +1,4 @@
+using System.Text;
 using Microsoft.AspNetCore.DataProtection;
 using Microsoft.AspNetCore.DataProtection.KeyManagement;
 using Raft.AspNetCore.DataProtection;
@@ -29,8 +30,12 @@ public static class RaftDataProtectionExtensions
         services.AddSingleton<XmlKeyManager>().AddSingleton<WatchfulKeyManager>();
         services.AddSingleton<IKeyManager>(static provider => provider.GetRequiredService<WatchfulKeyManager>());
         DecryptableKeyResolver.AddTo(services);
-        CollectionsHostingExtensions.Follow(services, name, group, holdsUpStart: false, static (provider, _, stopping) =>
-            provider.GetRequiredService<WatchfulKeyManager>().RefreshAsync(provider.GetDataProtector("Raft"), stopping));
+        services.AddSingleton<KeyChangeFilter>();
+        CollectionsHostingExtensions.Follow(services, name, group, holdsUpStart: false, static (provider, copy, stopping) =>
+            provider.GetRequiredService<KeyChangeFilter>()
+                .Update(copy.Entries.Select(static entry => Encoding.UTF8.GetString(entry.Value.Span)))
+                ? provider.GetRequiredService<WatchfulKeyManager>().RefreshAsync(provider.GetDataProtector("Raft"), stopping)
+                : Task.CompletedTask);
         return builder;
     }
 }

@@ -110,6 +110,27 @@ public sealed class SharedStateTests(CollectionsGroup group) : IClassFixture<Col
     }
 
     [Fact]
+    public async Task Key_created_before_a_future_revocation_date_triggers_no_refresh()
+    {
+        var stored = new ReplicatedDictionary<Guid, string>(group.Client(0), "revoked");
+        var services = new ServiceCollection().AddLogging();
+        services.AddDataProtection().PersistKeysToRaft("revoked");
+        await using var process = services.AddKeyedSingleton<IReplicatedDictionary<Guid, string>>("revoked", stored)
+            .BuildServiceProvider();
+        var (keys, filter, now) = (process.GetRequiredService<IKeyManager>(), new KeyChangeFilter(), DateTimeOffset.UtcNow);
+        Assert.True(await RefreshesAsync());
+
+        keys.CreateNewKey(now, now.AddDays(90));
+        Assert.True(await RefreshesAsync());
+        keys.RevokeAllKeys(now.AddHours(1));
+        Assert.True(await RefreshesAsync());
+        keys.CreateNewKey(now, now.AddDays(90));
+        Assert.False(await RefreshesAsync());
+
+        async Task<bool> RefreshesAsync() => filter.Update((await stored.GetAllAsync()).Value.Values);
+    }
+
+    [Fact]
     public async Task Key_ring_refresh_after_an_undecryptable_key_creates_no_further_key()
     {
         using X509Certificate2 oldCertificate = CreateCertificate("old"), newCertificate = CreateCertificate("new");
