@@ -1,3 +1,4 @@
+using System.Text;
 using Microsoft.AspNetCore.DataProtection;
 using Microsoft.AspNetCore.DataProtection.KeyManagement;
 using Raft.AspNetCore.DataProtection;
@@ -28,8 +29,13 @@ public static class RaftDataProtectionExtensions
             new DictionaryXmlRepository(provider.GetRequiredKeyedService<IReplicatedDictionary<Guid, string>>(name)));
         services.AddSingleton<XmlKeyManager>().AddSingleton<WatchfulKeyManager>();
         services.AddSingleton<IKeyManager>(static provider => provider.GetRequiredService<WatchfulKeyManager>());
-        CollectionsHostingExtensions.Follow(services, name, group, holdsUpStart: false, static (provider, _, stopping) =>
-            provider.GetRequiredService<WatchfulKeyManager>().RefreshAsync(provider.GetDataProtector("Raft"), stopping));
+        DecryptableKeyResolver.AddTo(services);
+        services.AddSingleton<KeyChangeFilter>();
+        CollectionsHostingExtensions.Follow(services, name, group, holdsUpStart: false, static (provider, copy, stopping) =>
+            provider.GetRequiredService<KeyChangeFilter>()
+                .Update(copy.Entries.Select(static entry => Encoding.UTF8.GetString(entry.Value.Span)))
+                ? provider.GetRequiredService<WatchfulKeyManager>().RefreshAsync(provider.GetDataProtector("Raft"), stopping)
+                : Task.CompletedTask);
         return builder;
     }
 }

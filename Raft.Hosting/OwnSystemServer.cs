@@ -31,7 +31,7 @@ internal sealed record RunningServers(ActorSystem System, ImmutableDictionary<st
 /// Servers in an actor system of their own, and a client beside each. It starts with the host, or earlier if a service asks for a
 /// client, and ends when all hosted services have stopped.
 /// </summary>
-internal sealed class OwnSystemServer : IHostedLifecycleService
+internal sealed class OwnSystemServer : IHostedLifecycleService, IAsyncDisposable, IDisposable
 {
     /// <summary>The actor system's name, unless the server's address has another.</summary>
     public const string DefaultName = "raft";
@@ -85,17 +85,23 @@ internal sealed class OwnSystemServer : IHostedLifecycleService
 
     public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
-    public async Task StoppedAsync(CancellationToken cancellationToken)
+    public Task StoppedAsync(CancellationToken cancellationToken) => DisposeAsync().AsTask();
+
+    public void Dispose() => DisposeAsync().AsTask().GetAwaiter().GetResult();
+
+    /// <summary>Stops the servers, once. A host whose start has failed is disposed without being stopped.</summary>
+    public async ValueTask DisposeAsync()
     {
         if (_application is not null)
         {
-            await _application.EndAsync();
+            await _application.EndAsync().ConfigureAwait(false);
         }
 
         if (_running.IsValueCreated)
         {
             // Not cut short by the host's time: the phases of this end have limits of their own.
-            await CoordinatedShutdown.Get(_running.Value.System).Run(CoordinatedShutdown.ClrExitReason.Instance);
+            await CoordinatedShutdown.Get(_running.Value.System).Run(CoordinatedShutdown.ClrExitReason.Instance)
+                .ConfigureAwait(false);
         }
     }
 

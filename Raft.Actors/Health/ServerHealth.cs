@@ -16,6 +16,8 @@ internal sealed class ServerHealth(ActorSystem system, string group, HealthLimit
     private readonly Lazy<RaftStorageSettings> _storage =
         new(() => GroupSections.Read(system.Settings.Config, group, RaftStorageSettings.Read));
 
+    private RaftExtension? Extension => system.HasExtension<RaftExtension>() ? RaftExtension.Get(system) : null;
+
     /// <summary>Why the answer is no, in words; null if it is yes.</summary>
     /// <param name="question">The question.</param>
     /// <param name="patience">How long the server may take to answer.</param>
@@ -34,7 +36,13 @@ internal sealed class ServerHealth(ActorSystem system, string group, HealthLimit
             var reason = server is null
                 ? "the node was shut down, and does not start again in this process"
                 : WhyNot(question, await server.Ask<object>(new GetStatus(), patience, cancellation));
-            return reason ?? (question == HealthQuestion.Ready ? await WhyElseNotReadyAsync(patience, cancellation) : null);
+            return reason ?? question switch
+            {
+                HealthQuestion.Ready => await WhyElseNotReadyAsync(patience, cancellation),
+                HealthQuestion.Replication when Extension?.ReplicationChecks.GetValueOrDefault(group) is { } check =>
+                    await check(patience, cancellation),
+                _ => null,
+            };
         }
         catch (AskTimeoutException)
         {
@@ -43,11 +51,15 @@ internal sealed class ServerHealth(ActorSystem system, string group, HealthLimit
         }
     }
 
+    /// <summary>Returns the reason why the node with this status is not ready, or null.</summary>
+    public string? WhyNotReady(RaftStatus status) => MissedRemoval(status) ?? HealthRules.WhyNotReady(status);
+
+    /// <summary>Returns whether the server's own configuration lists it, and the other servers do not contradict that.</summary>
+    public bool IsMember(RaftStatus status) => status.Configuration.Contains(status.ServerId) && MissedRemoval(status) is null;
+
     /// <summary>Why a server is not ready although its node is, such as for the replicas of partitions; null if it is.</summary>
     public async Task<string?> WhyElseNotReadyAsync(TimeSpan patience, CancellationToken cancellation) =>
-        system.HasExtension<RaftExtension>() && RaftExtension.Get(system).FurtherReadiness.TryGetValue(group, out var check)
-            ? await check(patience, cancellation)
-            : null;
+        Extension?.FurtherReadiness.GetValueOrDefault(group) is { } check ? await check(patience, cancellation) : null;
 
     /// <summary>The room on the disk of the server's data, in bytes; null if they are in a database elsewhere.</summary>
     public (long Free, long Total)? DiskRoom()
@@ -64,7 +76,7 @@ internal sealed class ServerHealth(ActorSystem system, string group, HealthLimit
     private string? WhyNot(HealthQuestion question, object answer) => (question, answer) switch
     {
         (HealthQuestion.Live, Unavailable { OnlyRestartHelps: true } dead) => dead.Reason,
-        (HealthQuestion.Ready, RaftStatus status) => HealthRules.WhyNotReady(status),
+        (HealthQuestion.Ready, RaftStatus status) => WhyNotReady(status),
         (HealthQuestion.Replication, RaftStatus status) => HealthRules.WhyBehind(status, limits.Lag),
         (HealthQuestion.Snapshots, RaftStatus status) => HealthRules.WhyWithoutSnapshot(
             status,
@@ -77,6 +89,9 @@ internal sealed class ServerHealth(ActorSystem system, string group, HealthLimit
         // A server without a status is not ready, and the check of readiness says so.
         _ => null,
     };
+
+    private string? MissedRemoval(RaftStatus status) =>
+        status.LeaderId.IsNone ? Extension?.MissedRemovals.GetValueOrDefault(group) : null;
 
     private string? WhyFull() => DiskRoom() is { } disk && disk.Free < limits.FreeBytes
         ? $"the disk of {Path.GetFullPath(_storage.Value.Directory)} has only {disk.Free >> 20} MiB left"

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Net;
+using System.Text;
 using Raft.Actors.Snapshots;
 using Raft.Actors.Storage.Files;
 using Raft.AspNetCore.Endpoints;
@@ -10,18 +11,26 @@ namespace Raft.Host.CommandLine;
 /// <summary><c>snapshot</c>: takes them, and copies the group's state into files and back.</summary>
 internal static class SnapshotCommands
 {
+    // A partition map's snapshot has only client sessions before the map, and their cached results contain the map too.
+    private const int MapSearchBytes = 4 << 20;
+
     public static Command Create(ServerOptions options)
     {
         var from = new Option<string?>("--from") { Description = "The group that the file belongs to, if that is another one" };
         var yes = CommandParts.Yes();
+        var stale = new Option<bool>("--stale")
+        {
+            Description = "Accept a state that may lack acknowledged writes: without a leader, or from a server of version 0.1.0",
+        };
         return new Command("snapshot", "Take, export, import and check snapshots")
         {
             options.Requesting(
                 new("take", "Have the server take a snapshot"),
                 static _ => (HttpMethod.Post, "snapshots"),
                 SnapshotEndpoints.Patience),
-            WithFile(new("export", "Write the group's state to a file"), (parsed, name) =>
-                CopyAsync(options, parsed, (client, progress) => ExportAsync(client, name, parsed, progress))),
+            WithFile(new("export", "Write the group's state to a file") { stale }, (parsed, name) =>
+                CopyAsync(options, parsed, (client, progress) =>
+                    ExportAsync(client, name, parsed.GetValue(stale), parsed, progress))),
             WithFile(new("import", "Replace the group's state by a file's") { from, yes }, (parsed, name) =>
                 CopyAsync(options, parsed, (client, progress) =>
                     ImportAsync(client, name, parsed.GetValue(from), parsed.GetValue(yes), parsed, progress))),
@@ -51,10 +60,33 @@ internal static class SnapshotCommands
     private static async Task<int> VerifyAsync(ParseResult parsed, string file)
     {
         await using var stream = File.OpenRead(file);
-        var head = await SnapshotFile.VerifyAsync(stream);
+        var head = await VerifyBackupAsync(stream);
         await parsed.Output().WriteLineAsync(
             $"{file}: whole; group {head.Group} at entry {head.Content.Index}, {head.Content.Bytes} bytes");
         return ExitCode.Success;
+    }
+
+    /// <summary>
+    /// Verifies a file's checksums, and rejects the partition maps that version 0.1.0 exported. The header does not name the kind
+    /// of group, so a map is recognized by its JSON, which begins with the group's identity.
+    /// </summary>
+    private static async Task<SnapshotFileHead> VerifyBackupAsync(FileStream file)
+    {
+        var head = await SnapshotFile.VerifyAsync(file);
+        if (!file.CanSeek)
+        {
+            return head;
+        }
+
+        var content = new byte[Math.Min(head.Content.Bytes, MapSearchBytes)];
+        file.Position = file.Length - head.Content.Bytes;
+        await file.ReadExactlyAsync(content);
+        var map = Encoding.UTF8.GetBytes($"{{\"Identity\":\"{head.Content.Configuration.Identity}\",\"Generation\":");
+        return content.AsSpan().IndexOf(map) < 0
+            ? head
+            : throw new InvalidDataException(
+                $"the file holds only the partition map of '{head.Group}', without the data, and cannot be imported; "
+                + "export a partitioned state's data by queries (docs/partitions.md, Limits)");
     }
 
     /// <summary>Copies from or to the first server that answers. A terminal shows the progress.</summary>
@@ -85,21 +117,15 @@ internal static class SnapshotCommands
     /// <summary>
     /// Takes a snapshot, writes it under another name, checks all of it, and only then gives it the file's name.
     /// </summary>
-    private static async Task<int> ExportAsync(HttpClient client, string file, ParseResult parsed, Action<long, long?>? progress)
+    private static async Task<int> ExportAsync(
+        HttpClient client, string file, bool allowsStale, ParseResult parsed, Action<long, long?>? progress)
     {
         if (File.Exists(file))
         {
             throw new IOException("the file exists already; name another one");
         }
 
-        using var taken = await client.PostAsync("snapshots", null);
-        if (!taken.IsSuccessStatusCode && taken.StatusCode != HttpStatusCode.Conflict)
-        {
-            return await FailAsync(taken, parsed);
-        }
-
-        // Conflict: nothing is new, or the server is taking a snapshot. The latest one is good enough.
-        using var response = await client.GetAsync("snapshots/latest", HttpCompletionOption.ResponseHeadersRead);
+        using var response = await (allowsStale ? RequestLatestAsync(client) : RequestCurrentAsync(client));
         if (!response.IsSuccessStatusCode)
         {
             return await FailAsync(response, parsed);
@@ -121,7 +147,7 @@ internal static class SnapshotCommands
                 await written.FlushAsync();
                 DurableFile.Sync(written.SafeFileHandle, part);
                 written.Position = 0;
-                head = await SnapshotFile.VerifyAsync(written);
+                head = await VerifyBackupAsync(written);
             }
 
             File.Move(part, file);
@@ -136,11 +162,50 @@ internal static class SnapshotCommands
         }
     }
 
+    private static async Task<HttpResponseMessage> RequestCurrentAsync(HttpClient client)
+    {
+        using var request = new HttpRequestMessage(HttpMethod.Post, "snapshots/export");
+        try
+        {
+            // Version 0.1.0 responds to an unknown path with this text in Raft.Host, and without a body in an application.
+            var response = await client.SendAsync(request, HttpCompletionOption.ResponseHeadersRead);
+            if (response.StatusCode != HttpStatusCode.NotFound
+                || !(await response.Content.ReadAsStringAsync()).Contains("there is nothing here", StringComparison.Ordinal))
+            {
+                return response;
+            }
+
+            response.Dispose();
+            throw EndpointMissing();
+        }
+        catch (HttpRequestException unknown) when (unknown.StatusCode == HttpStatusCode.NotFound)
+        {
+            throw EndpointMissing();
+        }
+
+        static HttpRequestException EndpointMissing() => new(
+            "POST snapshots/export returned 404. Check the URL and its group. A server of version 0.1.0 lacks that endpoint: "
+            + "upgrade it, or add --stale and use the server's own address");
+    }
+
+    /// <summary>Requests a new snapshot, and then the latest one, even if the server declined to take a new one.</summary>
+    private static async Task<HttpResponseMessage> RequestLatestAsync(HttpClient client)
+    {
+        var taken = await client.PostAsync("snapshots", null);
+        if (!taken.IsSuccessStatusCode && taken.StatusCode != HttpStatusCode.Conflict)
+        {
+            return taken;
+        }
+
+        taken.Dispose();
+        return await client.GetAsync("snapshots/latest", HttpCompletionOption.ResponseHeadersRead);
+    }
+
     private static async Task<int> ImportAsync(
         HttpClient client, string name, string? from, bool isConfirmed, ParseResult parsed, Action<long, long?>? progress)
     {
         await using var file = new FileStream(name, FileMode.Open, FileAccess.Read);
-        var head = await SnapshotFile.VerifyAsync(file);
+        var head = await VerifyBackupAsync(file);
         if (!isConfirmed)
         {
             await parsed.Output().WriteLineAsync(
