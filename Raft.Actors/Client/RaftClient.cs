@@ -188,9 +188,11 @@ public sealed partial class RaftClient
             throw new RaftRequestException(
                 new ClientStopped(RequestRules.Of(request.Request).Effect == Effect.None ? Outcome.NotDone : Outcome.Unknown));
         }
-        catch (TimeoutException gone)
+        catch (TimeoutException timeout)
         {
-            throw new RaftRequestException(new DeadlinePassed(Outcome.Unknown, 0, "the client's actor is gone"), gone);
+            var reason = $"the client's actor has not responded {Grace.TotalSeconds} s after the timeout; look for its restart "
+                + "in the log, and for code that blocks the thread pool";
+            throw new RaftRequestException(new DeadlinePassed(Outcome.Unknown, 0, reason), timeout);
         }
         finally
         {
