@@ -111,7 +111,7 @@ internal static class FailoverCommand
         return Stopwatch.GetElapsedTime(killedAt, firstAt).TotalMilliseconds;
     }
 
-    private static Task StartProbesAsync(NodeProcess[] nodes) =>
+    private static Task<string[]> StartProbesAsync(NodeProcess[] nodes) =>
         Task.WhenAll(nodes.Select(static node => node.AskAsync("probe", Longest)));
 
     private static async Task<long> FirstCommitAsync(NodeProcess[] nodes)
