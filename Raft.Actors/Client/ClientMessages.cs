@@ -14,14 +14,14 @@ public sealed record ClientRequest(IRaftRequest Request, TimeSpan? Timeout = nul
     /// </summary>
     internal bool IsIdempotent { get; init; }
 
-    /// <summary>Set if the request is a <see cref="ReadChanges"/> of a watch.</summary>
+    /// <summary>Set if the request belongs to a stream: a watch, or a query that reads page by page.</summary>
     internal WatchPoll? Poll { get; init; }
 
     /// <summary>Refuses a watch that began in another incarnation of the group, because its index means nothing here.</summary>
     /// <param name="identity">The group's current identity; null if it is not known.</param>
     internal ChangesForgotten? RefusalBy(string? identity) =>
-        Poll?.GroupIdentity is { } known && identity is not null && known != identity
-            ? new ChangesForgotten(((ReadChanges)Request).From)
+        Poll?.GroupIdentity is { } known && identity is not null && known != identity && Request is ReadChanges read
+            ? new ChangesForgotten(read.From)
             : null;
 }
 
@@ -30,9 +30,13 @@ public sealed record ClientRequest(IRaftRequest Request, TimeSpan? Timeout = nul
 /// <param name="GroupIdentity">The identity of the group that the watch's index belongs to; null if it is not known.</param>
 internal sealed record WatchPoll(long Number, string? GroupIdentity)
 {
-    /// <summary>Adds the group's identity to a response with changes.</summary>
-    public static object Stamp(object response, string? identity) =>
-        response is ChangesRead read ? read with { GroupIdentity = identity } : response;
+    /// <summary>Adds the group's identity to a successful response.</summary>
+    public static object Stamp(object response, string? identity) => response switch
+    {
+        ChangesRead read => read with { GroupIdentity = identity },
+        ReadResult read => read with { GroupIdentity = identity },
+        _ => response,
+    };
 }
 
 /// <summary>

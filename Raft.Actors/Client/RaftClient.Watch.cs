@@ -36,6 +36,10 @@ public sealed partial class RaftClient
         }
     }
 
+    /// <summary>Reads linearizably, and adds the group's identity, by which a stream notices a replaced group.</summary>
+    internal Task<ReadResult> ReadPageAsync(object query, TimeSpan timeout, CancellationToken cancellation) =>
+        AskAsync<ReadResult>(new ClientRequest(new Read(query), timeout) { Poll = new WatchPoll(0, null) }, cancellation);
+
     /// <summary>Returns the servers' responses, including empty ones. A server waits for a change up to a given time.</summary>
     internal async IAsyncEnumerable<ChangesRead> ReadChangesAsync(
         long from, ReadOnlyMemory<byte> prefix, TimeSpan wait, [EnumeratorCancellation] CancellationToken cancellation)

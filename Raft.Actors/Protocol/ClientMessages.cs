@@ -154,6 +154,9 @@ public sealed record ReadResult(long Index, object? Result) : IRaftReply
     /// <summary>As <see cref="Apply.ToString"/>.</summary>
     public override string ToString() => $"{nameof(ReadResult)} at {Index}: {PayloadName.Of(Result)}";
 
+    /// <inheritdoc cref="ChangesRead.GroupIdentity"/>
+    internal string? GroupIdentity { get; init; }
+
     /// <summary>
     /// With <see cref="ReadConsistency.Bounded"/>: every write that was committed so long before the node answered, by its
     /// clock, is shown. Null with other reads.

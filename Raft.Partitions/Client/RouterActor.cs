@@ -88,6 +88,7 @@ internal sealed class RouterActor(GroupAccess groups, PayloadCodec codec) : MapA
             Send(new Call(slot, request with { Request = wrapped, Poll = null }, Sender, Now, deadline)
             {
                 Watch = request.Request as ReadChanges,
+                IsPoll = request.Poll is not null,
             });
         }
         catch (PayloadException invalid)
@@ -140,7 +141,6 @@ internal sealed class RouterActor(GroupAccess groups, PayloadCodec codec) : MapA
     private void OnChanges(Call call, int partition, ReadChanges watch, ReadResult result)
     {
         var answer = SlotChanges.Read(SlotEnvelope.BytesOf(SlotEnvelope.ResultOf(result.Result))!.Value, codec);
-        answer = WatchPoll.Stamp(answer, Identity);
         var left = call.Deadline - Now;
         if (answer is not ChangesRead read || read.Next != watch.From || watch.Wait <= TimeSpan.Zero || left <= TimeSpan.Zero)
         {
@@ -158,6 +158,7 @@ internal sealed class RouterActor(GroupAccess groups, PayloadCodec codec) : MapA
     private void Finish(Call call, object answer)
     {
         _open--;
+        answer = call.IsPoll ? WatchPoll.Stamp(answer, Identity) : answer;
 
         // Outside of a session, a refusal speaks only of its own copy.
         var mayBeDone = call is { Refusals: > 0, Request.IsIdempotent: true };
@@ -207,5 +208,8 @@ internal sealed class RouterActor(GroupAccess groups, PayloadCodec codec) : MapA
 
         /// <summary>The user's request, if it is one for changes.</summary>
         public ReadChanges? Watch { get; init; }
+
+        /// <summary>Whether the response must carry the map's identity.</summary>
+        public bool IsPoll { get; init; }
     }
 }

@@ -105,7 +105,8 @@ internal sealed class EntityClient
         var read = await ReadAsync(new ReadVersioned(query), null, cancellation).ConfigureAwait(false);
         if (Decode(read.Result) is Versioned versioned)
         {
-            return (Expect<T>(versioned.Result), new ReadPoint(read.Index, versioned.Version));
+            var version = versioned.Version with { Group = read.GroupIdentity };
+            return (Expect<T>(versioned.Result), new ReadPoint(read.Index, version));
         }
 
         // A server of 0.1.0 knows only the plain query. Any other refusal is repeated, and thrown then.
@@ -166,7 +167,9 @@ internal sealed class EntityClient
 
         try
         {
-            var read = await _client.ReadAsync(bytes, ReadConsistency.Linearizable, timeout, cancellation).ConfigureAwait(false);
+            var read = await (query is ReadVersioned
+                ? _client.ReadPageAsync(bytes, timeout, cancellation)
+                : _client.ReadAsync(bytes, ReadConsistency.Linearizable, timeout, cancellation)).ConfigureAwait(false);
             Metrics.Read("leader");
             return read;
         }

@@ -85,7 +85,11 @@ internal sealed record Versioned(StateVersion Version, EntityAnswer Result) : En
 /// <param name="Changes">The number of all other changes.</param>
 internal readonly record struct StateVersion(Guid Backup, long LastPosition, long Changes)
 {
+    /// <summary>The group's identity, which the client adds; null if it is unknown or the own server responded.</summary>
+    public string? Group { get; init; }
+
     /// <summary>Whether this state can have developed from an earlier one.</summary>
-    public bool Continues(StateVersion earlier) =>
-        earlier == default || (Backup == earlier.Backup && LastPosition >= earlier.LastPosition && Changes >= earlier.Changes);
+    public bool Continues(StateVersion earlier) => earlier with { Group = null } == default
+        || (Backup == earlier.Backup && LastPosition >= earlier.LastPosition && Changes >= earlier.Changes
+            && (Group is null || earlier.Group is null || Group == earlier.Group));
 }

@@ -65,6 +65,31 @@ public sealed class RestoredGroupQueryTests
         }
     }
 
+    /// <summary>The new group has overtaken the old one before the query reads again, so only its identity differs.</summary>
+    [Theory]
+    [InlineData(0)]
+    [InlineData(2)]
+    public async Task A_backpressured_query_fails_after_its_group_has_started_again_empty(int partitions)
+    {
+        using var directories = new EntityGroup(1, $"partitions = {partitions}, resend-after = 200ms");
+        await directories.InitializeAsync();
+        await using var group = directories;
+        await using var application = new Application(null, group.Contacts);
+        await (await application.StartAsync("order")).WriteAsync(Events(10));
+        var stream = application.Queries.EventsByPersistenceId("order", 0, long.MaxValue)
+            .Select(static element => (object)element)
+            .RunWith(Sink.Queue<object>().WithAttributes(Attributes.CreateInputBuffer(1, 1)), application.System);
+        await stream.PullAsync().WaitAsync(EntityGroup.Patience);
+
+        await group[0].DisposeAsync();
+        group.Wipe(0);
+        group.Start(0);
+        await using var restarted = new Application(group[0]);
+        await (await restarted.StartAsync("order")).WriteAsync(Events(20));
+
+        await ExpectFailureAsync(stream, 20);
+    }
+
     private static object[] Events(int count) => [.. Enumerable.Repeat<object>(new Tagged("event", ["tag"]), count)];
 
     private static async Task<string[]> BackUpAsync(EntityGroup group, int partitions, TemporaryDirectory backups)
