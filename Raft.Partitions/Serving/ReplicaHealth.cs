@@ -52,8 +52,8 @@ internal sealed class ReplicaHealth(ActorSystem system, RaftSettings settings)
     }
 
     /// <summary>
-    /// Reports the partitions in which this server votes and knows no leader, such as after the loss of their majority. Returns
-    /// null if there are none, or if the map is not known yet, which the readiness check reports.
+    /// Reports the partitions whose majority was removed by force, and those whose replica here is down or votes without a
+    /// leader. Returns null if there are none, or if the map is not known yet, which the readiness check reports.
     /// </summary>
     public async Task<string?> WhyNotReplicatingAsync(TimeSpan timeout, CancellationToken cancellation)
     {
@@ -64,13 +64,21 @@ internal sealed class ReplicaHealth(ActorSystem system, RaftSettings settings)
             return null;
         }
 
+        var stranded = map.Partitions.Where(one => one.IsFounded && !map.IsUnused(one.Id)
+            && 2 * one.Replicas.Count(id => map.FindServer(id) is { IsMember: true }) <= one.Replicas.Length);
+        if (string.Join(", ", stranded.Select(static one => one.Id)) is { Length: > 0 } strandedIds)
+        {
+            return $"most replicas of these partitions are on removed servers: {strandedIds}; keep those servers running until "
+                + "the replicas have moved";
+        }
+
         var own = OwnPartitions(map).ToList();
         var statuses = await Task.WhenAll(own.Select(id => AskAsync(id, new GetStatus(), timeout / 2, cancellation)))
             .ConfigureAwait(false);
-        var leaderless = own.Where((_, index) =>
-            statuses[index] is RaftStatus { LeaderId.IsNone: true } status && status.Configuration.IsVoter(status.ServerId));
+        var leaderless = own.Where((_, index) => statuses[index] is not RaftStatus status
+            || (status.LeaderId.IsNone && status.Configuration.IsVoter(status.ServerId)));
         return string.Join(", ", leaderless) is { Length: > 0 } ids
-            ? $"the replicas of these partitions know no leader: {ids}; 'raftctl partitions' shows their servers"
+            ? $"the replicas of these partitions do not respond or know no leader: {ids}; see 'raftctl partitions'"
             : null;
     }
 

@@ -1,0 +1,36 @@
+using Akka.Actor.Dsl;
+using Raft.Actors.Settings;
+using Raft.Partitions.Messages;
+using Raft.Partitions.Model;
+using Raft.Partitions.Serving;
+
+namespace Raft.Tests.Partitions;
+
+/// <summary>The replication check of a server whose map a test provides, and on which no replica runs.</summary>
+public sealed class ReplicaHealthTests
+{
+    [Theory]
+    [InlineData("n2 n3 removed-1", null)]
+    [InlineData("n2 removed-1 removed-2", "most replicas of these partitions are on removed servers: 1")]
+    [InlineData("n1 n2 n3", "the replicas of these partitions do not respond or know no leader: 1")]
+    public async Task Replication_health_reports_stranded_partitions_and_own_replicas_that_are_down(string on, string? expected)
+    {
+        var map = new PartitionMap
+        {
+            Servers = [.. on.Split(' ').Select(static id => new PartitionServer(id, id) { IsMember = id[0] == 'n' })],
+            Partitions = [new Partition(1) { Replicas = [.. on.Split(' ')], IsFounded = true }],
+            Owners = [1],
+        };
+        using var system = ActorSystem.Create("health", "akka { loglevel = OFF, stdout-loglevel = OFF }");
+        Respond("raft-notes", new ReadResult(1, PartitionJson.Write(new MapAnswer(map))));
+        Respond("raft-notes.p1", new Unavailable("its journal has failed"));
+        var health = new ReplicaHealth(system, new RaftSettings { Group = "notes", ServerId = new ServerId("n1") });
+
+        var reason = await health.WhyNotReplicatingAsync(TimeSpan.FromMinutes(1), CancellationToken.None);
+
+        Assert.Equal(expected, reason?.Split(';')[0]);
+
+        void Respond(string name, object response) =>
+            system.ActorOf(actor => actor.ReceiveAny((_, context) => context.Sender.Tell(response)), name);
+    }
+}
