@@ -55,8 +55,7 @@ internal sealed class HttpLock(HttpClient client, ImmutableArray<Uri> urls, stri
             var (status, body) = await SendAsync(HttpMethod.Post, query, timeToLive);
             if (status == HttpStatusCode.OK)
             {
-                using var answer = JsonDocument.Parse(body);
-                Token = answer.RootElement.GetProperty("token").GetInt64();
+                Token = TokenIn(body);
                 if (Left > TimeSpan.Zero)
                 {
                     return null;
@@ -107,14 +106,29 @@ internal sealed class HttpLock(HttpClient client, ImmutableArray<Uri> urls, stri
     /// <summary>Gives it back, or leaves the line. If no server answers, others get it when its time is over.</summary>
     public async Task ReleaseAsync()
     {
-        var query = Token > 0 ? TokenQuery : string.Empty;
         for (var i = 0; i < urls.Length; i++)
         {
-            if ((await SendAsync(HttpMethod.Delete, query, _settings.RenewEvery)).Status == HttpStatusCode.OK)
+            var (status, _) = await SendAsync(HttpMethod.Delete, Token > 0 ? TokenQuery : string.Empty, _settings.RenewEvery);
+
+            // The lock was granted, but that response was lost. Only a token ends a hold, and a holder that asks again gets one.
+            if (status == HttpStatusCode.BadRequest && Token == 0
+                && await SendAsync(HttpMethod.Post, string.Empty, _settings.RenewEvery) is (HttpStatusCode.OK, var body))
+            {
+                Token = TokenIn(body);
+                (status, _) = await SendAsync(HttpMethod.Delete, TokenQuery, _settings.RenewEvery);
+            }
+
+            if (status == HttpStatusCode.OK)
             {
                 return;
             }
         }
+    }
+
+    private static long TokenIn(string response)
+    {
+        using var json = JsonDocument.Parse(response);
+        return json.RootElement.GetProperty("token").GetInt64();
     }
 
     /// <summary>Sends a request to the server that answered last, or to the next one if that does not answer.</summary>

@@ -2,6 +2,7 @@ using System.Net;
 using System.Text;
 using System.Text.Json;
 using Raft.Coordination;
+using Raft.Host.CommandLine;
 using Raft.Host.Http;
 using Raft.Tests.Infrastructure;
 
@@ -25,6 +26,17 @@ public sealed class HttpLockTests : IAsyncLifetime
         ]);
 
     public async Task DisposeAsync() => await _host.DisposeAsync();
+
+    [Fact]
+    public async Task A_command_that_gives_up_releases_a_hold_whose_response_was_lost()
+    {
+        using var client = new HttpClient(new FirstResponseLost());
+        var held = new HttpLock(client, [_host.Client.BaseAddress!], "job", TimeSpan.FromHours(1));
+
+        Assert.NotNull(await held.TryAcquireAsync(TimeSpan.Zero));
+
+        Assert.Equal(HttpStatusCode.OK, (await SendAsync(HttpMethod.Post, "/locks/job?owner=next")).Status);
+    }
 
     [Fact]
     public async Task A_lock_has_one_holder_and_goes_to_the_next_in_line()
@@ -269,5 +281,16 @@ public sealed class HttpLockTests : IAsyncLifetime
         public string? Text(string name) => Body.GetProperty(name).GetString();
 
         public long Number(string name) => Body.GetProperty(name).GetInt64();
+    }
+
+    private sealed class FirstResponseLost() : DelegatingHandler(new SocketsHttpHandler())
+    {
+        private int _requests;
+
+        protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellation)
+        {
+            var response = await base.SendAsync(request, cancellation);
+            return ++_requests > 1 ? response : throw new HttpRequestException("the connection was reset");
+        }
     }
 }
