@@ -8,7 +8,8 @@ namespace Raft.Hosting;
 
 /// <summary>
 /// Sends the log of one of our actor systems to the loggers of the application's. It buffers the first events while the
-/// application's system has not started. After that system's end, Akka prints them according to its <c>stdout-loglevel</c>.
+/// application's system has not started, and prints the warnings among them. After that system's end, Akka prints them according
+/// to its <c>stdout-loglevel</c>.
 /// </summary>
 internal sealed class ApplicationLog : Setup
 {
@@ -32,7 +33,8 @@ internal sealed class ApplicationLog : Setup
         return this;
     }
 
-    private void Publish(LogEvent logged)
+    /// <returns>False if the application's system has not started yet.</returns>
+    private bool TryPublish(LogEvent logged)
     {
         lock (_lock)
         {
@@ -44,6 +46,8 @@ internal sealed class ApplicationLog : Setup
             {
                 _buffered.Enqueue(logged);
             }
+
+            return _target is not null;
         }
     }
 
@@ -56,9 +60,10 @@ internal sealed class ApplicationLog : Setup
             Receive<InitializeLogger>(_ => Sender.Tell(new LoggerInitialized()));
             Receive<LogEvent>(logged =>
             {
-                if (warnings.IsWorthALine(logged, out _))
+                // The application may never start, for example because it waits for a group without a leader.
+                if (warnings.IsWorthALine(logged, out _) && !log.TryPublish(logged) && logged.LogLevel() >= LogLevel.WarningLevel)
                 {
-                    log.Publish(logged);
+                    Context.System.Settings.StdoutLogger.Tell(logged);
                 }
             });
         }

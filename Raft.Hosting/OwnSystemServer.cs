@@ -36,6 +36,8 @@ internal sealed class OwnSystemServer : IHostedLifecycleService, IAsyncDisposabl
     /// <summary>The actor system's name, unless the server's address has another.</summary>
     public const string DefaultName = "raft";
 
+    private static readonly TimeSpan TerminationTimeout = TimeSpan.FromSeconds(30);
+
     private readonly IServiceProvider _provider;
     private readonly Setup _logging;
     private readonly Lazy<RunningServers> _running;
@@ -102,6 +104,19 @@ internal sealed class OwnSystemServer : IHostedLifecycleService, IAsyncDisposabl
             // Not cut short by the host's time: the phases of this end have limits of their own.
             await CoordinatedShutdown.Get(_running.Value.System).Run(CoordinatedShutdown.ClrExitReason.Instance)
                 .ConfigureAwait(false);
+
+            // The last phase gives up after its timeout, and the files are closed only when the system has terminated.
+            try
+            {
+                await _running.Value.System.WhenTerminated.WaitAsync(TerminationTimeout).ConfigureAwait(false);
+            }
+            catch (TimeoutException late)
+            {
+                throw new TimeoutException(
+                    $"The Raft servers failed to stop within {TerminationTimeout.TotalSeconds} s after their shutdown, so their "
+                    + "files are still open. Look for a disk that hangs or a state machine that blocks.",
+                    late);
+            }
         }
     }
 

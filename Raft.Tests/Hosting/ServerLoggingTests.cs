@@ -1,4 +1,5 @@
 using Akka.Configuration;
+using Akka.Event;
 using Akka.Hosting;
 using Microsoft.Extensions.Configuration;
 using Raft.Hosting;
@@ -60,6 +61,18 @@ public sealed class ServerLoggingTests : IDisposable
     }
 
     [Fact]
+    public async Task Warnings_reach_the_console_while_the_application_has_not_started()
+    {
+        var setup = OwnSystemServer.SetupOf(
+            $"akka.stdout-logger-class = \"{typeof(RecordedConsole).AssemblyQualifiedName}\"", new ApplicationLog());
+        using var system = ActorSystem.Create("waiting", setup);
+
+        system.Log.Warning(RecordedConsole.Awaited);
+
+        await ((RecordedConsole)system.Settings.StdoutLogger).Seen.Task.WaitAsync(TimeSpan.FromSeconds(30));
+    }
+
+    [Fact]
     public async Task The_entity_server_without_a_host_logs_to_the_application()
     {
         var config = ConfigurationFactory.ParseString($$"""
@@ -80,4 +93,19 @@ public sealed class ServerLoggingTests : IDisposable
 
     private Task ExpectServerLogAsync() =>
         EntityGroup.EventuallyAsync(() => _log.Events.Any(static logged => logged.LogSource.Contains("/user/raft-")));
+
+    private sealed class RecordedConsole : MinimalLogger
+    {
+        public const string Awaited = "there is no leader";
+
+        public TaskCompletionSource Seen { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        protected override void Log(object message)
+        {
+            if (message is LogEvent { Message: Awaited })
+            {
+                Seen.TrySetResult();
+            }
+        }
+    }
 }

@@ -62,7 +62,27 @@ public sealed class StopOrderTests
         Assert.Null(Record.Exception(() => RaftStorage.Open(settings, new ServerId("n1"), "g").Dispose()));
     }
 
-    private static IHost Build(Order order, bool stopsAllAtOnce, string directory, int port)
+    [Fact]
+    public async Task Stop_waits_for_a_termination_that_outlasts_its_shutdown_phase()
+    {
+        using var directory = new TemporaryDirectory();
+        using var host = Build(
+            Order.OwnSystem, stopsAllAtOnce: false, directory.Path, HostGroup.FreePorts(1)[0],
+            "akka.coordinated-shutdown.phases.actor-system-terminate.timeout = 1ms");
+        await host.StartAsync();
+        var system = host.Services.GetRequiredService<OwnSystemServer>().Running.System;
+        var stopped = new TaskCompletionSource();
+
+        // Stands for a slow disk. A stop that does not wait ends it early.
+        system.RegisterOnTermination(() => stopped.Task.Wait(TimeSpan.FromSeconds(1)));
+        await host.StopAsync();
+        var isTerminated = system.WhenTerminated.IsCompleted;
+        stopped.SetResult();
+
+        Assert.True(isTerminated);
+    }
+
+    private static IHost Build(Order order, bool stopsAllAtOnce, string directory, int port, string hocon = "")
     {
         var config = ConfigurationFactory.ParseString($$"""
             raft {
@@ -73,6 +93,7 @@ public sealed class StopOrderTests
             }
             akka { loglevel = OFF, actor.provider = remote }
             akka.remote.dot-netty.tcp { hostname = "127.0.0.1", port = {{port}} }
+            {{hocon}}
             """);
         var builder = new HostApplicationBuilder();
         builder.Services.Configure<Microsoft.Extensions.Hosting.HostOptions>(
