@@ -69,9 +69,9 @@ public sealed record ImportedEntity(string PersistenceId, ImportOutcome Outcome,
 /// <param name="Conflicts">The entities with <see cref="ImportOutcome.Conflict"/>. Somebody must look at each.</param>
 /// <param name="Events">How many events were copied.</param>
 /// <param name="Snapshots">How many snapshots were copied.</param>
-/// <param name="LastOffset">The offset of the last imported event, also if the application has written since. A projection that
-/// has read the whole source continues here. With partitions it is their sum, and a projection takes
-/// <see cref="LastOffsets"/>.</param>
+/// <param name="LastOffset">The offset of the last imported event. A projection that has read the whole source continues here,
+/// unless a run has copied events after the application began to write: then it would skip the application's events.
+/// With partitions it is their sum, and a projection takes <see cref="LastOffsets"/>.</param>
 public sealed record ImportReport(
     long Copied, long Unchanged, long WrittenOn, long Conflicts, long Events, long Snapshots, long LastOffset)
 {
