@@ -115,12 +115,16 @@ public sealed class OwnCertificateTests : Akka.TestKit.Xunit2.TestKit
         _directory.Dispose();
     }
 
-    private OwnCertificate New() => new(PfxFile, Logging.GetLogger(Sys, "tls"), TimeProvider.System);
+    private OwnCertificate New() => new(PfxFile, Logging.GetLogger(Sys, "tls"), new HandClock());
 
     private sealed class HandClock : TimeProvider
     {
         public TimeSpan Ahead { get; set; }
 
         public override DateTimeOffset GetUtcNow() => base.GetUtcNow() + Ahead;
+
+        // The tests call Refresh themselves. A periodic one would log the expected warning before they listen for it.
+        public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period) =>
+            base.CreateTimer(callback, state, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
 }
