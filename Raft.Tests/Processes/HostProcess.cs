@@ -150,10 +150,10 @@ internal sealed class HostProcess : IDisposable
             }
         };
         process.ErrorDataReceived += (_, line) => Append(_error, line.Data);
+        Append(_output, $"-- pid {process.Id} --");
         process.BeginOutputReadLine();
         process.BeginErrorReadLine();
         _process = process;
-        Append(_output, $"-- pid {process.Id} --");
     }
 
     /// <summary>

@@ -93,6 +93,16 @@ public sealed class ReleaseTests : IDisposable
         }
         """;
 
+    /// <summary>Waits until the latest process has started. Before that, SIGTERM ends it without a graceful stop.</summary>
+    private static async Task AwaitStartAsync(HostProcess server)
+    {
+        using var timeout = new CancellationTokenSource(TimeSpan.FromMinutes(1));
+        while (!server.Output.Split("-- pid ")[^1].Contains("Application started", StringComparison.Ordinal))
+        {
+            await Task.Delay(20, timeout.Token);
+        }
+    }
+
     /// <summary>Starts each server, or replaces its release while the others go on.</summary>
     private async Task RunAsync(int release)
     {
@@ -100,6 +110,7 @@ public sealed class ReleaseTests : IDisposable
         {
             if (server.IsRunning)
             {
+                await AwaitStartAsync(server);
                 Assert.Equal(0, await server.TerminateAsync());
             }
 
