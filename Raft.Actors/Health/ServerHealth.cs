@@ -20,9 +20,9 @@ internal sealed class ServerHealth(ActorSystem system, string group, HealthLimit
 
     /// <summary>Why the answer is no, in words; null if it is yes.</summary>
     /// <param name="question">The question.</param>
-    /// <param name="patience">How long the server may take to answer.</param>
+    /// <param name="timeout">How long the server may take to answer.</param>
     /// <param name="cancellation">Ends the waiting.</param>
-    public async Task<string?> WhyNotAsync(HealthQuestion question, TimeSpan patience, CancellationToken cancellation)
+    public async Task<string?> WhyNotAsync(HealthQuestion question, TimeSpan timeout, CancellationToken cancellation)
     {
         if (question == HealthQuestion.Disk)
         {
@@ -32,22 +32,22 @@ internal sealed class ServerHealth(ActorSystem system, string group, HealthLimit
         try
         {
             var server = (await system.ActorSelection($"/user/{RaftSupervisor.NameOf(group)}")
-                .Ask<ActorIdentity>(new Identify(null), patience, cancellation)).Subject;
+                .Ask<ActorIdentity>(new Identify(null), timeout, cancellation)).Subject;
             var reason = server is null
                 ? "the node was shut down, and does not start again in this process"
-                : WhyNot(question, await server.Ask<object>(new GetStatus(), patience, cancellation));
+                : WhyNot(question, await server.Ask<object>(new GetStatus(), timeout, cancellation));
             return reason ?? question switch
             {
-                HealthQuestion.Ready => await WhyElseNotReadyAsync(patience, cancellation),
+                HealthQuestion.Ready => await WhyElseNotReadyAsync(timeout, cancellation),
                 HealthQuestion.Replication when Extension?.ReplicationChecks.GetValueOrDefault(group) is { } check =>
-                    await check(patience, cancellation),
+                    await check(timeout, cancellation),
                 _ => null,
             };
         }
         catch (AskTimeoutException)
         {
             // The node may be busy. A restart would not change that.
-            return question == HealthQuestion.Ready ? $"the node does not answer within {patience.TotalSeconds:0} s" : null;
+            return question == HealthQuestion.Ready ? $"the node does not answer within {timeout.TotalSeconds:0} s" : null;
         }
     }
 
@@ -58,8 +58,8 @@ internal sealed class ServerHealth(ActorSystem system, string group, HealthLimit
     public bool IsMember(RaftStatus status) => status.Configuration.Contains(status.ServerId) && MissedRemoval(status) is null;
 
     /// <summary>Why a server is not ready although its node is, such as for the replicas of partitions; null if it is.</summary>
-    public async Task<string?> WhyElseNotReadyAsync(TimeSpan patience, CancellationToken cancellation) =>
-        Extension?.FurtherReadiness.GetValueOrDefault(group) is { } check ? await check(patience, cancellation) : null;
+    public async Task<string?> WhyElseNotReadyAsync(TimeSpan timeout, CancellationToken cancellation) =>
+        Extension?.FurtherReadiness.GetValueOrDefault(group) is { } check ? await check(timeout, cancellation) : null;
 
     /// <summary>The room on the disk of the server's data, in bytes; null if they are in a database elsewhere.</summary>
     public (long Free, long Total)? DiskRoom()

@@ -15,7 +15,7 @@ internal sealed class ReplicaHealth(ActorSystem system, RaftSettings settings)
     /// Delays readiness, and so a rolling restart, until each replica has caught up once. Later problems do not count: one
     /// partition that moves or has no leader must not take the server away from the clients of all others.
     /// </summary>
-    public async Task<string?> WhyNotReadyAsync(TimeSpan patience, CancellationToken cancellation)
+    public async Task<string?> WhyNotReadyAsync(TimeSpan timeout, CancellationToken cancellation)
     {
         var before = _behind;
         if (before is [])
@@ -47,7 +47,7 @@ internal sealed class ReplicaHealth(ActorSystem system, RaftSettings settings)
 
         // A replica answers such a read once it has applied all that its leader had committed.
         async Task<ReadResult?> ReadAsync(int partition, byte[] question) =>
-            await AskAsync(partition, new Read(question, ReadConsistency.Follower), patience / 2, cancellation)
+            await AskAsync(partition, new Read(question, ReadConsistency.Follower), timeout / 2, cancellation)
                 .ConfigureAwait(false) as ReadResult;
     }
 

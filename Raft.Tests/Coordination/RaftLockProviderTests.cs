@@ -15,16 +15,16 @@ public sealed class RaftLockProviderTests : CoordinationTest
         await using var second = ClientOf(Connect(), "b");
         var (here, there) = (new RaftLockProvider(first), new RaftLockProvider(second));
 
-        var held = await here.AcquireLockAsync("door");
-        Assert.Null(await there.TryAcquireLockAsync("door"));
+        var held = await here.AcquireLockAsync("job");
+        Assert.Null(await there.TryAcquireLockAsync("job"));
         Assert.False(held.HandleLostToken.IsCancellationRequested);
-        var waiting = there.AcquireLockAsync("door").AsTask();
+        var waiting = there.AcquireLockAsync("job").AsTask();
         await held.DisposeAsync();
 
         var next = await Until(waiting);
         Assert.True(((RaftLockHandle)next).Token > ((RaftLockHandle)held).Token);
         await Assert.ThrowsAsync<TimeoutException>(
-            () => Until(here.AcquireLockAsync("door", TimeSpan.FromSeconds(1)).AsTask()));
+            () => Until(here.AcquireLockAsync("job", TimeSpan.FromSeconds(1)).AsTask()));
     }
 
     [Fact]
@@ -89,12 +89,12 @@ public sealed class RaftLockProviderTests : CoordinationTest
     {
         await using var client = ClientOf(Connect(), "a");
         var provider = new RaftLockProvider(client);
-        var door = provider.CreateLock("door");
+        var job = provider.CreateLock("job");
 
         Assert.All([TimeSpan.FromSeconds(-2), TimeSpan.FromSeconds(int.MaxValue)], timeout => Assert.All<Action>(
             [
-                () => door.Acquire(timeout), () => door.AcquireAsync(timeout).AsTask(),
-                () => door.TryAcquire(timeout), () => door.TryAcquireAsync(timeout).AsTask(),
+                () => job.Acquire(timeout), () => job.AcquireAsync(timeout).AsTask(),
+                () => job.TryAcquire(timeout), () => job.TryAcquireAsync(timeout).AsTask(),
             ],
             static acquire => Assert.Throws<ArgumentOutOfRangeException>(acquire)));
         Assert.Throws<ArgumentNullException>(() => provider.CreateLock(null!));
@@ -105,7 +105,7 @@ public sealed class RaftLockProviderTests : CoordinationTest
     public async Task A_disposed_handle_has_no_HandleLostToken_and_does_not_cancel_it()
     {
         await using var client = ClientOf(Connect(), "a");
-        var handle = await new RaftLockProvider(client).AcquireLockAsync("door");
+        var handle = await new RaftLockProvider(client).AcquireLockAsync("job");
         var lost = handle.HandleLostToken;
 
         await handle.DisposeAsync();
@@ -119,7 +119,7 @@ public sealed class RaftLockProviderTests : CoordinationTest
     {
         var connection = Connect();
         await using var client = ClientOf(connection, "a");
-        await using var handle = await new RaftLockProvider(client).AcquireLockAsync("door");
+        await using var handle = await new RaftLockProvider(client).AcquireLockAsync("job");
 
         connection.IsCut = true;
         await PassAsync(Settings.TimeToLive);
@@ -131,8 +131,8 @@ public sealed class RaftLockProviderTests : CoordinationTest
     public async Task An_abandoned_handle_is_released_after_its_collection()
     {
         await using var client = ClientOf(Connect(), "a");
-        var door = new RaftLockProvider(client).CreateLock("door");
-        var lost = Abandon(door);
+        var job = new RaftLockProvider(client).CreateLock("job");
+        var lost = Abandon(job);
 
         // The thread that acquired it may still reference the handle for a moment.
         using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(30));
@@ -143,10 +143,10 @@ public sealed class RaftLockProviderTests : CoordinationTest
             GC.WaitForPendingFinalizers();
         }
 
-        await using var next = await door.TryAcquireAsync();
+        await using var next = await job.TryAcquireAsync();
         Assert.NotNull(next);
 
         [MethodImpl(MethodImplOptions.NoInlining)]
-        static CancellationToken Abandon(IDistributedLock door) => door.Acquire().HandleLostToken;
+        static CancellationToken Abandon(IDistributedLock job) => job.Acquire().HandleLostToken;
     }
 }
