@@ -129,6 +129,9 @@ public sealed record RaftSettings
     /// <summary>The section <c>raft.watch</c>.</summary>
     public WatchSettings Watch { get; init; } = new();
 
+    /// <summary>The section <c>raft.integrity</c>.</summary>
+    public IntegritySettings Integrity { get; init; } = new();
+
     /// <summary>The section <c>raft.partitions</c>.</summary>
     public PartitionSettings Partitions { get; init; } = new();
 
@@ -269,6 +272,7 @@ public sealed record RaftSettings
         Sessions.Validate();
         Snapshots.Validate();
         Watch.Validate();
+        Integrity.Validate();
         Partitions.Validate();
         Positive(RestartMinBackoff, "raft.restart.min-backoff");
         Check(

@@ -129,6 +129,15 @@ internal static class RaftSettingsReader
                 MaxBytes = Bytes(raft, "watch.max-bytes", long.MaxValue),
                 MaxWaiting = Number(raft, "watch.max-waiting"),
             },
+            Integrity = new IntegritySettings
+            {
+                CheckInterval = Duration(raft, "integrity.check-interval"),
+                CheckDelay = Duration(raft, "integrity.check-delay"),
+                HashBytesPerSecond = Bytes(raft, "integrity.hash-bytes-per-second", long.MaxValue),
+                ScrubInterval = Duration(raft, "integrity.scrub-interval"),
+                ScrubBytesPerSecond = Bytes(raft, "integrity.scrub-bytes-per-second", long.MaxValue),
+                MaxRepairs = Number(raft, "integrity.max-repairs"),
+            },
             Partitions = new PartitionSettings
             {
                 Replicas = Number(raft, "partitions.replicas"),

@@ -11,8 +11,8 @@ namespace Raft.Actors.StateMachine;
 /// <see cref="IDisposable.Dispose"/> drop what is not committed. Raft's journal still has those commands.</para>
 /// <para>The library commits before it takes a view and before it begins a restore. During a restore it applies nothing and
 /// begins no query. A restore that is disposed without its completion goes back to that commit.</para>
-/// <para>After an exception the library disposes the state machine, and opens a new one. <see cref="Sync"/>, views and the work
-/// of <see cref="BeginQuery"/> run on other threads; they have all ended before the disposal.</para>
+/// <para>After an exception the library disposes the state machine, and opens a new one. <see cref="Sync"/>, views, scrubs and
+/// the work of <see cref="BeginQuery"/> run on other threads; they have all ended before the disposal.</para>
 /// </remarks>
 public interface IDurableStateMachine : IStateMachine, IDisposable
 {
@@ -55,4 +55,13 @@ public interface IDurableStateMachine : IStateMachine, IDisposable
     /// <param name="query">As for <see cref="IStateMachine.Query"/>.</param>
     /// <returns>The work, which returns the answer. Null, the default: <see cref="IStateMachine.Query"/> answers.</returns>
     Func<object?>? BeginQuery(object query) => null;
+
+    /// <summary>
+    /// Reads and verifies all stored data, so that damage is found while other replicas have good copies. The call itself must
+    /// be quick. The result is enumerated on another thread, beside later commands, commits and restores, with pauses for
+    /// <c>raft.integrity.scrub-bytes-per-second</c>. A pass may take hours: hold no transaction or lock between two steps.
+    /// </summary>
+    /// <returns>The number of bytes that each step has read. Empty by default: nothing is verified.</returns>
+    /// <exception cref="StateDamagedException">A step found damage.</exception>
+    IEnumerable<long> Scrub() => [];
 }

@@ -82,7 +82,8 @@ public sealed class ReferenceConfTests
                 var value = property.GetValue(record)!;
                 var key = prefix + Key(property.Name);
                 if (value is MembershipSettings or DiscoverySettings or ReplicationSettings or IntakeSettings or JournalSettings
-                    or ReadSettings or SessionSettings or SnapshotSettings or WatchSettings or PartitionSettings)
+                    or ReadSettings or SessionSettings or SnapshotSettings or WatchSettings or PartitionSettings
+                    or IntegritySettings)
                 {
                     Add(value, key + ".");
                 }
