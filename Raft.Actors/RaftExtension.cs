@@ -97,6 +97,7 @@ public sealed class RaftExtension : IExtension
             StateDirectory = () => RaftStorage.CreateStateDirectory(_system.Settings.Config, settings.Group, settings.ServerId),
             ArePeersProven = ArePeersProven(),
             HasGauges = true,
+            AnnouncesBuild = true,
         };
         var cluster = settings.Discovery.Enabled ? ICluster.Require(_system, "raft.discovery.enabled", "on") : null;
         RequireFrames(settings);

@@ -76,6 +76,14 @@ internal sealed partial class StateMachineActor
         {
             GoOnFrom(disk.Open(directory()));
         }
+        catch (StateDamagedException damage)
+        {
+            // The files stay where they are until a leader offers its state: they may be the only copy.
+            _disk = disk;
+            Context.Parent.Tell(new StateOpened(0));
+            IsolateDamaged(damage.Message);
+            return;
+        }
         catch (Exception thrown)
         {
             // Akka calls no PostStop for an actor that has not started.
@@ -87,6 +95,7 @@ internal sealed partial class StateMachineActor
 
         _disk = disk;
         Context.Parent.Tell(new StateOpened(_lastApplied));
+        ScheduleScrub(isFirst: true);
     }
 
     /// <summary>The state machine has the state of a bookmark; an empty one stands for a new state.</summary>
@@ -191,14 +200,28 @@ internal sealed partial class StateMachineActor
     /// <summary>The state is committed up to a checkpoint. The node is told once that would survive a power failure.</summary>
     private void Sync(StoredSnapshot checkpoint)
     {
-        var disk = _disk!;
-        _workers.Sync(
-            () =>
+        if (_mustMoveState)
+        {
+            Context.Parent.Tell(new SnapshotFailed(checkpoint.Number, _overruled!));
+            return;
+        }
+
+        var (disk, self) = (_disk!, Self);
+        _workers.Sync(Run, Context.Parent);
+
+        object Run()
+        {
+            try
             {
                 disk.Sync();
                 return new CheckpointReached(checkpoint);
-            },
-            Context.Parent);
+            }
+            catch (StateDamagedException damage)
+            {
+                self.Tell(damage);
+                return new SnapshotFailed(checkpoint.Number, damage.Message);
+            }
+        }
     }
 
     /// <summary>The order to restore, where the snapshot has no state or the disk has it already.</summary>

@@ -1,5 +1,6 @@
 using Raft.Actors.Durable;
 using Raft.Actors.Replication;
+using Raft.Actors.StateMachine;
 
 namespace Raft.Actors.Applying;
 
@@ -8,10 +9,21 @@ internal sealed partial class StateMachineActor
 {
     private readonly List<DiskWork> _begun = [];
 
-    private static StateMachineFailed Failed(Exception thrown) => new(0, thrown.Message, Outcome.NotDone);
-
-    private static DiskWork WorkOf(Func<object?> work, ReadResult answer, IActorRef client)
+    /// <summary>Damage is no fault of the query: the client retries on another server.</summary>
+    private static RaftFailure Failed(Exception thrown, IActorRef self)
     {
+        if (thrown is not StateDamagedException damage)
+        {
+            return new StateMachineFailed(0, thrown.Message, Outcome.NotDone);
+        }
+
+        self.Tell(damage);
+        return new Unavailable($"its state is damaged: {damage.Message}");
+    }
+
+    private DiskWork WorkOf(Func<object?> work, ReadResult answer, IActorRef client)
+    {
+        var self = Self;
         return new DiskWork(Run, client, IsQuery: true);
 
         object Run()
@@ -22,7 +34,7 @@ internal sealed partial class StateMachineActor
             }
             catch (Exception thrown)
             {
-                return Failed(thrown);
+                return Failed(thrown, self);
             }
         }
     }
@@ -47,12 +59,12 @@ internal sealed partial class StateMachineActor
     {
         if (IsWithoutState)
         {
-            return new Unavailable("it waits for its state");
+            return new Unavailable(_isolation?.Reason ?? "it waits for its state");
         }
 
         if (_fault is not null)
         {
-            return Failed(_fault.Cause);
+            return Failed(_fault.Cause, Self);
         }
 
         try
@@ -68,7 +80,7 @@ internal sealed partial class StateMachineActor
         }
         catch (Exception thrown)
         {
-            return Failed(thrown);
+            return Failed(thrown, Self);
         }
     }
 
@@ -82,6 +94,7 @@ internal sealed partial class StateMachineActor
         catch (Exception thrown)
         {
             _begun.ForEach(work => work.Receiver.Tell(new Unavailable($"its state cannot be committed: {thrown.Message}")));
+            _begun.Clear();
             throw;
         }
 

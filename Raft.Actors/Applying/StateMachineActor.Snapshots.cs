@@ -59,6 +59,10 @@ internal sealed partial class StateMachineActor
         catch (Exception thrown)
         {
             Context.Parent.Tell(new SnapshotFailed(take.Number, $"the state machine gave no view: {thrown.Message}"));
+            if (thrown is StateDamagedException damage)
+            {
+                ReportDamage(damage);
+            }
         }
     }
 
@@ -104,6 +108,7 @@ internal sealed partial class StateMachineActor
     {
         _restoration?.End();
         (_restoration, _isWaitingForState) = (null, true);
+        StopHashing();
         if (TryRestoreFromDisk(restore.Snapshot))
         {
             return;
@@ -156,8 +161,14 @@ internal sealed partial class StateMachineActor
         _lastAppliedTerm = restoration.Snapshot.Content.Term;
         _version = restoration.Snapshot.Content.Configuration.StateMachineVersion;
         EndRestoration();
+        (_overruled, _isolation, _mustMoveState) = (null, null, false);
         ShowRestored(restoration);
-        _overruled = null;
+        if (_isolation is { } isolation)
+        {
+            FailRestore(restoration.Snapshot, isolation.Reason);
+            return;
+        }
+
         CommitSoon();
         OnRestored(restoration.Snapshot);
     }
@@ -257,5 +268,6 @@ internal sealed partial class StateMachineActor
         CommandDue,
         Commit,
         Silence,
+        Scrub,
     }
 }

@@ -9,7 +9,7 @@ internal sealed partial class StateMachineActor
 
     private void WaitForTimedCommand()
     {
-        if (_stateMachine is not ITimedStateMachine timed)
+        if (_stateMachine is not ITimedStateMachine timed || _isolation is not null)
         {
             return;
         }
@@ -33,7 +33,7 @@ internal sealed partial class StateMachineActor
     /// </summary>
     private void OnCommandDue()
     {
-        if (_fault is null && _fetch is null && _stateMachine is ITimedStateMachine { Next: { } next })
+        if (_fault is null && _fetch is null && _isolation is null && _stateMachine is ITimedStateMachine { Next: { } next })
         {
             IRaftRequest request = IsDueWithinInterval(next)
                 ? new Apply(next.Bytes) { EnqueueTimeout = TimeSpan.Zero }

@@ -46,6 +46,11 @@ internal sealed partial class StateMachineActor
             var leadsHere = !wanted.Mark.IsEmpty && wanted.Lineage == Bookmark.Lineage;
             view = leadsHere ? _disk!.TakeChanges(wanted.Mark) : _disk!.TakeSnapshot();
         }
+        catch (StateDamagedException damage)
+        {
+            ReportDamage(damage);
+            return null;
+        }
         catch (Exception thrown)
         {
             Context.GetLogger().Warning(
@@ -65,27 +70,32 @@ internal sealed partial class StateMachineActor
 
     /// <summary>
     /// Makes the state that of its last commit. After an exception that takes a new state machine. It applies nothing either, but
-    /// it can give its state to a follower, and take a leader's.
+    /// it can give its state to a follower, and take a leader's. An isolated state is replaced by an empty one.
     /// </summary>
-    /// <returns>False while other threads use the state machine that has thrown.</returns>
+    /// <returns>False while other threads use the state machine that is to be replaced.</returns>
     private bool TryGoToCommit()
     {
-        if (_fault is null || _isReopened)
+        if (!_mustMoveState && (_fault is null || _isReopened))
         {
             Commit();
             return true;
         }
 
-        if (!_workers.AreIdle || _senders.Count > 0)
+        if (!_workers.AreIdle || _senders.Count > 0 || _readers.Count > 0)
         {
             return false;
         }
 
         _disk!.Dispose();
-        (_disk, _isReopened) = (null, true);
+        (_disk, _isReopened) = (null, _fault is not null);
+        if (_mustMoveState)
+        {
+            MoveStateToQuarantine();
+        }
+
         _stateMachine = factory();
         OpenIfDurable();
-        return true;
+        return !_mustMoveState;
     }
 
     private void OnReach(ReachCheckpoint order)
@@ -165,7 +175,7 @@ internal sealed partial class StateMachineActor
                 return;
             }
         }
-        catch (Exception thrown)
+        catch (Exception thrown) when (thrown is not StateDamagedException)
         {
             // The user's restore runs here too. After any exception the state is as it was.
             FailFetch(thrown.Message);
@@ -180,7 +190,7 @@ internal sealed partial class StateMachineActor
         }
 
         _disk!.Commit(fetch.State.Bookmark);
-        _overruled = null;
+        (_overruled, _isolation) = (null, null);
         GoOnFrom(fetch.State.Bookmark);
         Sync(fetch.Order.Checkpoint);
         EndFetch();

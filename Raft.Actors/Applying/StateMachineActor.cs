@@ -1,4 +1,5 @@
 using Akka.Persistence;
+using Raft.Actors.Integrity;
 using Raft.Actors.Serialization;
 using Raft.Actors.Sessions;
 using Raft.Actors.Settings;
@@ -21,9 +22,11 @@ namespace Raft.Actors.Applying;
 /// <param name="failed">The entries at which an earlier state machine threw; null if none threw. They are applied one at a
 /// time, so that it is known which one it is.</param>
 /// <param name="metrics">Is told how long batches take.</param>
+/// <param name="quarantine">Keeps a state that a repair replaces.</param>
+/// <param name="reportsBuild">Whether the node waits for <see cref="StateMachineCreated"/>.</param>
 internal sealed partial class StateMachineActor(
     Func<IStateMachine> factory, PayloadCodec codec, RaftSettings settings, SnapshotSource snapshots, Func<string> directory,
-    FailedEntries? failed, ServerMetrics metrics)
+    FailedEntries? failed, ServerMetrics metrics, IQuarantine quarantine, bool reportsBuild)
     : UntypedActor, IWithTimers
 {
     private readonly PayloadReading _reading = new(codec);
@@ -46,6 +49,11 @@ internal sealed partial class StateMachineActor(
 
     protected override void PreStart()
     {
+        if (reportsBuild)
+        {
+            Context.Parent.Tell(new StateMachineCreated(ServerBuilds.Describe(_stateMachine, settings.StateMachineName)));
+        }
+
         OpenIfDurable();
         if (SupportedVersion is > 0 and var version)
         {
@@ -54,6 +62,19 @@ internal sealed partial class StateMachineActor(
     }
 
     protected override void OnReceive(object message)
+    {
+        try
+        {
+            Handle(message);
+        }
+        catch (StateDamagedException damage)
+        {
+            // Reads handle their own exceptions, so this was a write, and the state cannot follow the log any more.
+            IsolateDamaged(damage.Message);
+        }
+    }
+
+    private void Handle(object message)
     {
         switch (message)
         {
@@ -90,7 +111,7 @@ internal sealed partial class StateMachineActor(
             case Tick.CommandDue:
                 OnCommandDue();
                 break;
-            default:
+            case var _ when !OnIntegrityMessage(message):
                 OnMessageOfDisk(message);
                 break;
         }
@@ -105,10 +126,10 @@ internal sealed partial class StateMachineActor(
         }
 
         var reply = 0;
-        while (_lastApplied < committed.CommitIndex && _fault is null)
+        while (_lastApplied < committed.CommitIndex && _fault is null && _isolation is null)
         {
             var lastIndex = Collect(committed);
-            if (_fault is not null || !TryApply(out var took))
+            if (_fault is not null || _isolation is not null || !TryApply(out var took))
             {
                 break;
             }
@@ -143,7 +164,7 @@ internal sealed partial class StateMachineActor(
         foreach (var pending in committed.Replies.AsSpan()[reply..])
         {
             // It failed before them, or they wait until it is decided whether an entry is skipped.
-            var reason = _fault?.Cause.Message ?? "an entry before it may be skipped";
+            var reason = _fault?.Cause.Message ?? _isolation?.Reason ?? "an entry before it may be skipped";
             pending.Client.Tell(new StateMachineFailed(pending.Index, reason, Outcome.Unknown));
         }
     }
@@ -191,6 +212,11 @@ internal sealed partial class StateMachineActor(
             if (entry.Kind == EntryKind.CompleteRestore && lastIndex > _lastApplied)
             {
                 // The entries before it are applied first, here too.
+                break;
+            }
+
+            if (IntegrityFormat.IsCheckEntry(entry) && (lastIndex > _lastApplied || !TryCheck(entry, committed)))
+            {
                 break;
             }
 
@@ -321,7 +347,15 @@ internal sealed partial class StateMachineActor(
     /// </summary>
     private void Fault(StateMachineFault fault)
     {
+        if (fault.Cause is StateDamagedException damage)
+        {
+            // The fault is this replica's and not the command's: the others apply it.
+            IsolateDamaged(damage.Message);
+            return;
+        }
+
         _fault = fault;
+        StopReaders();
         Context.Parent.Tell(_fault);
     }
 

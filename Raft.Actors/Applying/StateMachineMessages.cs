@@ -12,6 +12,9 @@ internal sealed record ApplyCommitted(LogView Log, long CommitIndex, ImmutableAr
     /// <summary>The group whose log it is.</summary>
     public GroupIdentity Group { get; init; }
 
+    /// <summary>This server's journal, by which the result of a consistency check names it.</summary>
+    public JournalIdentity Journal { get; init; }
+
     /// <summary>Whether an entry is not to be applied.</summary>
     public bool IsSkipped(LogEntry entry)
     {

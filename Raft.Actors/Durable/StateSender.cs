@@ -1,6 +1,7 @@
 using Akka.Event;
 using Raft.Actors.Replication;
 using Raft.Actors.Settings;
+using Raft.Actors.StateMachine;
 
 namespace Raft.Actors.Durable;
 
@@ -51,6 +52,11 @@ internal sealed class StateSender(SendState first, OutgoingState state, RaftSett
             // The user's view is read here. An exception spoils this attempt and nothing else; the follower makes another.
             Context.GetLogger().Warning(
                 "{0} cannot read its state for {1}: {2}", settings.PersistenceId, first.Link.Follower, thrown.Message);
+            if (thrown is StateDamagedException)
+            {
+                Context.Parent.Tell(thrown);
+            }
+
             Context.Stop(Self);
         }
     }

@@ -17,6 +17,9 @@ internal enum HealthQuestion
 
     /// <summary>Are snapshots taken when they are due?</summary>
     Snapshots,
+
+    /// <summary>Is the server's data undamaged, and did the replicas agree in the last consistency check?</summary>
+    Integrity,
 }
 
 /// <summary>From where on something is wrong with a server.</summary>

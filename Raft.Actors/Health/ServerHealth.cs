@@ -83,6 +83,7 @@ internal sealed class ServerHealth(ActorSystem system, string group, HealthLimit
             MeasuredServers.AgeOfSnapshot(group, status.ServerId),
             _settings.Value.Snapshots.ThresholdEntries,
             limits.SnapshotAge),
+        (HealthQuestion.Integrity, RaftStatus status) => status.Integrity.Problem,
         (HealthQuestion.Ready, RaftFailure failure) => failure.Message,
         (HealthQuestion.Ready, _) => $"the node answers with {answer.GetType().Name}, which is not a status",
 

@@ -24,6 +24,9 @@ internal readonly record struct NodeObservation(
 
     /// <summary>Whether it sends no heartbeats, or expects none.</summary>
     public bool IsResting { get; init; }
+
+    /// <summary>The last consistency check, and any damage or divergence.</summary>
+    public required IntegrityStatus Integrity { get; init; }
 }
 
 /// <summary>How much a node holds that others made it hold.</summary>

@@ -9,6 +9,8 @@ namespace Raft.Actors.Node;
 internal sealed class NodeReports(
     NodeState state, MachineState machine, Serving serving, KeptSnapshots kept, ProposalQueue proposals)
 {
+    public IntegrityStatus Integrity => machine.Integrity.Status;
+
     private Abilities Own => machine.Version.Abilities;
 
     /// <summary>The server's status.</summary>
@@ -43,6 +45,8 @@ internal sealed class NodeReports(
         Failure = machine.StoppedAt?.AsFailure,
         CommandTimes = leader is null ? null : proposals.Passages.Times,
         IsResting = leader?.Rest.IsResting ?? state.Leader.IsResting,
+        Build = state.Identity.Build,
+        Integrity = Integrity,
     };
 
     /// <summary>The group's configuration, and what this server knows of the members.</summary>

@@ -85,10 +85,20 @@ internal sealed class PeerDoor(NodeState state, Outbox outbox)
 
         var own = new LocalIdentity(state.Identity.Group, state.Log.LastIndex > 0, state.Term);
         return _gate.Refusal(message, state.Configuration, state.Leader.Id, state.HasLiveLeader, own)
+            ?? WhyOfAnotherStateMachine(message.Header)
             ?? (message is AppendEntries append && EntryRules.WhyNot(append) is { } senseless
                 ? new PeerRefusal(PeerRefusalKind.Senseless, senseless)
                 : null);
     }
+
+    private PeerRefusal? WhyOfAnotherStateMachine(PeerHeader header) =>
+        state.Identity.Build is { } own && header.Identity is { StateMachine: not 0 and var theirs }
+        && theirs != state.Identity.StateMachine
+            ? new PeerRefusal(
+                PeerRefusalKind.Group,
+                $"server {header.From} runs another state machine than '{own.StateMachine}'; its status has the name. "
+                + "After renaming the class, set raft.state-machine.name to the old name")
+            : null;
 
     /// <summary>
     /// Whether a message is an answer that came to where this node can always be found. Answers to reads name a number

@@ -1,6 +1,7 @@
 using System.Runtime.InteropServices;
 using System.Security.Cryptography;
 using Raft.Actors.Applying;
+using Raft.Actors.Integrity;
 using Raft.Actors.Serialization;
 using Raft.Actors.Settings;
 using Raft.Actors.StateMachine;
@@ -36,6 +37,18 @@ internal sealed record RaftEnvironment(
     /// <summary>Makes the directory of a state on disk, and returns its path. Only such a state machine needs one.</summary>
     public Func<string> StateDirectory { get; init; } =
         static () => throw new InvalidOperationException("this server has no directory for a state on disk");
+
+    /// <summary>Keeps a state that a repair replaces; null: a directory beside <see cref="StateDirectory"/>.</summary>
+    public IQuarantine? Quarantine { get; init; }
+
+    /// <summary>
+    /// Whether the node announces its state machine, build and runtime. A simulation does not, because its traces must not
+    /// depend on the build.
+    /// </summary>
+    public bool AnnouncesBuild { get; init; }
+
+    /// <summary>What earlier incarnations of the node have recorded about the integrity of its state.</summary>
+    public IntegrityHistory IntegrityHistory { get; init; } = IntegrityHistory.Empty;
 
     /// <summary>
     /// Draws the identities of groups and journals, and the secrets in the names of actors that wait for other servers'

@@ -14,6 +14,12 @@ namespace Raft.Actors.Node;
 /// </summary>
 internal sealed partial class RaftNode
 {
+    /// <summary>
+    /// Whether the state machine is still being created. Until then the node cannot compare its name with a peer's, and drops
+    /// peer messages, which their senders retry.
+    /// </summary>
+    private bool AwaitsBuild => _environment.AnnouncesBuild && _state.Identity.Build is null;
+
     /// <summary>Takes up a role: its behaviour handles what is its own, the rest is the same for all.</summary>
     private void BecomeRole(RaftRole role, Func<object, bool> behaviour)
     {
@@ -39,7 +45,7 @@ internal sealed partial class RaftNode
         }
 
         var peerMessage = message as IPeerMessage;
-        if (peerMessage is not null && _door.Refuses(peerMessage, wasAsked))
+        if (peerMessage is not null && (AwaitsBuild || _door.Refuses(peerMessage, wasAsked)))
         {
             return;
         }
@@ -71,7 +77,8 @@ internal sealed partial class RaftNode
 
     /// <summary>Messages that belong to one part in every role.</summary>
     private bool OnPart(object message) =>
-        _snapshots.Handle(message) || _founding.Handle(message) || _reading.Handle(message) || _passedOn.Handle(message);
+        _snapshots.Handle(message) || _founding.Handle(message) || _reading.Handle(message) || _passedOn.Handle(message)
+        || OnIntegrity(message);
 
     /// <summary>Messages that every role answers alike.</summary>
     private bool OnCommon(object message)
@@ -165,6 +172,7 @@ internal sealed partial class RaftNode
                 return true;
             case StateRestored restored:
                 _machine.OnLoaded(restored.Snapshot);
+                PublishIntegrity();
                 return true;
             default:
                 return false;

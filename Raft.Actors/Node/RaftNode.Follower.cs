@@ -45,7 +45,15 @@ internal sealed partial class RaftNode
     }
 
     /// <summary>Only a server with a working disk and a state stands for election: another could not win, or not serve.</summary>
-    private bool IsFitToLead => _machine.HasState && !_machine.Version.IsExceeded && !_state.IsJournalStalled;
+    private bool IsFitToLead =>
+        (_machine.HasState || MayLeadToTransfer) && !_machine.Version.IsExceeded && !_state.IsJournalStalled && !AwaitsBuild;
+
+    /// <summary>
+    /// An isolated server may have the longest log among the live voters, and then no other can win. It leads only to bring
+    /// another voter up to date and transfer leadership.
+    /// </summary>
+    private bool MayLeadToTransfer =>
+        _machine is { Integrity.Isolation: not null, Loading: null } && _snapshots.UnderWay is not { IsStored: true };
 
     /// <summary>The only voter has nobody to wait for when it starts.</summary>
     private void CampaignIfAlone()

@@ -43,6 +43,7 @@ internal sealed partial class RaftNode
         }
 
         Context.Parent.Tell(NodeRecovered.Instance, Self);
+        PublishIntegrity();
         BecomeFollower(default);
         if (_founding.IsEmpty && _state.Settings.InitialConfiguration.IsVoter(_state.Self))
         {

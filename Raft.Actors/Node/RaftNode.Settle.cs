@@ -71,6 +71,7 @@ internal sealed partial class RaftNode
 
             // 6. The state machine. To build its state anew may end this life.
             _machine.AskVersionIfExceeded();
+            IsolateIfDamaged();
             _faults.RebuildIfSkipped();
         }
 

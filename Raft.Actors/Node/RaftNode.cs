@@ -2,6 +2,7 @@ using Akka.Event;
 using Akka.Persistence;
 using Raft.Actors.Applying;
 using Raft.Actors.Dispatch;
+using Raft.Actors.Integrity;
 using Raft.Actors.Log;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Following;
@@ -73,7 +74,9 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
         _proposals = new ProposalQueue(state.Settings.Intake, state.Metrics);
         _observing = new Observing(state, outbox);
         var version = new VersionSupport(state, environment.Codec.AbilitiesOf(environment.Software));
-        _machine = new MachineState(state, outbox, version, environment.Codec);
+        var integrity = new ReplicaIntegrity(state, outbox, environment.IntegrityHistory);
+        _reportedIntegrity = new IntegrityChanged(integrity.History, integrity.WhyIsolated);
+        _machine = new MachineState(state, outbox, version, integrity, environment.Codec);
         _faults = new MachineFaults(state, outbox, _machine, _lastWords, environment.FailedBefore);
         _handOver = new HandOver(state, outbox);
         _restores = new RestoreRequests(state, outbox, _machine, _handOver);
@@ -83,7 +86,7 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
         _installation = new Installation(state, outbox, _machine, _faults, _kept, _snapshots, _membership, _observing);
         _loading = new StateLoading(state, outbox, _kept, _machine);
         _compaction = new Compaction(state, outbox, _kept, _machine);
-        _exports = new Exports(state, outbox, _kept);
+        _exports = new Exports(state, outbox, _kept, _machine);
         _sweeping = new Sweeping(state, outbox, _kept, _snapshots, _exports);
         _founding = new GroupFounding(state, outbox);
         _passedOn = new PassedOnRequests(state, outbox);
@@ -134,8 +137,10 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
         // Akka.NET compiles whatever is computed inside of the expression, each time.
         var (make, codec, settings) = (_environment.StateMachine, _environment.Codec, _state.Settings);
         var (directory, failedBefore, metrics) = (_environment.StateDirectory, _environment.FailedBefore, _environment.Metrics);
-        var props = Akka.Actor.Props.Create(
-            () => new StateMachineActor(make, codec, settings, source, directory, failedBefore, metrics));
+        var quarantine = _environment.Quarantine ?? new DirectoryQuarantine(directory);
+        var reportsBuild = _environment.AnnouncesBuild;
+        var props = Akka.Actor.Props.Create(() => new StateMachineActor(
+            make, codec, settings, source, directory, failedBefore, metrics, quarantine, reportsBuild));
         _machine.Start(Context.Watch(Context.ActorOf(props.On(_state.Settings.StateMachineDispatcher), "state-machine")));
         base.PreStart();
     }
@@ -159,6 +164,7 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
     {
         BrokenSafety = _state.Safety.Broken ?? _state.Safety.Contradiction,
         IsResting = _leader?.Rest.IsResting ?? _state.Leader.IsResting,
+        Integrity = _state.Metrics.Integrity,
     };
 
     /// <summary>Other settings, which the supervisor has checked and gives to the node's next lives too.</summary>

@@ -1,6 +1,7 @@
 using Akka.Event;
 using Akka.Persistence;
 using Raft.Actors.Dispatch;
+using Raft.Actors.Integrity;
 using Raft.Actors.LogLines;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Supervision;
@@ -35,6 +36,9 @@ internal sealed class RaftSupervisor : UntypedActor, IWithTimers
     private IActorRef? _journal;
     private bool _staysWithSystem;
     private bool _isShutDown;
+
+    // Why the state machine's changes must not be served; null while its state is trusted.
+    private string? _isolation;
     private readonly LinePace _refusals = new(LogAgainAfter);
 
     /// <summary>Makes a supervisor.</summary>
@@ -111,6 +115,9 @@ internal sealed class RaftSupervisor : UntypedActor, IWithTimers
             case NodeExcluded excluded:
                 _environment = _environment with { BrokenSafety = excluded.Reason };
                 break;
+            case IntegrityChanged changed:
+                (_environment, _isolation) = (_environment with { IntegrityHistory = changed.History }, changed.Isolation);
+                break;
             case NodeFailed failed:
                 _condition.Failed(failed);
                 break;
@@ -169,6 +176,9 @@ internal sealed class RaftSupervisor : UntypedActor, IWithTimers
             case ReloadSettings reload when !_isStopping:
                 OnReload(reload);
                 break;
+            case ReadChanges when _isolation is { } isolation:
+                Sender.Tell(new Unavailable(isolation), Self);
+                break;
             case ReadChanges { From: not 0 } read when _changes is not null && !_isShutDown:
                 _changes.Forward(_observers.State.LeaderId.IsNone ? new ReadWithoutLeader(read) : read);
                 break;
@@ -193,6 +203,7 @@ internal sealed class RaftSupervisor : UntypedActor, IWithTimers
     private void StartNode()
     {
         _condition.Started(Now);
+        _isolation = _environment.IntegrityHistory.Suspension;
         var environment = _environment with { Seed = _random.Next(), FailedBefore = _condition.FailedBefore };
         _node = Context.Watch(Context.ActorOf(RaftNode.Props(environment), NodeName));
     }

@@ -267,6 +267,12 @@ public sealed record RaftStatus(
     /// then zero for each server whose process vouches for it.
     /// </summary>
     public bool IsResting { get; init; }
+
+    /// <summary>The server's state machine, build and runtime; null if it does not say.</summary>
+    public ServerBuild? Build { get; init; }
+
+    /// <summary>The last consistency check, and any damage or divergence.</summary>
+    public IntegrityStatus Integrity { get; init; } = IntegrityStatus.Unchecked;
 }
 
 /// <summary>How long the latest hundred commands took from the leader's log until its state machine had applied them.</summary>
@@ -299,6 +305,9 @@ public sealed record FollowerStatus(
 
     /// <summary>How many of the types that the leader reads it has announced that it does not read.</summary>
     public int LacksTypes { get; init; }
+
+    /// <summary>Its state machine, build and runtime; null if it has not announced them in this term.</summary>
+    public ServerBuild? Build { get; init; }
 }
 
 /// <summary>

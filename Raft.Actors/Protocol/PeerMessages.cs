@@ -29,6 +29,12 @@ internal sealed record PeerIdentity(GroupIdentity Group, JournalIdentity Sender,
 {
     /// <summary>What the sender's group holds. Version 0.1.0 does not say it, and counts as ordinary.</summary>
     public GroupKind Kind { get; init; }
+
+    /// <summary>The hash of the name of the sender's state machine; 0 if it does not say, as in version 0.1.0.</summary>
+    public ulong StateMachine { get; init; }
+
+    public bool RunsAnotherStateMachineThan(PeerIdentity? other) =>
+        StateMachine != 0 && other is { StateMachine: not 0 } && other.StateMachine != StateMachine;
 }
 
 /// <summary>Versions of the peer protocol.</summary>
@@ -166,6 +172,9 @@ internal sealed record Heartbeat(PeerHeader Header, long Sequence) : IPeerMessag
     /// </summary>
     public ulong? KnownAbilities { get; init; }
 
+    /// <summary>The revision of the follower's report that the leader has; 0: none. Null: the leader does not ask.</summary>
+    public ulong? KnownReport { get; init; }
+
     /// <inheritdoc />
     public IPeerMessage With(PeerHeader header) => this with { Header = header };
 }
@@ -191,6 +200,12 @@ internal sealed record HeartbeatResponse(PeerHeader Header, long Sequence) : IPe
 
     /// <summary>Whether the follower would take a <see cref="Rest"/> now.</summary>
     public bool MayRest { get; init; }
+
+    /// <summary>The revision of the follower's report on its integrity; null if the leader has not asked.</summary>
+    public ulong? ReportRevision { get; init; }
+
+    /// <summary>That report, if the leader does not have it yet; otherwise null.</summary>
+    public ReplicaReport? Report { get; init; }
 
     /// <inheritdoc />
     public IPeerMessage With(PeerHeader header) => this with { Header = header };

@@ -24,6 +24,7 @@ internal readonly record struct RequestRules(Answerer Answerer, Effect Effect, P
         Read read => new(Answerer.Leader, Effect.None, Passing.Watched, SizeOf(read.Query)),
         ApplyBarrier => new(Answerer.Log, Effect.None, Passing.Watched),
         RegisterSession or KeepSessionAlive or CloseSession => new(Answerer.Log, Effect.Once, Passing.Watched),
+        VerifyReplicas => new(Answerer.Log, Effect.Once, Passing.Watched),
         SkipEntry => new(Answerer.Log, Effect.EachCopy, Passing.Watched),
 
         // A client brings a restore to the leader itself, so that no snapshot travels twice. The last step changes the state.

@@ -49,17 +49,22 @@ internal static class EntryRules
         return null;
     }
 
-    /// <summary>The part of an entry that the node itself reads as soon as the entry is in the log.</summary>
+    /// <summary>The part of an entry that the library itself reads.</summary>
     private static string? WhyUnreadable(LogEntry entry)
     {
-        if (entry.Kind is not (EntryKind.Configuration or EntryKind.SkipEntry))
+        if (entry.Kind is not (EntryKind.Configuration or EntryKind.SkipEntry) && !IntegrityFormat.IsCheckEntry(entry))
         {
             return null;
         }
 
         try
         {
-            _ = entry.Kind == EntryKind.SkipEntry ? (object)SkippedEntry.Of(entry) : ConfigurationCodec.Decode(entry.Data);
+            _ = entry.Kind switch
+            {
+                EntryKind.SkipEntry => SkippedEntry.Of(entry),
+                EntryKind.Configuration => ConfigurationCodec.Decode(entry.Data),
+                _ => IntegrityFormat.Decode(entry),
+            };
             return null;
         }
         catch (MalformedMessageException malformed)

@@ -47,6 +47,9 @@ internal sealed class FollowerActors(Server server, IActorRef replicator, IActor
     /// <summary>How far its state machine is, by its last answer to a heartbeat; null if it did not say.</summary>
     public StateReport? State { get; private set; }
 
+    /// <summary>Its report on its integrity, as of <see cref="State"/>; null if it has sent none.</summary>
+    public ReplicaReport? Report { get; private set; }
+
     /// <summary>When it last answered a heartbeat, with whatever journal; null before it did.</summary>
     public TimeSpan? HeardAt { get; private set; }
 
@@ -70,7 +73,7 @@ internal sealed class FollowerActors(Server server, IActorRef replicator, IActor
     {
         (Journal, HeardAt, AnsweredSentAt) = (acknowledged.Header.Journal, now, acknowledged.SentAt);
         (Abilities, NotServing, State) = (acknowledged.Abilities, acknowledged.NotServing, acknowledged.State);
-        MayRest = acknowledged.MayRest;
+        (MayRest, Report) = (acknowledged.MayRest, acknowledged.Report);
     }
 
     /// <summary>Of a server that was removed: the index of the configuration without it.</summary>

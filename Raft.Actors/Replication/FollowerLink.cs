@@ -28,6 +28,7 @@ internal sealed record FollowerLink(string Group, ServerId Leader, ServerId Foll
     public bool IsAnswer(PeerHeader header) =>
         ProtocolVersion.IsSupported(header.Version) && header.Group == Group && header.From == Follower && header.To == Leader
         && (header.Identity is not { Kind: not GroupKind.Ordinary and var kind } || kind == Identity?.Kind)
+        && Identity?.RunsAnotherStateMachineThan(header.Identity) != true
         && (Identity is not { Group: { IsNone: false } own }
             || header.Identity is not { Group: { IsNone: false } theirs }
             || own == theirs);

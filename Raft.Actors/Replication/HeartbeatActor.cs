@@ -6,7 +6,8 @@ namespace Raft.Actors.Replication;
 /// Tells one follower that the leader lives, and tells the leader that the follower lives. A child of the leader's node, for
 /// one term, with a timer of its own: its messages never wait for entries or for the leader's disk.
 /// </summary>
-internal sealed class HeartbeatActor(FollowerLink link, TimeSpan interval, TimeSpan silence) : UntypedActor, IWithTimers
+internal sealed class HeartbeatActor(FollowerLink link, TimeSpan interval, TimeSpan silence, bool wantsReports)
+    : UntypedActor, IWithTimers
 {
     // Answers to what was sent longer ago than this many heartbeats say nothing that the later ones do not.
     private const int Remembered = 64;
@@ -19,6 +20,7 @@ internal sealed class HeartbeatActor(FollowerLink link, TimeSpan interval, TimeS
     private Abilities? _abilities;
     private string? _notServing;
     private StateReport? _state;
+    private ReplicaReport? _report;
     private TimeSpan _lastAnswer;
 
     public ITimerScheduler Timers { get; set; } = null!;
@@ -70,7 +72,12 @@ internal sealed class HeartbeatActor(FollowerLink link, TimeSpan interval, TimeS
     {
         _sequence++;
         _sent[_sequence % Remembered] = (_sequence, _round, Now);
-        link.Peer.Tell(new Heartbeat(link.Header, _sequence) { KnownAbilities = _abilities?.Digest ?? 0 }, Self);
+        var heartbeat = new Heartbeat(link.Header, _sequence)
+        {
+            KnownAbilities = _abilities?.Digest ?? 0,
+            KnownReport = wantsReports ? _report?.Revision ?? 0 : null,
+        };
+        link.Peer.Tell(heartbeat, Self);
     }
 
     private void OnResponse(HeartbeatResponse response)
@@ -100,6 +107,7 @@ internal sealed class HeartbeatActor(FollowerLink link, TimeSpan interval, TimeS
             new HeartbeatAcknowledged(response.Header, link.Term, sent.Round, sent.SentAt, _abilities, _notServing, _state)
             {
                 MayRest = response.MayRest,
+                Report = _report,
             });
     }
 
@@ -116,6 +124,7 @@ internal sealed class HeartbeatActor(FollowerLink link, TimeSpan interval, TimeS
         _announcedIn = response.Sequence;
         _notServing = response.NotServing;
         _state = response.State;
+        _report = response.Report ?? (response.ReportRevision == _report?.Revision ? _report : null);
         if (response.Abilities is { } announced)
         {
             _abilities = announced;

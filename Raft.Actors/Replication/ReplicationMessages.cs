@@ -60,6 +60,9 @@ internal sealed record HeartbeatAcknowledged(
 {
     /// <summary>Whether the follower would rest.</summary>
     public bool MayRest { get; init; }
+
+    /// <summary>The follower's report on its integrity; null if it has sent none.</summary>
+    public ReplicaReport? Report { get; init; }
 }
 
 /// <summary>From a heartbeat to its node, and on to the replicator: a follower that was silent answers again.</summary>

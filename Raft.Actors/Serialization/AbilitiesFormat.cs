@@ -8,11 +8,15 @@ internal static class AbilitiesFormat
         if (message.KnownAbilities is { } known)
         {
             writer.Hash(known);
+            if (message.KnownReport is { } revision)
+            {
+                writer.Hash(revision);
+            }
         }
     }
 
     public static IPeerMessage ReadAsked(ref WireReader reader, IPeerMessage message) =>
-        (Heartbeat)message with { KnownAbilities = reader.Hash() };
+        (Heartbeat)message with { KnownAbilities = reader.Hash(), KnownReport = reader.Remaining > 0 ? reader.Hash() : null };
 
     public static void Write(ref WireWriter writer, HeartbeatResponse message)
     {
@@ -41,9 +45,19 @@ internal static class AbilitiesFormat
         {
             writer.Index(state.LastApplied);
             writer.Index(state.StoppedAt);
-            if (message.MayRest)
+            if (message.MayRest || message.ReportRevision is not null)
             {
-                writer.Bool(true);
+                writer.Bool(message.MayRest);
+            }
+
+            if (message.ReportRevision is { } revision)
+            {
+                writer.Hash(revision);
+                writer.Bool(message.Report is not null);
+                if (message.Report is { } report)
+                {
+                    IntegrityFormat.Write(ref writer, report);
+                }
             }
         }
     }
@@ -64,6 +78,8 @@ internal static class AbilitiesFormat
             NotServing = reader.OptionalText(),
             State = reader.Remaining > 0 ? new StateReport(reader.Index(), reader.Index()) : null,
             MayRest = reader.Remaining > 0 && reader.Bool(),
+            ReportRevision = reader.Remaining > 0 ? reader.Hash() : null,
+            Report = reader.Remaining > 0 && reader.Bool() ? IntegrityFormat.ReadReport(ref reader) : null,
         };
     }
 

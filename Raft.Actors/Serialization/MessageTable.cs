@@ -99,6 +99,7 @@ internal static class MessageTable
         Request<ReadSnapshot>("q.rd", (ref f, m) => new(f.Index(m?.Number), f.Index(m?.Offset))),
         Request<ReadChanges>("q.w", (ref f, m) => new(f.Index(m?.From), f.Bytes(m?.Prefix)) { Wait = f.Time(m?.Wait) }),
         Request<SkipEntry>("q.se", (ref f, m) => new(f.Index(m?.Index), f.Index(m?.Term))),
+        Request<VerifyReplicas>("q.vr", (ref f, m) => new() { Source = f.Server(m?.Source) }),
 
         Reply<Applied>("r.a", ReplyFormat.Write, ReplyFormat.ReadApplied),
         Reply<ReadResult>("r.r", ReplyFormat.Write, ReplyFormat.ReadReadResult),

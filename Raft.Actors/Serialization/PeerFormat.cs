@@ -24,19 +24,26 @@ internal static class PeerFormat
 
     /// <summary>
     /// The identities, after the fields of a message: their length, then group, sender's and receiver's journal, and
-    /// the group's kind unless that is ordinary.
+    /// then the group's kind and the state machine as far as they differ from the defaults.
     /// </summary>
     public static void Write(ref WireWriter writer, PeerIdentity? identity)
     {
         if (identity is not null)
         {
-            writer.Index(identity.Kind == GroupKind.Ordinary ? IdentitySize : IdentitySize + 1);
+            var hasName = identity.StateMachine != 0;
+            var hasKind = hasName || identity.Kind != GroupKind.Ordinary;
+            writer.Index(IdentitySize + (hasKind ? 1 : 0) + (hasName ? sizeof(ulong) : 0));
             writer.Group(identity.Group);
             writer.Journal(identity.Sender);
             writer.Journal(identity.Receiver);
-            if (identity.Kind != GroupKind.Ordinary)
+            if (hasKind)
             {
                 writer.Byte((byte)identity.Kind);
+            }
+
+            if (hasName)
+            {
+                writer.Hash(identity.StateMachine);
             }
         }
     }
@@ -53,6 +60,7 @@ internal static class PeerFormat
         return new PeerIdentity(identity.Group(), identity.Journal(), identity.Journal())
         {
             Kind = identity.Remaining > 0 ? (GroupKind)identity.Byte() : GroupKind.Ordinary,
+            StateMachine = identity.Remaining >= sizeof(ulong) ? identity.Hash() : 0,
         };
     }
 

@@ -122,15 +122,21 @@ internal static class ReplyFormat
         }
 
         writer.EndBlock(details);
-        if (message.CommandTimes is not null || message.IsResting)
+        var hasIntegrity = IntegrityFormat.HasFields(message);
+        if (message.CommandTimes is not null || message.IsResting || hasIntegrity)
         {
             writer.Duration(message.CommandTimes?.Median);
             writer.Duration(message.CommandTimes?.Slowest);
         }
 
-        if (message.IsResting)
+        if (message.IsResting || hasIntegrity)
         {
-            writer.Bool(true);
+            writer.Bool(message.IsResting);
+        }
+
+        if (hasIntegrity)
+        {
+            IntegrityFormat.Write(ref writer, message);
         }
     }
 
@@ -143,7 +149,8 @@ internal static class ReplyFormat
             status = status with { CommandTimes = new CommandTimes(median, slowest) };
         }
 
-        return reader.Remaining > 0 ? status with { IsResting = reader.Bool() } : status;
+        status = reader.Remaining > 0 ? status with { IsResting = reader.Bool() } : status;
+        return reader.Remaining > 0 ? IntegrityFormat.ReadInto(status, ref reader) : status;
     }
 
     private static RaftStatus ReadDetails(RaftStatus status, ref WireReader reader)

@@ -82,6 +82,19 @@ internal sealed class ClientSession(long id, long timeout)
         }
     }
 
+    public void WriteCanonical(ref WireWriter writer)
+    {
+        writer.Index(Id);
+        writer.Index(ExpiresAt);
+        writer.Index(LowestUnanswered);
+        writer.Index(_answers.Count);
+        foreach (var (sequence, answer) in _answers.OrderBy(static kept => kept.Key))
+        {
+            writer.Index(sequence);
+            writer.Index(answer!.Index);
+        }
+    }
+
     public static ClientSession Read(ref WireReader reader)
     {
         var session = new ClientSession(reader.Index(), reader.Index())

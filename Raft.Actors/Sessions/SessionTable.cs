@@ -128,6 +128,23 @@ internal sealed class SessionTable(PayloadCodec codec)
         }
     }
 
+    /// <summary>
+    /// Returns the table for a consistency check. The kept results are left out: two releases may encode an equal result
+    /// differently, and so may two replicas if it holds a dictionary.
+    /// </summary>
+    public byte[] CanonicalBytes()
+    {
+        var writer = new WireWriter(1024);
+        writer.Index(_time);
+        writer.Index(_sessions.Count);
+        foreach (var session in _sessions.Values.OrderBy(static session => session.Id))
+        {
+            session.WriteCanonical(ref writer);
+        }
+
+        return writer.ToArray();
+    }
+
     /// <summary>Reads bytes that hold a table and nothing else.</summary>
     public static SessionTable Read(ReadOnlySpan<byte> bytes, PayloadCodec codec)
     {

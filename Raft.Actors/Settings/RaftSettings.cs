@@ -167,6 +167,12 @@ public sealed record RaftSettings
     public int StateMachineMaxBatchSize { get; init; } = 1024;
 
     /// <summary>
+    /// <c>raft.state-machine.name</c>: servers whose state machines have different names refuse each other's messages. Empty,
+    /// the default: the name of the class, without its namespace. After renaming the class, set it to the old name.
+    /// </summary>
+    public string StateMachineName { get; init; } = string.Empty;
+
+    /// <summary>
     /// <c>raft.state-machine.commit-interval</c>: a state on disk is committed at most so long after a command. Above zero, at
     /// most a minute; 100 ms by default. Shorter: more writes. Longer: larger transactions. No answer waits for it.
     /// </summary>

@@ -154,6 +154,7 @@ internal static class RaftSettingsReader
             Dispatcher = Text(raft, "dispatcher"),
             StateMachineDispatcher = Text(raft, "state-machine.dispatcher"),
             StateMachineMaxBatchSize = Number(raft, "state-machine.max-batch-size"),
+            StateMachineName = Text(raft, "state-machine.name"),
             StateMachineCommitInterval = Duration(raft, "state-machine.commit-interval"),
             LogTimeInterval = Duration(raft, "log-time-interval"),
         }.Validate();

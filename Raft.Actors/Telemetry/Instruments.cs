@@ -75,6 +75,21 @@ internal static class Instruments
     public static Counter<long> SnapshotFailures { get; } = Meter.CreateCounter<long>(
         "raft.snapshot.failures", "{snapshot}", "Snapshots that could not be taken, sent or received. They are tried again.");
 
+    public static Counter<long> Repairs { get; } = Meter.CreateCounter<long>(
+        "raft.integrity.repairs", "{repair}", "How often this server replaced a damaged or outvoted state, snapshot or segment.");
+
+    public static ObservableGauge<int> IntegrityProblem { get; } = Gauge<int>(
+        "raft.integrity.problem", null, "1 if this server knows of damage or divergence that is not repaired yet, otherwise 0.",
+        static server => server.Integrity.Problem is null ? 0 : 1);
+
+    public static ObservableGauge<int> Isolated { get; } = Gauge<int>(
+        "raft.integrity.isolated", null, "1 if this server serves no client because its state is not trusted, otherwise 0.",
+        static server => server.Integrity.IsIsolated ? 1 : 0);
+
+    public static ObservableGauge<long> CheckIndex { get; } = Gauge<long>(
+        "raft.integrity.check.index", null, "The log index of the last consistency check; 0 if there was none since the start.",
+        static server => server.Integrity.LastCheck?.Index ?? 0);
+
     public static ObservableGauge<int> HasLeader { get; } = Gauge<int>(
         "raft.has_leader", null, "1 if this server knows a leader, otherwise 0.",
         static server => server.State.LeaderId.IsNone ? 0 : 1);
@@ -131,7 +146,7 @@ internal static class Instruments
 
     /// <summary>The counters that have no tags but the server's.</summary>
     public static ImmutableArray<Counter<long>> Counters { get; } =
-        [LeaderChanges, NodeRestarts, ProposalsCommitted, ProposalsLost, SnapshotFailures];
+        [LeaderChanges, NodeRestarts, ProposalsCommitted, ProposalsLost, SnapshotFailures, Repairs];
 
     /// <summary>A gauge of each server. One of which the value is null is left out.</summary>
     private static ObservableGauge<T> Gauge<T>(string name, string? unit, string description, Func<ServerMetrics, T?> read)

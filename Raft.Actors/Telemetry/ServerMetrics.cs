@@ -52,6 +52,9 @@ internal sealed class ServerMetrics(string group, ServerId server)
     /// <summary>The newest snapshot, and since when it is known; null where there is none.</summary>
     public SnapshotSeen? Snapshot { get; private set; }
 
+    /// <summary>The last consistency check, and any damage or divergence.</summary>
+    public IntegrityStatus Integrity { get; private set; } = new();
+
     /// <summary>How far the followers are, if this server leads.</summary>
     public ImmutableArray<FollowerSeen> Followers =>
         _followers is var seen && IsLeader && seen.Term == State.Term ? seen.All : [];
@@ -127,6 +130,12 @@ internal sealed class ServerMetrics(string group, ServerId server)
 
     /// <summary>The node failed, and another life of it begins.</summary>
     public void NodeRestarts() => Instruments.NodeRestarts.Add(1, _tags);
+
+    /// <summary>Counts a repair of the state.</summary>
+    public void Repaired() => Instruments.Repairs.Add(1, _tags);
+
+    /// <summary>Shows the integrity status in the gauges.</summary>
+    public void Show(IntegrityStatus integrity) => Integrity = integrity;
 
     /// <summary>The node has another mailbox.</summary>
     public void Measure(Func<int> mailboxLength) => _mailboxLength = mailboxLength;

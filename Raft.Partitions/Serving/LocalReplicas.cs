@@ -74,6 +74,7 @@ internal sealed class LocalReplicas : IReplicas
                 Elections = RaftExtension.Get(_system).Elections,
                 ArePeersProven = _arePeersProven,
                 HasGauges = true,
+                AnnouncesBuild = true,
             };
             if (_supervisors.TryGetValue(partition, out var supervisor))
             {

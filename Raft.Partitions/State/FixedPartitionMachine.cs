@@ -11,13 +11,15 @@ namespace Raft.Partitions.State;
 /// them, and may be about any. The machine's own little state goes in front of the bookmark, and of each snapshot.
 /// </summary>
 internal sealed class FixedPartitionMachine(IDurableStateMachine state, PayloadCodec codec)
-    : IDurableStateMachine, IConfigurationObserver, IVersionedStateMachine, IRestoreObserver
+    : IDurableStateMachine, IConfigurationObserver, IVersionedStateMachine, IRestoreObserver, IStateMachineWrapper
 {
     // The library's bookmarks begin with their format, which is a small number.
     private const byte OfPartition = 0xF7;
     private const int BeforeHead = 1 + sizeof(int);
 
     private Head _head = new(null, new Members(0, []));
+
+    public IStateMachine Inner => state;
 
     public int SupportedVersion => (state as IVersionedStateMachine)?.SupportedVersion ?? 0;
 

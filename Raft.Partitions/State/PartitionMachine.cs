@@ -11,7 +11,7 @@ namespace Raft.Partitions.State;
 /// could not check it as it appends: a freeze may stand before the command, and not be applied yet.
 /// </summary>
 internal sealed partial class PartitionMachine
-    : IStateMachine, IConfigurationObserver, IVersionedStateMachine, ITimedStateMachine, IRestoreObserver
+    : IStateMachine, IConfigurationObserver, IVersionedStateMachine, ITimedStateMachine, IRestoreObserver, IStateMachineWrapper
 {
     private readonly Func<IStateMachine> _factory;
     private readonly PayloadCodec _codec;
@@ -38,6 +38,8 @@ internal sealed partial class PartitionMachine
 
     /// <summary>The slots' changes, if its state machines come from there; null: nobody can watch them.</summary>
     public SlotFeeds? Feeds { get; init; }
+
+    public IStateMachine Inner => _blank;
 
     public int SupportedVersion => (_blank as IVersionedStateMachine)?.SupportedVersion ?? 0;
 

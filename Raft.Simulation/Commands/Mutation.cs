@@ -358,7 +358,29 @@ internal sealed record Mutation(string Name, string File, string Right, string W
             "            case Tick.Refresh:\n                Refresh();\n", "            case Tick.Refresh:\n"),
         OfLiveness("liveness: a new leader starts a timer again", "Applying/StateMachineActor.Time.cs",
             ": settings.LogTimeInterval;", ": TimeSpan.FromMilliseconds(next.LogTime - _sessions.Time);"),
+        OfIntegrity("integrity: a minority outvotes", "Integrity/CheckRules.cs",
+            "Witnesses(state) >= quorum && 2 * state.Count() > format.Count()", "Witnesses(state) >= 1"),
+        OfIntegrity("integrity: a copy outvotes", "Integrity/CheckRules.cs", " && !member.Check.IsCopy", ""),
+        OfIntegrity("integrity: the majority is outvoted", "Integrity/CheckRules.cs",
+            "states[0] : majority ?? chosen;", "states[0] : (majority is null ? chosen : states[0]);"),
+        OfIntegrity("integrity: no periodic check", "Node/Leading/ConsistencyChecks.cs",
+            "waiting.Count > 0 || _lastCommand > _own.LastCheck!.Index", "waiting.Count > 0"),
+        OfIntegrity("integrity: a hash before the batch is applied", "Applying/StateMachineActor.cs",
+            "(lastIndex > _lastApplied || !TryCheck(entry, committed))", "!TryCheck(entry, committed)"),
+        OfIntegrity("integrity: an outvoted replica goes on", "Applying/StateMachineActor.Integrity.cs",
+            "Isolate(check.Summary, entry.Index);", ""),
+        OfIntegrity("integrity: an isolated leader sends its snapshot", "Node/Leading/SnapshotTransfers.cs",
+            "isTooOld || !maySend ||", "kept.Newest is null ||"),
+        OfIntegrity("integrity: an isolated leader keeps leading", "Node/Leading/Succession.cs",
+            "!machine.Integrity.IsTrusted &&", "false &&"),
+        OfIntegrity("integrity: a damaged state is not moved aside", "Applying/StateMachineActor.Integrity.cs",
+            "(reason, true, _disk is not null)", "(reason, true, false)"),
+        OfIntegrity("integrity: damage counts as the command's fault", "Applying/StateMachineActor.cs",
+            "fault.Cause is StateDamagedException damage", "_version < 0 && fault.Cause is StateDamagedException damage"),
     ];
+
+    private static Mutation OfIntegrity(string name, string file, string right, string wrong) =>
+        new(name, file, right, wrong) { FirstSeed = Seeds.CorruptionSimulation.FirstSeed };
 
     private static Mutation OfLiveness(string name, string file, string right, string wrong) =>
         new(name, file, right, wrong) { FirstSeed = Seeds.LivenessSimulation.FirstSeed };

@@ -1,3 +1,5 @@
+using Raft.Simulation.Groups;
+using Raft.Simulation.Seeds;
 using System.Globalization;
 using Raft.Simulation.Shrinking;
 
@@ -10,9 +12,9 @@ internal static class ShrinkCommand
     {
         var arguments = new Arguments(typed, [.. CaseArguments.Names, "--runs"]);
         var seed = arguments.Seed(0);
-        if (seed >= Seeds.PartitionSimulation.FirstSeed)
+        if (seed is (>= PartitionSimulation.FirstSeed and < Swarm.FirstCheckedSeed) or >= CorruptionSimulation.FirstSeed)
         {
-            Console.WriteLine("A partition or liveness seed draws its faults as it runs. It cannot be shrunk, only replayed.");
+            Console.WriteLine("This seed draws its faults as it runs. It cannot be shrunk, only replayed.");
             return 2;
         }
 

@@ -14,7 +14,15 @@ internal sealed record Swarm
     /// <summary>The seeds from here on keep their state on disk. So the number alone still tells a world.</summary>
     public const ulong FirstDurableSeed = 1_000_000_000_000_000;
 
+    /// <summary>
+    /// The seeds from here on compare their replicas, and the odd ones keep their state on disk. No state is corrupted, so every
+    /// alarm is a false one. The lower seeds have no checks, which keeps their recorded traces.
+    /// </summary>
+    public const ulong FirstCheckedSeed = 4_000_000_000_000_000;
+
     public const string SnapshotPlugin = "akka.persistence.snapshot-store.simulated";
+
+    private static readonly IntegritySettings NoChecks = new() { CheckInterval = TimeSpan.Zero, ScrubInterval = TimeSpan.Zero };
 
     /// <summary>Whether the state machines keep their state on disk.</summary>
     public bool IsDurable { get; init; }
@@ -29,7 +37,8 @@ internal sealed record Swarm
 
     public int AllServers => Servers + Spares;
 
-    public RaftSettings Settings { get; init; } = new() { Group = CheckedGroup.Group, ServerId = CheckedGroup.IdOf(1) };
+    public RaftSettings Settings { get; init; } =
+        new() { Group = CheckedGroup.Group, ServerId = CheckedGroup.IdOf(1), Integrity = NoChecks };
 
     public NetworkFaults Network { get; init; } = new();
 
@@ -66,8 +75,23 @@ internal sealed record Swarm
     /// <summary>A world without faults, in which everything must go well.</summary>
     public static Swarm Calm(int servers) => new() { Servers = servers };
 
-    public static Swarm Draw(ulong seed) =>
-        WithRests(seed < FirstDurableSeed ? DrawInMemory(seed) : DrawDurable(seed), SeededRandom.Stream(seed, "rests"));
+    public static Swarm Draw(ulong seed)
+    {
+        var isDurable = seed < FirstCheckedSeed ? seed >= FirstDurableSeed : seed % 2 == 1;
+        var swarm = WithRests(isDurable ? DrawDurable(seed) : DrawInMemory(seed), SeededRandom.Stream(seed, "rests"));
+        return seed < FirstCheckedSeed
+            ? swarm
+            : swarm with { Settings = swarm.Settings with { Integrity = DrawIntegrity(SeededRandom.Stream(seed, "checks")) } };
+    }
+
+    /// <summary>Draws frequent checks and scrubs.</summary>
+    public static IntegritySettings DrawIntegrity(SeededRandom random) => new()
+    {
+        CheckInterval = Milliseconds(random.Pick(100, 1000, 5000)),
+        CheckDelay = Milliseconds(random.Pick(10, 500, 2000)),
+        HashBytesPerSecond = random.Pick(1 << 20, 64 << 20),
+        ScrubInterval = TimeSpan.FromSeconds(random.Pick(1, 5)),
+    };
 
     /// <summary>
     /// In half of the seeds a group may rest, mostly at once. In half of these a few slow clients leave it time for that.
@@ -224,6 +248,7 @@ internal sealed record Swarm
                 Timeout = TimeSpan.FromSeconds(random.Pick(1, 5, 600)),
                 MaxAnswers = random.Pick(1, 3, 256),
             },
+            Integrity = NoChecks,
             RestartMaxBackoff = TimeSpan.FromSeconds(random.Pick(1, 10)),
             // As ever, so that the recorded traces stay: a world has one thread, whatever the dispatcher.
             Dispatcher = string.Empty,

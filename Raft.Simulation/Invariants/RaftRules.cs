@@ -20,6 +20,7 @@ internal sealed partial class RaftRules(SimulatedWorld world, List<SimulatedServ
     private readonly Dictionary<(long Index, long Term), (EntryIdentity Entry, long PreviousTerm, ServerId Server)> _entries = [];
     private readonly Dictionary<ServerId, Seen> _seen = [];
     private readonly CommittedLog _committed = new();
+    private readonly HashSet<long> _checks = [];
 
     public List<string> Violations { get; } = [];
 
@@ -31,6 +32,9 @@ internal sealed partial class RaftRules(SimulatedWorld world, List<SimulatedServ
 
     /// <summary>How many leaders there were.</summary>
     public int Elections => _leaders.Count;
+
+    /// <summary>How many checks have found the replicas consistent.</summary>
+    public int Checks => _checks.Count;
 
     public long Committed => _committed.LastIndex;
 
@@ -69,6 +73,17 @@ internal sealed partial class RaftRules(SimulatedWorld world, List<SimulatedServ
         {
             Report($"{server.Id} finds the group's safety broken: {broken}");
             return;
+        }
+
+        if (now.Integrity.Problem is { } problem)
+        {
+            Report($"false alarm on {server.Id}: {problem}");
+            return;
+        }
+
+        if (now.Integrity.LastCheck is { Outcome: CheckOutcome.Consistent } check)
+        {
+            _checks.Add(check.Index);
         }
 
         var known = _seen.TryGetValue(server.Id, out var seen) && ReferenceEquals(seen.Node, node);

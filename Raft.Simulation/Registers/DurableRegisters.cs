@@ -97,7 +97,7 @@ internal sealed class DurableRegisters(RegisterMachine machine, SimulatedState d
     public ReadOnlyMemory<byte> Mark() =>
         (byte[])[.. Entities.Mark().Span, .. _committed.Where(IsRegister).SelectMany(static block => block)];
 
-    public IStateMachineSnapshot TakeSnapshot() => TakeView(_committed, Entities.TakeSnapshot());
+    public IStateMachineSnapshot TakeSnapshot() => machine.WithDigest(TakeView(_committed, Entities.TakeSnapshot()));
 
     /// <summary>An empty block begins a difference. The registers that the follower has right are left out.</summary>
     public IStateMachineSnapshot TakeChanges(ReadOnlyMemory<byte> mark)

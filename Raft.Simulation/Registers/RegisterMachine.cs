@@ -153,8 +153,16 @@ internal sealed class RegisterMachine(
         ? Locks!.Query(query)
         : BitConverter.GetBytes(_registers.GetValueOrDefault(BitConverter.ToInt32(((ReadOnlyMemory<byte>)query).Span)));
 
+    /// <summary>Whether its snapshots can be compared.</summary>
+    public bool IsCanonical { get; init; }
+
     public IStateMachineSnapshot TakeSnapshot() =>
-        new Snapshot(_lastIndex, _restored, [.. _registers], Locks?.TakeSnapshot() ?? []);
+        WithDigest(new Snapshot(_lastIndex, _restored, [.. _registers], Locks?.TakeSnapshot() ?? []));
+
+    /// <summary>Makes a snapshot of the present state canonical. Only the poison fault makes replicas differ on purpose.</summary>
+    public IStateMachineSnapshot WithDigest(IStateMachineSnapshot snapshot) => IsCanonical
+        ? new DigestSnapshot(snapshot, DigestOf(new(_registers.Where(static one => one.Key != PoisonKey).ToDictionary()), Locks))
+        : snapshot;
 
     public IStateMachineRestore BeginRestore() => new Restore(Locks?.BeginRestore(), (lastIndex, origin, registers) =>
     {
@@ -230,6 +238,15 @@ internal sealed class RegisterMachine(
         {
             // Nothing to give back.
         }
+    }
+
+    private sealed class DigestSnapshot(IStateMachineSnapshot snapshot, ulong digest) : ICanonicalSnapshot
+    {
+        public IEnumerable<ReadOnlyMemory<byte>> Blocks() => snapshot.Blocks();
+
+        public IEnumerable<ReadOnlyMemory<byte>> CanonicalBlocks() => [BitConverter.GetBytes(digest)];
+
+        public void Dispose() => snapshot.Dispose();
     }
 
     private sealed class Restore(IStateMachineRestore? locks, Action<long, long, SortedDictionary<int, long>> complete)

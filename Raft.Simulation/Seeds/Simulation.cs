@@ -99,12 +99,17 @@ internal static class Simulation
     public static SimulationResult Run(ulong seed, SimulationOptions? options = null)
     {
         options ??= new SimulationOptions();
-        if (seed >= LivenessSimulation.FirstSeed)
+        if (seed >= CorruptionSimulation.FirstSeed)
+        {
+            return CorruptionSimulation.Run(seed, options);
+        }
+
+        if (seed is >= LivenessSimulation.FirstSeed and < Swarm.FirstCheckedSeed)
         {
             return LivenessSimulation.Run(seed, options);
         }
 
-        if (seed >= PartitionSimulation.FirstSeed)
+        if (seed is >= PartitionSimulation.FirstSeed and < LivenessSimulation.FirstSeed)
         {
             return PartitionSimulation.Run(seed, options);
         }
@@ -178,11 +183,10 @@ internal static class Simulation
             rules.Report(flaw);
         }
 
+        var counts = new Dictionary<string, int>(nemesis.Struck) { ["rest"] = group.Rests, ["consistency check"] = rules.Checks };
         return new SimulationResult(
             seed, trace.Hash, rules.Violations, world.Elapsed, world.Steps, group.Network.Delivered, rules.Elections,
-            group.Crashes,
-            nemesis.Partitions, new Dictionary<string, int>(nemesis.Struck) { ["rest"] = group.Rests }, rules.Committed,
-            history.Operations.Count, history.Done, trace.Text);
+            group.Crashes, nemesis.Partitions, counts, rules.Committed, history.Operations.Count, history.Done, trace.Text);
     }
 
     /// <summary>Liveness: once faults end, every client's last write is done, and all servers come to the same state.</summary>

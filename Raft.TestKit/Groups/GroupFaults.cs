@@ -23,6 +23,9 @@ internal sealed class GroupFaults
         StrikeLater();
     }
 
+    /// <summary>Whether servers are killed too.</summary>
+    public bool Kills { get; init; } = true;
+
     /// <summary>The group's faults so far, for people.</summary>
     public IReadOnlyList<string> Struck => _struck;
 
@@ -77,7 +80,7 @@ internal sealed class GroupFaults
         var until = _world.Now + duration.Ticks;
         switch (_random.Next(6))
         {
-            case 0:
+            case 0 when Kills:
                 Note($"{server.Id} is killed", duration);
                 _group.Kill(server);
                 Later(duration, () => _group.Start(server));
@@ -95,7 +98,7 @@ internal sealed class GroupFaults
                 Note($"the disk of {server.Id} hangs", duration);
                 server.Disk.Stall(until);
                 break;
-            case 4 when _random.Chance(0.3):
+            case 4 when Kills && _random.Chance(0.3):
                 Note("all servers are killed", duration);
                 _group.Servers.ForEach(_group.Kill);
                 Later(duration, () => _group.Servers.ForEach(_group.Start));

@@ -25,6 +25,11 @@ internal sealed record GroupPlan
 
     public SnapshotSettings Snapshots { get; init; } = new();
 
+    public IntegritySettings Integrity { get; init; } = new();
+
+    /// <summary>Deletes a server's simulated state on disk; null if states are in real directories.</summary>
+    public Action<SimulatedServer>? DeleteState { get; init; }
+
     public NetworkFaults Network { get; init; } = new();
 
     public DiskFaults Disk { get; init; } = new();
@@ -90,6 +95,7 @@ internal sealed class SimulatedGroup
                 ServerId = server.Id,
                 InitialConfiguration = _configuration.Contains(server.Id) ? _configuration : Configuration.Empty,
                 Snapshots = _plan.Snapshots with { Plugin = GroupPlan.SnapshotPlugin },
+                Integrity = _plan.Integrity,
             },
             Network.ResolverOf(server, life),
             () => server.StateMachine = _factory(server),
@@ -97,9 +103,8 @@ internal sealed class SimulatedGroup
             SeededRandom.Stream(_world.Seed, life.Name).Next(int.MaxValue))
         {
             Changes = _plan.NewFeed(server),
-            StateDirectory = () => _plan.StateDirectory() is { } root
-                ? Directory.CreateDirectory(Path.Combine(root, server.Id.Value)).FullName
-                : throw new InvalidOperationException("a state on disk needs a directory; set RaftTestGroup.StateDirectory"),
+            StateDirectory = () => _plan.DeleteState is null ? CreateStateDirectory(server) : "simulated",
+            Quarantine = new SimulatedQuarantine(() => (_plan.DeleteState ?? DeleteStateDirectory)(server)),
         });
     }
 
@@ -153,6 +158,12 @@ internal sealed class SimulatedGroup
         ? $"{server.Id} is {state.Role} in term {state.Term}, has applied {state.LastApplied} of {state.Log.LastIndex} entries"
             + (_isolated.Contains(server) ? ", and is isolated" : string.Empty)
         : $"{server.Id} is {(server.IsUp ? "starting" : "down")}"));
+
+    private string CreateStateDirectory(SimulatedServer server) => _plan.StateDirectory() is { } root
+        ? Directory.CreateDirectory(Path.Combine(root, server.Id.Value)).FullName
+        : throw new InvalidOperationException("a state on disk needs a directory; set RaftTestGroup.StateDirectory");
+
+    private void DeleteStateDirectory(SimulatedServer server) => Directory.Delete(CreateStateDirectory(server), recursive: true);
 
     private void EachLink(SimulatedServer server, Action<ServerId, ServerId> change)
     {

@@ -45,7 +45,7 @@ internal sealed class SimulatedNetwork(SimulatedWorld world)
     public ServerId OnlyCandidate { get; set; }
 
     /// <summary>A server's message as it is sent, and the name of the actor that is answered, if one is.</summary>
-    public required Action<SimulatedServer, IPeerMessage, string?> Said { get; init; }
+    public required Action<SimulatedServer, IPeerMessage, string?> Said { get; set; }
 
     /// <summary>An action that runs as soon as a message of a kind is on its way, once.</summary>
     public (Func<SimulatedServer, IPeerMessage, bool> IsMeant, Action Then)? OnceSent { get; set; }

@@ -35,4 +35,7 @@ internal enum NodeTick
 
     /// <summary>Time to try again to apply the entry at which the state machine threw.</summary>
     Retry,
+
+    /// <summary>A consistency check is due.</summary>
+    Check,
 }

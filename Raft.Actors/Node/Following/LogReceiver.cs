@@ -200,6 +200,7 @@ internal sealed class LogReceiver(
     {
         var response = new HeartbeatResponse(state.HeaderTo(heartbeat.Header.From), heartbeat.Sequence);
         var abilities = machine.Version.Abilities;
+        var report = heartbeat.KnownReport is null ? null : machine.Integrity.Report;
         outbox.Tell(leader, heartbeat.KnownAbilities is not { } known
             ? response
             : response with
@@ -209,6 +210,8 @@ internal sealed class LogReceiver(
                 NotServing = serving.WhyNot,
                 State = new StateReport(machine.LastApplied, machine.StoppedAt?.Index ?? 0),
                 MayRest = rest.IsPossible,
+                ReportRevision = report?.Revision,
+                Report = report?.Revision == heartbeat.KnownReport ? null : report,
             });
     }
 }

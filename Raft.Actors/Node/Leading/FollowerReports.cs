@@ -73,6 +73,7 @@ internal sealed class FollowerReports(
         follower.RestToken is null ? state.Now - ContactWith(follower) : TimeSpan.Zero)
     {
         Transfer = follower.Transfer?.Progress,
+        Build = follower.Report?.Build,
         Software = follower.Abilities?.Software,
         LacksTypes = follower.Abilities is { } abilities
             ? machine.Version.Abilities.Types.Count(type => !abilities.Reads(type))

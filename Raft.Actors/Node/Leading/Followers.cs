@@ -76,7 +76,8 @@ internal sealed class Followers(NodeState state, Outbox outbox, Leadership leade
         var log = new LogAdvanced(state.Log.View, state.CommitIndex, state.Log.Skips.All);
         var (last, interval, timeout) = (log.Log.LastIndex, settings.HeartbeatInterval, settings.HeartbeatTimeout);
         var replicator = Props.Create(() => new ReplicatorActor(link, settings, random, log, last));
-        var heartbeat = Props.Create(() => new HeartbeatActor(link, interval, timeout));
+        var wantsReports = settings.Integrity.AreChecksOn || state.Identity.Build is not null;
+        var heartbeat = Props.Create(() => new HeartbeatActor(link, interval, timeout, wantsReports));
         var name = NewName(server.Id);
         var follower = new FollowerActors(
             server,

@@ -8,7 +8,8 @@ namespace Raft.Actors.Node.Leading;
 /// <summary>The requests that a leader answers otherwise than a follower: each goes to its part, or is refused at once.</summary>
 internal sealed class LeaderRequests(
     NodeState state, Outbox outbox, MachineState machine, Leadership leadership, HandOver handOver, Intake intake,
-    LeaderReads reads, RestoreRequests restores, SkipRequests skips, ConfigurationChanges changes, Succession succession)
+    LeaderReads reads, RestoreRequests restores, SkipRequests skips, ConfigurationChanges changes, Succession succession,
+    ConsistencyChecks checks)
 {
     /// <summary>Handles a request.</summary>
     /// <returns>False where every role answers it alike.</returns>
@@ -25,7 +26,7 @@ internal sealed class LeaderRequests(
         {
             intake.Refuse(outbox.Sender, handOver.RefusalOfNewWork());
         }
-        else if ((isEntry || isRead) && machine.StoppedInWords is { } stopped && request is not SkipEntry)
+        else if ((isEntry || isRead) && machine.WhyStopped is { } stopped && request is not SkipEntry)
         {
             outbox.Reply(new Unavailable(stopped));
         }
@@ -55,6 +56,9 @@ internal sealed class LeaderRequests(
                 break;
             case SkipEntry skip:
                 skips.On(skip);
+                break;
+            case VerifyReplicas verify:
+                checks.OnRequest(verify);
                 break;
             case VerifyLeader:
                 reads.Confirm(new PendingRead(null, outbox.Sender, state.Now, state.Now + state.Settings.Reads.Timeout));

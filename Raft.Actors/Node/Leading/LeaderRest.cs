@@ -12,7 +12,7 @@ namespace Raft.Actors.Node.Leading;
 /// </summary>
 internal sealed class LeaderRest(
     NodeState state, Outbox outbox, MachineState machine, Leadership leadership, Followers followers, HandOver handOver,
-    ConfigurationChanges changes, LeaderReads reads, FollowerReports reports)
+    ConfigurationChanges changes, LeaderReads reads, FollowerReports reports, ConsistencyChecks checks)
 {
     // Further requests are answered by what the leader knows, as a rule with "try again in a moment".
     private const int MostHeld = 16;
@@ -39,7 +39,7 @@ internal sealed class LeaderRest(
 
     private bool HasNothingToDo =>
         Work == _work && machine.LastApplied == state.Log.LastIndex && machine.HasState && state.Journal.IsEmpty
-        && reads.Count == 0 && !handOver.IsOpen;
+        && reads.Count == 0 && !handOver.IsOpen && machine.Integrity.IsTrusted && !checks.IsRunning;
 
     /// <summary>Begins to rest if the group has been quiet for long enough. The leader asks at each tick.</summary>
     public void BeginIfQuiet()

@@ -47,11 +47,13 @@ internal sealed class LeaderRole
         _journals = new MemberJournals(state, outbox, Followers, Changes);
         Succession = new Succession(state, outbox, machine, _leadership, Followers, handOver, proposals);
         var skips = new SkipRequests(state, outbox, machine, _leadership, Followers, Intake);
+        Checks = new ConsistencyChecks(state, outbox, machine, _leadership, Followers, handOver, Intake, snapshots);
         _requests = new LeaderRequests(
-            state, outbox, machine, _leadership, handOver, Intake, Reads, restores, skips, Changes, Succession);
-        Transfers = new SnapshotTransfers(state, outbox, _leadership, Followers, kept, snapshots, compaction, observing);
+            state, outbox, machine, _leadership, handOver, Intake, Reads, restores, skips, Changes, Succession, Checks);
+        Transfers = new SnapshotTransfers(
+            state, outbox, machine, _leadership, Followers, kept, snapshots, compaction, observing);
         Reports = new FollowerReports(state, machine, _leadership, Followers, observing);
-        Rest = new LeaderRest(state, outbox, machine, _leadership, Followers, handOver, Changes, Reads, Reports);
+        Rest = new LeaderRest(state, outbox, machine, _leadership, Followers, handOver, Changes, Reads, Reports, Checks);
     }
 
     /// <summary>Its followers.</summary>
@@ -71,6 +73,9 @@ internal sealed class LeaderRole
 
     /// <summary>Its changes of the configuration.</summary>
     public ConfigurationChanges Changes { get; }
+
+    /// <summary>Its comparison of the replicas.</summary>
+    public ConsistencyChecks Checks { get; }
 
     /// <summary>Its reports on the followers.</summary>
     public FollowerReports Reports { get; }
@@ -117,6 +122,9 @@ internal sealed class LeaderRole
                 return true;
             case CommandDue due:
                 return Handle(due.Command);
+            case NodeTick.Check:
+                Checks.OnDue();
+                return true;
             case NodeTick.EnqueueDeadline:
                 Intake.OnDeadline();
                 return true;
@@ -179,6 +187,7 @@ internal sealed class LeaderRole
         var term = _leadership.Term;
         _outbox.Timers.Cancel(NodeTick.Leadership);
         _outbox.Timers.Cancel(NodeTick.EnqueueDeadline);
+        _outbox.Timers.Cancel(NodeTick.Check);
         Followers.StopAll();
         Rest.End();
         foreach (var pending in _proposals.TakeUncommitted())
@@ -301,6 +310,7 @@ internal sealed class LeaderRole
             Reads.GiveUpLate();
             LookAfterMembers();
             Succession.OnTick();
+            Checks.OnTick();
             Reports.OnTick();
             Rest.BeginIfQuiet();
         }

@@ -18,7 +18,7 @@ internal sealed class Leadership
     public Leadership(NodeState state, DateTimeOffset wallClock)
     {
         _state = state;
-        Term = state.Term;
+        (Term, BeganAt) = (state.Term, state.Now);
         var log = state.Log;
         var lastStamp = log.LastIndex > log.BaseIndex ? log[log.LastIndex].Timestamp : 0;
         _clock = new LogClock(wallClock, lastStamp, state.Now);
@@ -28,6 +28,9 @@ internal sealed class Leadership
 
     /// <summary>The term that it leads.</summary>
     public long Term { get; }
+
+    /// <summary>When the term's leadership began.</summary>
+    public TimeSpan BeganAt { get; }
 
     /// <summary>Counts where each voter's log is durable.</summary>
     public Commitment Commitment { get; }

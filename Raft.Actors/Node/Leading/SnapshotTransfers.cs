@@ -1,6 +1,7 @@
 using Akka.Event;
 using Raft.Actors.Dispatch;
 using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.Machine;
 using Raft.Actors.Node.Snapshotting;
 using Raft.Actors.Node.State;
 using Raft.Actors.Replication;
@@ -13,8 +14,8 @@ namespace Raft.Actors.Node.Leading;
 /// a snapshot.
 /// </summary>
 internal sealed class SnapshotTransfers(
-    NodeState state, Outbox outbox, Leadership leadership, Followers followers, KeptSnapshots kept, LocalSnapshots snapshots,
-    Compaction compaction, Observing observing)
+    NodeState state, Outbox outbox, MachineState machine, Leadership leadership, Followers followers, KeptSnapshots kept,
+    LocalSnapshots snapshots, Compaction compaction, Observing observing)
 {
     /// <summary>A follower wants a snapshot.</summary>
     public void OnNeeded(SnapshotNeeded needed)
@@ -24,9 +25,14 @@ internal sealed class SnapshotTransfers(
             return;
         }
 
-        if (kept.Newest is not { } snapshot || state.Now < follower.NoTransferBefore)
+        var isolatedAt = follower.Report?.IsolatedAt;
+        var isTooOld = kept.Newest is null || kept.NewestIndex < isolatedAt;
+
+        // A damaged leader verifies what it sends, but a repair from it would probably fail halfway.
+        var maySend = !machine.Integrity.IsIsolated && (machine.Integrity.IsTrusted || isolatedAt is null);
+        if (isTooOld || !maySend || state.Now < follower.NoTransferBefore)
         {
-            if (kept.Newest is null)
+            if (isTooOld)
             {
                 snapshots.TakeIfPossible();
             }
@@ -35,7 +41,21 @@ internal sealed class SnapshotTransfers(
             return;
         }
 
-        Begin(follower, snapshot);
+        Begin(follower, kept.Newest!);
+    }
+
+    /// <summary>Ends all transfers, because this leader's state is not trusted any more.</summary>
+    public void AbortAll()
+    {
+        foreach (var follower in followers.Present)
+        {
+            if (follower.Transfer is { } transfer)
+            {
+                outbox.Stop(transfer.Sender);
+                follower.Transfer = null;
+                outbox.Tell(follower.Replicator, SnapshotNotInstalled.Instance);
+            }
+        }
     }
 
     /// <summary>

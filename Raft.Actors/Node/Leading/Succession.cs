@@ -31,6 +31,7 @@ internal sealed class Succession(
             : to == state.Self ? $"{to} leads already"
             : !configuration.Contains(to) ? $"server {to} is not a member ({configuration})"
             : !configuration.IsVoter(to) ? $"server {to} does not vote"
+            : followers.Find(to)?.Report?.IsolatedAt is not null ? $"server {to} is isolated: {followers.Find(to)!.NotServing}"
             : null;
         if (reason is not null)
         {
@@ -94,10 +95,18 @@ internal sealed class Succession(
         }
     }
 
-    /// <summary>A successor may be told again. A leader without a state makes way for a voter that has come further.</summary>
+    /// <summary>
+    /// A successor may be told again. A leader without a state makes way for a voter that has come further, and one with a
+    /// damaged or outvoted state for any voter that serves.
+    /// </summary>
     public void OnTick()
     {
         _hasToldSinceTick = false;
+        if (!machine.Integrity.IsTrusted && !handOver.IsUnderWay && Best() is { IsNone: false } serving)
+        {
+            HandOverTo(serving, null);
+        }
+
         if (machine.StoppedAt is not { } fault || handOver.IsUnderWay)
         {
             return;

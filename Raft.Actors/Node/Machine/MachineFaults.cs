@@ -94,7 +94,7 @@ internal sealed class MachineFaults(
     /// <summary>Whether a server without a state leaves an election to those that have one, this once.</summary>
     public bool LeavesElectionToOthers()
     {
-        _hasWaitedLonger = machine.StoppedAt is not null && !_hasWaitedLonger;
+        _hasWaitedLonger = (machine.StoppedAt is not null || !machine.Integrity.IsTrusted) && !_hasWaitedLonger;
         return _hasWaitedLonger;
     }
 

@@ -1,6 +1,7 @@
 using Akka.Event;
 using Raft.Actors.Applying;
 using Raft.Actors.Durable;
+using Raft.Actors.Integrity;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.State;
 using Raft.Actors.Replication;
@@ -13,7 +14,8 @@ namespace Raft.Actors.Node.Machine;
 /// The state that this server's state machine has: up to where it was given the log, how far it has come, and the snapshot that
 /// it reads a state from. A server without a state has its log and its votes, but can serve nobody.
 /// </summary>
-internal sealed class MachineState(NodeState state, Outbox outbox, VersionSupport version, PayloadCodec codec)
+internal sealed class MachineState(
+    NodeState state, Outbox outbox, VersionSupport version, ReplicaIntegrity integrity, PayloadCodec codec)
 {
     private IActorRef _actor = ActorRefs.Nobody;
     private bool _hasAskedVersion;
@@ -23,6 +25,9 @@ internal sealed class MachineState(NodeState state, Outbox outbox, VersionSuppor
 
     /// <summary>The version of the commands that it supports.</summary>
     public VersionSupport Version => version;
+
+    /// <summary>How far its state is trusted.</summary>
+    public ReplicaIntegrity Integrity => integrity;
 
     /// <summary>Reads and writes its commands and queries.</summary>
     public PayloadCodec Codec => codec;
@@ -59,8 +64,11 @@ internal sealed class MachineState(NodeState state, Outbox outbox, VersionSuppor
                 + "(docs/repair.md, A command that no state machine can apply)")
         : null;
 
+    /// <summary>Why a leader takes no commands and no reads; null if it does.</summary>
+    public string? WhyStopped => StoppedInWords ?? integrity.WhyIsolated;
+
     /// <summary>Up to where clients are answered. A state machine that has stopped tells them so, and applies nothing.</summary>
-    public long Answered => StoppedAt is null ? LastApplied : state.CommitIndex;
+    public long Answered => StoppedAt is null && integrity.Isolation is null ? LastApplied : state.CommitIndex;
 
     /// <summary>Whether committed entries are not applied, because it is not known yet whether one of them is skipped.</summary>
     public bool IsHeldBack => state.Log.Skips.Limit(state.CommitIndex) < state.CommitIndex;
@@ -71,7 +79,7 @@ internal sealed class MachineState(NodeState state, Outbox outbox, VersionSuppor
     /// <summary>Why the state is missing or stands still, for nobody knows how long; null where it follows the log.</summary>
     public string? WhyNoState =>
         version.IsExceeded ? version.ExceededInWords
-        : StoppedInWords is { } stopped ? stopped
+        : WhyStopped is { } stopped ? stopped
         : HasState ? null
         : Loading is { } snapshot ? $"it still reads its state from the snapshot of entry {snapshot.Index}"
         : IsDurable ? "its state on disk does not fit its log; it waits for the leader's state"
@@ -176,7 +184,15 @@ internal sealed class MachineState(NodeState state, Outbox outbox, VersionSuppor
             {
                 Skips = skips.Committed(state.CommitIndex),
                 Group = state.Identity.Group,
+                Journal = state.Identity.Journal,
             });
+        }
+        else if (integrity.Isolation is { } isolation)
+        {
+            foreach (var pending in replies)
+            {
+                outbox.Tell(pending.Client, new StateMachineFailed(pending.Index, isolation.Reason, Outcome.Unknown));
+            }
         }
     }
 
@@ -208,6 +224,13 @@ internal sealed class MachineState(NodeState state, Outbox outbox, VersionSuppor
         }
 
         outbox.Logger.Info("{0} has the state of the snapshot of entry {1}", state.Name, snapshot.Index);
+        if (integrity.Isolation is not null)
+        {
+            outbox.Logger.Warning("{Server} repaired its state from the leader's", state.Name);
+            integrity.OnRepaired();
+            state.Metrics.Repaired();
+        }
+
         (Loading, HasState, HandedOut) = (null, true, Math.Max(HandedOut, snapshot.Index));
         Advance(new AppliedUpTo(Math.Max(LastApplied, snapshot.Index), RestoreByHand));
 
@@ -234,6 +257,13 @@ internal sealed class MachineState(NodeState state, Outbox outbox, VersionSuppor
 
     /// <summary>The state machine applies nothing more in this life.</summary>
     public void StopAt(StateMachineFault fault) => StoppedAt = fault;
+
+    /// <summary>The state machine has given up its state.</summary>
+    public void Isolate(StateIsolated isolation)
+    {
+        integrity.OnIsolated(isolation);
+        HasState = false;
+    }
 
     /// <summary>There is nothing to make a state from.</summary>
     public void Lack() => HasState = false;

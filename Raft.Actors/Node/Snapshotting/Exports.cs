@@ -1,5 +1,6 @@
 using Raft.Actors.Dispatch;
 using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.Machine;
 using Raft.Actors.Node.State;
 using Raft.Actors.Snapshots;
 
@@ -8,7 +9,7 @@ namespace Raft.Actors.Node.Snapshotting;
 /// <summary>
 /// Stored snapshots that somebody copies. Each has a reader of its own, and stays in the store as long as that one reads.
 /// </summary>
-internal sealed class Exports(NodeState state, Outbox outbox, KeptSnapshots kept)
+internal sealed class Exports(NodeState state, Outbox outbox, KeptSnapshots kept, MachineState machine)
 {
     private readonly SortedDictionary<long, IActorRef> _readers = [];
     private long _started;
@@ -24,6 +25,12 @@ internal sealed class Exports(NodeState state, Outbox outbox, KeptSnapshots kept
             outbox.Reply(new SnapshotNotFound(
                 $"'{state.Settings.Group}' is a partitioned state, and its snapshot holds only the partition map, without the "
                 + "data. There is no backup across partitions yet; export the data by queries (docs/partitions.md, Limits)"));
+            return;
+        }
+
+        if (machine.Integrity.WhyIsolated is { } isolated)
+        {
+            outbox.Reply(new SnapshotNotFound($"this server's snapshots are not trusted: {isolated}"));
             return;
         }
 

@@ -66,6 +66,7 @@ internal sealed class Installation(
         : content.Term < 1 || content.Term > state.Term
             ? $"its last entry is of term {content.Term}, and the leader's term is {state.Term}"
         : content.Index < state.Log.BaseIndex ? "it is older than the log, which could not go on behind it"
+        : content.Index < machine.Integrity.Isolation?.Index ? "it is older than the state that it would repair"
         : null;
 
     /// <summary>This server does not take the snapshot; says so in the log where that is worth a line.</summary>
@@ -214,6 +215,7 @@ internal sealed class Installation(
 
         observing.TellSnapshot(SnapshotActivity.Installed, message.Header.From, index, bytes, bytes);
         state.CommitSnapshot(snapshot);
+        machine.Integrity.OnSnapshotInstalled();
         membership.Learn(snapshot.Content.Configuration);
         if (machine.StoppedAt is { } fault)
         {

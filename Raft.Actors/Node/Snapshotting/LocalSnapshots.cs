@@ -26,7 +26,7 @@ internal sealed class LocalSnapshots(
     public bool IsPausing => _policy.IsPausing(state.Now);
 
     /// <summary>Whether only a snapshot of the leader can give this server its state back.</summary>
-    public bool NeedsLeaders => !machine.IsOnItsWay && UnderWay is null;
+    public bool NeedsLeaders => !machine.IsOnItsWay && UnderWay is null && !machine.Integrity.DefersRepair;
 
     /// <summary>The journal is read.</summary>
     public void Start()

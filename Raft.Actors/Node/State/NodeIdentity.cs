@@ -1,3 +1,4 @@
+using System.Text;
 using Raft.Actors.Log;
 
 namespace Raft.Actors.Node.State;
@@ -16,6 +17,15 @@ internal sealed class NodeIdentity(JournalQueue queue, GroupKind kind)
 
     /// <summary>The journal; none until it is read.</summary>
     public JournalIdentity Journal { get; private set; }
+
+    /// <summary>The server's software; null until its state machine is created, and always in a simulation.</summary>
+    public ServerBuild? Build { get; private set; }
+
+    /// <summary>The hash of the state machine's name; 0 without a <see cref="Build"/>.</summary>
+    public ulong StateMachine { get; private set; }
+
+    public void OnStateMachineCreated(ServerBuild build) =>
+        (Build, StateMachine, _latest) = (build, Abilities.Hash(Encoding.UTF8.GetBytes(build.StateMachine)), null);
 
     /// <summary>The journal tells both identities.</summary>
     /// <exception cref="InvalidOperationException">It has told others before.</exception>
@@ -58,6 +68,6 @@ internal sealed class NodeIdentity(JournalQueue queue, GroupKind kind)
         var theirs = receiver?.Journal ?? default;
         return _latest is { } latest && latest.Group == Group && latest.Receiver == theirs
             ? latest
-            : _latest = new PeerIdentity(Group, Journal, theirs) { Kind = kind };
+            : _latest = new PeerIdentity(Group, Journal, theirs) { Kind = kind, StateMachine = StateMachine };
     }
 }

@@ -1,4 +1,5 @@
 using Raft.Actors.Applying;
+using Raft.Actors.Integrity;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Identity;
 using Raft.Actors.Node.Machine;
@@ -28,7 +29,8 @@ internal sealed class Bench
         State = new NodeState(read, new ServerMetrics("g", Server1), () => Now, new Random(1)) { Role = RaftRole.Follower };
         Outbox = new ListOutbox(State);
         Observing = new Observing(State, Outbox);
-        Machine = new MachineState(State, Outbox, new VersionSupport(State, codec.AbilitiesOf("test")), codec);
+        var integrity = new ReplicaIntegrity(State, Outbox, IntegrityHistory.Empty);
+        Machine = new MachineState(State, Outbox, new VersionSupport(State, codec.AbilitiesOf("test")), integrity, codec);
         Founding = new GroupFounding(State, Outbox);
         Serving = new Serving(State, Founding, Machine);
         Kept = new KeptSnapshots(State, Outbox);

@@ -20,7 +20,7 @@ public sealed class SnapshottingTests
         _installation = new Installation(
             State, Outbox, _bench.Machine, _bench.Faults(), _bench.Kept, _bench.Snapshots, new OwnMembership(State, Outbox),
             _bench.Observing);
-        _exports = new Exports(State, Outbox, _bench.Kept);
+        _exports = new Exports(State, Outbox, _bench.Kept, _bench.Machine);
         _sweeping = new Sweeping(State, Outbox, _bench.Kept, _bench.Snapshots, _exports);
     }
 

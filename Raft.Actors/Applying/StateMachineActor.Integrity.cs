@@ -1,0 +1,303 @@
+using Akka.Event;
+using Raft.Actors.Dispatch;
+using Raft.Actors.Durable;
+using Raft.Actors.Elections;
+using Raft.Actors.Integrity;
+using Raft.Actors.Serialization;
+using Raft.Actors.Sessions;
+using Raft.Actors.Snapshots;
+using Raft.Actors.StateMachine;
+
+namespace Raft.Actors.Applying;
+
+/// <summary>
+/// The state machine's part of integrity (docs/integrity.md): it hashes the state at a check entry, scrubs a state on disk, and
+/// isolates a state that is damaged or outvoted. An outvoted state stops before the entry with the result, so a restart replays
+/// that entry and isolates it again.
+/// </summary>
+internal sealed partial class StateMachineActor
+{
+    // The children that read the state in the background, until they have terminated.
+    private readonly HashSet<IActorRef> _readers = [];
+    private long _readersStarted;
+    private (IActorRef Reader, long Index, StateHasher Hasher)? _hashing;
+    private IActorRef? _scrubber;
+    private IActorRef? _quarantineWriter;
+
+    // Null while the state is trusted.
+    private StateIsolated? _isolation;
+    private bool _mustMoveState;
+
+    /// <summary>A state machine that keeps its own state may be ahead of the index at which it is asked for a hash.</summary>
+    private bool IsAtAppliedIndex => _disk is not null || settings.Snapshots.RestoreOnStart;
+
+    private bool OnIntegrityMessage(object message)
+    {
+        switch (message)
+        {
+            case ProbeHashing:
+                Context.Parent.Tell(new HashingProbed(_fault is null && !IsWithoutState ? IsHashable() : null));
+                return true;
+            case ReadEnded ended:
+                OnReadEnded(ended.Failure);
+                return true;
+            case Terminated ended when _readers.Remove(ended.ActorRef):
+                return true;
+            case Tick.Scrub:
+                StartScrub();
+                return true;
+            case StateDamagedException damage:
+                ReportDamage(damage);
+                return true;
+            case IsolateState isolate when _isolation is null:
+                IsolateDamaged(isolate.Reason);
+                return true;
+            default:
+                return message is IsolateState;
+        }
+    }
+
+    /// <summary>Handles an entry of a consistency check, after all entries before it.</summary>
+    /// <returns>False if the state is isolated now.</returns>
+    private bool TryCheck(LogEntry entry, ApplyCommitted committed)
+    {
+        // A recovery from one server makes its state the group's, whatever an earlier check has found.
+        if (entry.Term >> TermLimits.ElectionBits != committed.Log.LastTerm >> TermLimits.ElectionBits)
+        {
+            return true;
+        }
+
+        switch (IntegrityFormat.Decode(entry))
+        {
+            case VerifyReplicas start when settings.Integrity.AreChecksOn:
+                StopHashing();
+                StartHashing(entry.Index, start.Source);
+                break;
+            case ConsistencyCheck check:
+                if (_hashing?.Index <= check.Index)
+                {
+                    StopHashing();
+                }
+
+                Context.Parent.Tell(new CheckConcluded(check));
+                if (check.Find(settings.ServerId, committed.Journal) is { Outcome: ReplicaOutcome.Outvoted })
+                {
+                    Isolate(check.Summary, entry.Index);
+                    SaveToQuarantine();
+                }
+
+                break;
+        }
+
+        return _isolation is null;
+    }
+
+    private bool IsHashable()
+    {
+        using var snapshot = TakeCanonicalSnapshot();
+        return snapshot is not null;
+    }
+
+    private void StartHashing(long index, ServerId source)
+    {
+        Context.Parent.Tell(new HashStarted(index, source));
+        if (TakeCanonicalSnapshot() is { } snapshot)
+        {
+            var hasher = new StateHasher(_sessions.CanonicalBytes(), snapshot);
+            _hashing = (StartReader(hasher.Steps(), snapshot, settings.Integrity.HashBytesPerSecond), index, hasher);
+        }
+        else
+        {
+            Context.Parent.Tell(new HashComputed(index, null));
+        }
+    }
+
+    private ICanonicalSnapshot? TakeCanonicalSnapshot()
+    {
+        if (!IsAtAppliedIndex || !TryCommit())
+        {
+            return null;
+        }
+
+        try
+        {
+            var snapshot = _stateMachine.TakeSnapshot();
+            if (snapshot is not ICanonicalSnapshot)
+            {
+                snapshot.Dispose();
+            }
+
+            return snapshot as ICanonicalSnapshot;
+        }
+        catch (Exception thrown)
+        {
+            OnReadFailed("hash", thrown);
+            return null;
+        }
+    }
+
+    /// <summary>Commits in the middle of a batch of entries, whose clients still need their responses.</summary>
+    private bool TryCommit()
+    {
+        try
+        {
+            Commit();
+            return true;
+        }
+        catch (StateDamagedException damage)
+        {
+            IsolateDamaged(damage.Message);
+            return false;
+        }
+    }
+
+    private void StopHashing()
+    {
+        if (_hashing is { } hashing)
+        {
+            Context.Stop(hashing.Reader);
+            Context.Parent.Tell(new HashCancelled(hashing.Index));
+            _hashing = null;
+        }
+    }
+
+    private void ScheduleScrub(bool isFirst)
+    {
+        if (settings.Integrity is { IsScrubbingOn: true } scrubbing)
+        {
+            Timers.StartSingleTimer(Tick.Scrub, Tick.Scrub, isFirst ? scrubbing.FirstScrubDelay(_random) : scrubbing.ScrubInterval);
+        }
+    }
+
+    private void StartScrub()
+    {
+        if (_fault is not null || IsWithoutState)
+        {
+            ScheduleScrub(isFirst: true);
+            return;
+        }
+
+        try
+        {
+            _scrubber = StartReader(_disk!.Scrub(), null, settings.Integrity.ScrubBytesPerSecond);
+        }
+        catch (Exception thrown)
+        {
+            OnScrubEnded(thrown);
+        }
+    }
+
+    private void OnScrubEnded(Exception? failure)
+    {
+        _scrubber = null;
+        OnReadFailed("scrub", failure);
+        ScheduleScrub(isFirst: false);
+    }
+
+    private IActorRef StartReader(IEnumerable<long> steps, IDisposable? resource, long bytesPerSecond)
+    {
+        var props = Props.Create(() => new PacedReader(steps, resource, bytesPerSecond)).On(DiskWorkers.Dispatcher);
+        var reader = Context.Watch(Context.ActorOf(props, $"reader-{++_readersStarted}"));
+        _readers.Add(reader);
+        return reader;
+    }
+
+    private void OnReadEnded(Exception? failure)
+    {
+        if (_hashing is { } hashing && Sender.Equals(hashing.Reader))
+        {
+            _hashing = null;
+            OnReadFailed("hash", failure);
+            Context.Parent.Tell(new HashComputed(hashing.Index, hashing.Hasher.Hash));
+        }
+        else if (Sender.Equals(_scrubber))
+        {
+            OnScrubEnded(failure);
+        }
+        else if (Sender.Equals(_quarantineWriter))
+        {
+            _quarantineWriter = null;
+            OnReadFailed("quarantine", failure);
+        }
+    }
+
+    private void OnReadFailed(string verb, Exception? failure)
+    {
+        if (failure is StateDamagedException damage)
+        {
+            ReportDamage(damage);
+        }
+        else if (failure is not null)
+        {
+            Context.GetLogger().Warning(failure, "{Server} failed to {Verb} its state", settings.PersistenceId, verb);
+        }
+    }
+
+    /// <summary>Stops the background readers of a state machine that is about to be replaced.</summary>
+    private void StopReaders()
+    {
+        StopHashing();
+        if (_scrubber is { } scrubber)
+        {
+            Context.Stop(scrubber);
+            _scrubber = null;
+        }
+    }
+
+    /// <summary>Reports damage that a read has found. The node isolates the state once another server can serve.</summary>
+    private void ReportDamage(StateDamagedException damage)
+    {
+        if (_isolation is null)
+        {
+            Context.Parent.Tell(new StateDamaged(damage.Message));
+        }
+    }
+
+    /// <summary>A state on disk fetches the leader's present state, so any checkpoint repairs it.</summary>
+    private void IsolateDamaged(string reason) => Isolate($"its state is damaged: {reason}", _disk is null ? _lastApplied : 0);
+
+    private void Isolate(string reason, long index)
+    {
+        _isolation = new StateIsolated(reason, Math.Max(index, _isolation?.Index ?? 0));
+        (_overruled, _isWaitingForState, _mustMoveState) = (reason, true, _disk is not null);
+
+        // The open transaction may hold half a command.
+        _isCommitDue = false;
+        _batch.Clear();
+        Array.Clear(_answers);
+        Timers.Cancel(Tick.CommandDue);
+        StopReaders();
+        _senders.ForEach(static sender => Context.Stop(sender.Actor));
+        Context.Parent.Tell(_isolation);
+        FailFetch(reason);
+    }
+
+    /// <summary>Saves an outvoted in-memory state. A state on disk is moved when the leader's is about to arrive.</summary>
+    private void SaveToQuarantine()
+    {
+        if (_disk is not null || _quarantineWriter is not null || TakeCanonicalSnapshot() is not { } snapshot)
+        {
+            return;
+        }
+
+        var head = new SnapshotFileHead(settings.Group, new(_lastApplied, _lastAppliedTerm, Configuration.Empty, 0, 0, 0));
+        var content = SnapshotFrames.Write(SessionBlocks.Write(_sessions), [], BlocksOf(snapshot));
+        _quarantineWriter = StartReader(quarantine.Save(head, content), snapshot, bytesPerSecond: 0);
+
+        // The user's method must run on the reader's thread.
+        static IEnumerable<ReadOnlyMemory<byte>> BlocksOf(IStateMachineSnapshot view)
+        {
+            foreach (var block in view.Blocks())
+            {
+                yield return block;
+            }
+        }
+    }
+
+    private void MoveStateToQuarantine()
+    {
+        var target = quarantine.MoveState();
+        _mustMoveState = false;
+        Context.GetLogger().Warning("{Server} moved its old state to {Path}", settings.PersistenceId, target);
+    }
+}

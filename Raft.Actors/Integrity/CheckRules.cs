@@ -1,0 +1,62 @@
+namespace Raft.Actors.Integrity;
+
+/// <summary>A member's input to a consistency check.</summary>
+/// <param name="Check">Its hash, or the reason why it has none, and what earlier checks have found.</param>
+/// <param name="IsVoter">Whether it votes, with the journal that it has.</param>
+/// <param name="IsIsolated">Whether it has given up its state.</param>
+internal sealed record CheckedMember(ReplicaCheck Check, bool IsVoter, bool IsIsolated);
+
+/// <summary>Decides from the members' hashes which states are right (docs/integrity.md, The rules).</summary>
+internal static class CheckRules
+{
+    /// <summary>Compares the members that have a hash of the same format.</summary>
+    /// <param name="index">The index of the check.</param>
+    /// <param name="members">All members of the configuration.</param>
+    /// <param name="voters">The number of voters in the configuration.</param>
+    /// <param name="source">The operator's source; none in an automatic check.</param>
+    public static ConsistencyCheck Decide(long index, IReadOnlyList<CheckedMember> members, int voters, ServerId source)
+    {
+        var quorum = Quorum.SizeOf(voters);
+
+        // A voter that took no part could be elected with yet another state, and would then send that as the repair.
+        var mayUseSource = members.Count(static member => member.IsVoter && (member.Check.Hash is not null || member.IsIsolated))
+            == voters;
+        var results = members.ToDictionary(static member => member.Check.ServerId, static member => member.Check);
+        var (hasQuorum, usedSource) = (false, false);
+        foreach (var format in members.Where(static member => member.Check.Hash is not null).GroupBy(FormatOf))
+        {
+            var states = format.GroupBy(static member => member.Check.Hash).ToList();
+            var majority = states.Find(state => Witnesses(state) >= quorum && 2 * state.Count() > format.Count());
+            var chosen = majority is null && states.Count > 1 && mayUseSource
+                ? states.Find(state => state.Any(member => member.Check.ServerId == source))
+                : null;
+            var reference = states.Count == 1 ? states[0] : majority ?? chosen;
+            var agreeing = reference?.Count(static member => member.IsVoter) ?? 0;
+            var isConfirmed = majority is not null || chosen is not null || agreeing == voters;
+            (hasQuorum, usedSource) = (hasQuorum || agreeing >= quorum, usedSource || chosen is not null);
+            foreach (var check in format.Select(static member => member.Check))
+            {
+                results[check.ServerId] =
+                    reference is null ? check with { Outcome = ReplicaOutcome.Differs }
+                    : check.Hash != reference.Key ? check with { Outcome = ReplicaOutcome.Outvoted, IsCopy = true }
+                    : format.Count() == 1 && members.Count > 1 ? check with { Outcome = ReplicaOutcome.NotCompared }
+                    : check with { Outcome = ReplicaOutcome.Agrees, LastAgreedIndex = index, IsCopy = check.IsCopy && !isConfirmed };
+            }
+        }
+
+        ImmutableArray<ReplicaCheck> replicas = [.. members.Select(member => results[member.Check.ServerId])];
+        var outcome = Has(ReplicaOutcome.Outvoted) ? CheckOutcome.Outvoted
+            : Has(ReplicaOutcome.Differs) ? CheckOutcome.NoMajority
+            : hasQuorum && Has(ReplicaOutcome.Agrees) ? CheckOutcome.Consistent
+            : CheckOutcome.Inconclusive;
+        return new ConsistencyCheck(index, outcome, replicas) { Source = usedSource ? source : default };
+
+        bool Has(ReplicaOutcome wanted) => replicas.Any(replica => replica.Outcome == wanted);
+    }
+
+    private static ulong FormatOf(CheckedMember member) => member.Check.Hash!.Value.Format;
+
+    /// <summary>Counts the voters that computed a state themselves, or whose copy a check has confirmed.</summary>
+    private static int Witnesses(IEnumerable<CheckedMember> state) =>
+        state.Count(static member => member.IsVoter && !member.Check.IsCopy);
+}

@@ -1,0 +1,51 @@
+namespace Raft.Actors.Integrity;
+
+/// <summary>From the state machine's actor to the node: the state machine was created.</summary>
+internal sealed record StateMachineCreated(ServerBuild Build);
+
+/// <summary>From the node to the state machine's actor: report whether the state has a canonical snapshot.</summary>
+internal sealed record ProbeHashing
+{
+    public static readonly ProbeHashing Instance = new();
+}
+
+/// <summary>The response to <see cref="ProbeHashing"/>; null if there is no state to probe at the moment.</summary>
+internal sealed record HashingProbed(bool? IsHashable);
+
+/// <summary>To the node: the state machine has reached a check entry.</summary>
+/// <param name="Index">The index of the entry.</param>
+/// <param name="Source">The operator's source; none in an automatic check.</param>
+internal sealed record HashStarted(long Index, ServerId Source);
+
+/// <summary>To the node: the hash of a check; null if the state has no canonical snapshot, or if reading it failed.</summary>
+internal sealed record HashComputed(long Index, StateHash? Hash);
+
+/// <summary>To the node: no hash follows for this check.</summary>
+internal sealed record HashCancelled(long Index);
+
+/// <summary>To the node: the state machine has reached the entry with the result of a check.</summary>
+internal sealed record CheckConcluded(ConsistencyCheck Check);
+
+/// <summary>To the node: a read found damage. The state machine still applies commands, and verifies what it reads.</summary>
+internal sealed record StateDamaged(string Reason);
+
+/// <summary>From the node to the state machine's actor: give up the damaged state, because another server leads.</summary>
+internal sealed record IsolateState(string Reason);
+
+/// <summary>To the node: the state machine applies and serves nothing until it has the leader's state.</summary>
+/// <param name="Reason">The damage or the divergence.</param>
+/// <param name="Index">The lowest index of a snapshot that repairs it.</param>
+internal sealed record StateIsolated(string Reason, long Index);
+
+/// <summary>The facts about a replica that its supervisor keeps across restarts of the node.</summary>
+/// <param name="IsCopy">See <see cref="ReplicaCheck.IsCopy"/>.</param>
+/// <param name="Repairs">The number of repairs.</param>
+/// <param name="RecentRepairs">The times of the repairs that count for <c>raft.integrity.max-repairs</c>.</param>
+/// <param name="Suspension">The fault that exceeded that limit; null if none has.</param>
+internal sealed record IntegrityHistory(bool IsCopy, int Repairs, ImmutableArray<TimeSpan> RecentRepairs, string? Suspension)
+{
+    public static readonly IntegrityHistory Empty = new(false, 0, [], null);
+}
+
+/// <summary>From the node to its supervisor: the history has changed, or the reason why the replica is isolated.</summary>
+internal sealed record IntegrityChanged(IntegrityHistory History, string? Isolation);

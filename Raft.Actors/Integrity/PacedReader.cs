@@ -1,0 +1,89 @@
+using Raft.Actors.Replication;
+
+namespace Raft.Actors.Integrity;
+
+/// <summary>From a <see cref="PacedReader"/> to its parent: the last step has run, or one has thrown.</summary>
+internal sealed record ReadEnded(Exception? Failure);
+
+/// <summary>Runs the steps of a long read in the background, within a budget of bytes per second, and then stops.</summary>
+/// <param name="steps">Runs a step at a time, and returns its number of bytes.</param>
+/// <param name="resource">What the steps read; disposed when the actor stops.</param>
+/// <param name="bytesPerSecond">The budget; 0 for none.</param>
+internal sealed class PacedReader(IEnumerable<long> steps, IDisposable? resource, long bytesPerSecond) : UntypedActor, IWithTimers
+{
+    // A turn is short, so that a stop takes effect soon and queries can share the thread.
+    private const long BytesPerTurn = 256 * 1024;
+
+    // A step without bytes still takes CPU time.
+    private const long MinBytesPerStep = 64;
+
+    private readonly ByteBudget _budget = new(bytesPerSecond);
+    private IEnumerator<long>? _steps;
+
+    public ITimerScheduler Timers { get; set; } = null!;
+
+    private static TimeSpan Now => Context.System.Scheduler.HighResMonotonicClock;
+
+    protected override void PreStart() => Self.Tell(Tick.Read);
+
+    protected override void OnReceive(object message)
+    {
+        try
+        {
+            if (!TryRead())
+            {
+                End(null);
+            }
+            else if (_budget.PauseAt(Now) is { } pause)
+            {
+                Timers.StartSingleTimer(Tick.Read, Tick.Read, pause);
+            }
+            else
+            {
+                Self.Tell(Tick.Read);
+            }
+        }
+        catch (Exception thrown)
+        {
+            // The steps are the user's code. The parent decides what an exception means.
+            End(thrown);
+        }
+    }
+
+    protected override void PostStop()
+    {
+        using (resource)
+        {
+            _steps?.Dispose();
+        }
+    }
+
+    private bool TryRead()
+    {
+        _steps ??= steps.GetEnumerator();
+        var bytes = 0L;
+        while (bytes < BytesPerTurn)
+        {
+            if (!_steps.MoveNext())
+            {
+                return false;
+            }
+
+            bytes += Math.Max(_steps.Current, MinBytesPerStep);
+        }
+
+        _budget.Spend(bytes, Now);
+        return true;
+    }
+
+    private void End(Exception? failure)
+    {
+        Context.Parent.Tell(new ReadEnded(failure));
+        Context.Stop(Self);
+    }
+
+    private enum Tick
+    {
+        Read,
+    }
+}

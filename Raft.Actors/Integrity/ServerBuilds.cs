@@ -1,0 +1,24 @@
+using System.Reflection;
+using System.Runtime.InteropServices;
+using Raft.Actors.StateMachine;
+
+namespace Raft.Actors.Integrity;
+
+/// <summary>Describes the software of this process.</summary>
+internal static class ServerBuilds
+{
+    private static readonly string Runtime = $"{RuntimeInformation.FrameworkDescription} {RuntimeInformation.RuntimeIdentifier}";
+
+    /// <summary>Describes a state machine; for a wrapper, the application's own.</summary>
+    /// <param name="stateMachine">The state machine.</param>
+    /// <param name="name">The value of <c>raft.state-machine.name</c>; empty for the name of the class.</param>
+    public static ServerBuild Describe(IStateMachine stateMachine, string name)
+    {
+        var type = ((stateMachine as IStateMachineWrapper)?.Inner ?? stateMachine).GetType();
+        var version = type.Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()?.InformationalVersion;
+
+        // Many applications never raise their version. The module id changes with the code.
+        var module = type.Module.ModuleVersionId.ToString("N")[..8];
+        return new ServerBuild(name.Length > 0 ? name : type.Name, $"{type.Assembly.GetName().Name} {version} ({module})", Runtime);
+    }
+}

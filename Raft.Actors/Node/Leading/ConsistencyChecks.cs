@@ -1,0 +1,236 @@
+using Raft.Actors.Integrity;
+using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.Machine;
+using Raft.Actors.Node.Snapshotting;
+using Raft.Actors.Node.State;
+using Raft.Actors.Replication;
+using Raft.Actors.Serialization;
+
+namespace Raft.Actors.Node.Leading;
+
+/// <summary>
+/// The leader's part of a consistency check (docs/integrity.md). One entry makes all replicas hash their states at its index.
+/// Their hashes arrive with heartbeat responses, and a second entry commits the result. Only a committed result isolates a
+/// replica, so two replicas never give up their states on each other's word.
+/// </summary>
+internal sealed class ConsistencyChecks(
+    NodeState state, Outbox outbox, MachineState machine, Leadership leadership, Followers followers, HandOver handOver,
+    Intake intake, LocalSnapshots snapshots)
+{
+    // The pause after a check is at least this many times its duration, whatever the interval.
+    private const int PausePerDuration = 20;
+
+    // A follower may be this many election timeouts slower than the leader, or twice as slow.
+    private const int MinWaitInTimeouts = 10;
+
+    private readonly ReplicaIntegrity _own = machine.Integrity;
+
+    // The incarnations that existed at the last check. One that was too slow for it waits for the next regular check.
+    private ulong[] _invited = [];
+    private ulong[] _compared = [];
+    private long _startedIndex;
+    private long _concludedIndex;
+    private long _scannedTo;
+    private long _lastCommand;
+    private TimeSpan? _dueAt;
+    private bool _isProbing;
+
+    /// <summary>Whether a check waits for hashes. The group must not quiesce then, because they come with heartbeats.</summary>
+    public bool IsRunning =>
+        _startedIndex > machine.LastApplied || _own.Check?.Index > Math.Max(_concludedIndex, _own.LastCheck?.Index ?? 0);
+
+    /// <summary>Whether this leader has applied the results of earlier terms, and may append an entry.</summary>
+    private bool IsReady =>
+        machine.LastApplied >= leadership.Commitment.StartIndex && machine.WhyNoState is null && !handOver.IsUnderWay
+        && !state.IsLogFull;
+
+    /// <summary>The reports of the replicas that serve, this one included.</summary>
+    private IEnumerable<ReplicaReport> Reports => followers.Present
+        .Where(follower => follower.NotServing is null && followers.IsHeard(follower.Server.Id))
+        .Select(static follower => follower.Report)
+        .OfType<ReplicaReport>()
+        .Append(_own.Report);
+
+    /// <summary>Starts a check for an operator.</summary>
+    public void OnRequest(VerifyReplicas request)
+    {
+        var refusal = !state.Settings.Integrity.AreChecksOn ? "checks are off on the leader; set raft.integrity.check-interval"
+            : !request.Source.IsNone && !state.Configuration.Contains(request.Source)
+                ? $"the source {request.Source} is not a member ({state.Configuration})"
+            : !request.Source.IsNone && _own.LastCheck?.Outcome != CheckOutcome.NoMajority
+                ? "a source is chosen only after a check that found no majority; verify without a source first"
+            : null;
+        if (refusal is not null)
+        {
+            intake.Refuse(outbox.Sender, new InvalidRequest(refusal));
+            return;
+        }
+
+        intake.Propose(new Proposal(EntryKind.Barrier, IntegrityFormat.Encode(request), default, outbox.Sender), null);
+    }
+
+    /// <summary>Concludes the running check, or schedules the next one. The timer also runs while the group is quiescent.</summary>
+    public void OnTick()
+    {
+        if (!state.Settings.Integrity.AreChecksOn || !IsReady)
+        {
+            return;
+        }
+
+        if (IsRunning)
+        {
+            ConcludeIfComplete();
+        }
+        else if (NextDueAt() is { } dueAt && !(_dueAt <= dueAt))
+        {
+            Schedule(dueAt);
+        }
+    }
+
+    public void OnDue()
+    {
+        _dueAt = null;
+        if (_isProbing || IsRunning || !IsReady)
+        {
+            // The leader is awake then, and schedules the check again.
+            return;
+        }
+
+        if (_own.IsHashable is true)
+        {
+            Start();
+        }
+        else if (_own.IsHashable is null && snapshots.UnderWay is null)
+        {
+            _isProbing = true;
+            machine.Tell(ProbeHashing.Instance);
+        }
+        else if (_own.IsHashable is null)
+        {
+            // A state machine that has not opted in may not expect two open snapshots.
+            Schedule(state.Now + state.Settings.Integrity.CheckDelay);
+        }
+    }
+
+    public void OnProbed()
+    {
+        if (_isProbing)
+        {
+            _isProbing = false;
+            OnDue();
+        }
+    }
+
+    private TimeSpan? NextDueAt()
+    {
+        if (_own.IsHashable is false || state.Configuration.Servers.Length < 2 || LastCommand() == 0)
+        {
+            return null;
+        }
+
+        // A replica whose hash is in the last result stops asking for a check as soon as it has applied that result.
+        var waiting = Reports.Where(report => report.NeedsCheck && !_compared.Contains(report.Incarnation)).ToList();
+        var settings = state.Settings.Integrity;
+        var earliest = state.Now + settings.CheckDelay;
+        if (_own.LastCheckAt is not { } last || waiting.Exists(report => !_invited.Contains(report.Incarnation)))
+        {
+            return earliest;
+        }
+
+        var regular = last + Max(settings.CheckInterval, PausePerDuration * (_own.Check?.Duration ?? TimeSpan.Zero));
+        return waiting.Count > 0 || _lastCommand > _own.LastCheck!.Index ? Max(earliest, regular) : null;
+    }
+
+    /// <summary>Returns the index of the last entry that may have changed the state; 0 if there is none.</summary>
+    private long LastCommand()
+    {
+        var (log, index) = (state.Log, state.Log.LastIndex);
+        while (index > Math.Max(_scannedTo, log.BaseIndex) && log[index].Kind is not (EntryKind.Command or EntryKind.CompleteRestore))
+        {
+            index--;
+        }
+
+        (_lastCommand, _scannedTo) = (index > _scannedTo ? index : _lastCommand, log.LastIndex);
+        return _lastCommand;
+    }
+
+    private void Schedule(TimeSpan dueAt)
+    {
+        _dueAt = dueAt;
+        outbox.Timers.StartSingleTimer(NodeTick.Check, NodeTick.Check, dueAt - state.Now);
+    }
+
+    private void Start()
+    {
+        state.Append(intake.NewEntry(EntryKind.Barrier, IntegrityFormat.Encode(new VerifyReplicas())));
+        _startedIndex = state.Log.LastIndex;
+        _invited =
+        [
+            _own.Report.Incarnation,
+            .. followers.Present.Where(static follower => follower.NotServing is null)
+                .Select(static follower => follower.Report?.Incarnation ?? 0),
+        ];
+    }
+
+    private void ConcludeIfComplete()
+    {
+        if (_startedIndex > machine.LastApplied || _own.Check is not { EndedAt: { } endedAt } check)
+        {
+            return;
+        }
+
+        var timeout = Max(MinWaitInTimeouts * state.Settings.ElectionTimeout, check.Duration);
+        if (state.Now - Max(endedAt, leadership.BeganAt) < timeout && followers.Present.Any(follower => IsAwaited(follower, check)))
+        {
+            return;
+        }
+
+        CheckedMember[] members =
+        [
+            MemberOf(state.Self, state.Identity.Journal, _own.Report, check.Index),
+            .. followers.Present.Select(follower => MemberOf(follower.Server.Id, follower.Journal, follower.Report, check.Index)),
+        ];
+        var result = CheckRules.Decide(
+            check.Index,
+            [.. members.OrderBy(static member => member.Check.ServerId.Value, StringComparer.Ordinal)],
+            state.Configuration.Voters.Length,
+            check.Source);
+        state.Append(intake.NewEntry(EntryKind.Barrier, IntegrityFormat.Encode(result)));
+        (_startedIndex, _concludedIndex) = (state.Log.LastIndex, check.Index);
+        _compared = [.. Reports.Where(report => HasReported(report, check.Index)).Select(static report => report.Incarnation)];
+        _dueAt = null;
+        outbox.Timers.Cancel(NodeTick.Check);
+    }
+
+    /// <summary>Returns whether a follower may still report its hash.</summary>
+    private bool IsAwaited(FollowerActors follower, OwnCheck check)
+    {
+        var since = Max(check.StartedAt, leadership.BeganAt);
+        if (!(follower.AnsweredSentAt >= since))
+        {
+            return state.Now - since <= state.Settings.HeartbeatTimeout;
+        }
+
+        return followers.IsHeard(follower.Server.Id) && follower is { NotServing: null, Report: { } report }
+            && (report.CheckIndex == check.Index ? report.IsHashing : follower.State?.LastApplied < check.Index);
+    }
+
+    private CheckedMember MemberOf(ServerId server, JournalIdentity journal, ReplicaReport? report, long index)
+    {
+        // A replica forgets that it is a copy when its process restarts, and the last result remembers it.
+        var before = _own.LastCheck?.Replicas.FirstOrDefault(replica => replica.ServerId == server);
+        var hasReported = HasReported(report, index);
+        var check = new ReplicaCheck(
+            server, hasReported ? ReplicaOutcome.NotHashable : ReplicaOutcome.NoHash, hasReported ? report!.Hash : null)
+        {
+            Journal = journal,
+            LastAgreedIndex = before?.LastAgreedIndex ?? 0,
+            IsCopy = report?.IsCopy == true || before?.IsCopy == true,
+        };
+        return new CheckedMember(check, state.Configuration.IsVoter(server, journal), report?.IsolatedAt is not null);
+    }
+
+    private static bool HasReported(ReplicaReport? report, long index) => report is { IsHashing: false } && report.CheckIndex == index;
+
+    private static TimeSpan Max(TimeSpan one, TimeSpan other) => one > other ? one : other;
+}

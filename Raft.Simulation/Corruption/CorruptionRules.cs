@@ -1,0 +1,121 @@
+using Raft.Actors.Node;
+using Raft.Actors.Serialization;
+using Raft.TestKit.World;
+
+namespace Raft.Simulation.Corruption;
+
+/// <summary>The safety rules of isolation and repair. They know which states are right, which the library cannot.</summary>
+/// <param name="world">The world.</param>
+/// <param name="restarts">Whether servers restart, and so may forget that their state is a copy.</param>
+internal sealed class CorruptionRules(SimulatedWorld world, bool restarts)
+{
+    // A stop takes a few messages, but a paused process handles none of them.
+    private static readonly TimeSpan StopTime = TimeSpan.FromSeconds(5);
+
+    private readonly SortedList<long, (long Write, Chain Chain)> _writes = new() { [0] = (0, Chain.Empty) };
+    private readonly HashSet<(string Server, long Index)> _wrongHashes = [];
+    private long _inspectedTo;
+
+    public List<string> Violations { get; } = [];
+
+    public SortedDictionary<string, int> Counts { get; } = new(StringComparer.Ordinal);
+
+    /// <summary>Whether a wrong state was sent to another server before a check had found it.</summary>
+    public bool HasSpread { get; private set; }
+
+    /// <summary>Whether an operator has chosen a wrong state, for lack of a right one or by mistake.</summary>
+    public bool HasWrongSource { get; private set; }
+
+    /// <summary>The right state after all writes.</summary>
+    public Chain Latest => _writes.Values[^1].Chain;
+
+    public void Violate(string rule) =>
+        Violations.Add(FormattableString.Invariant($"at {world.Elapsed.TotalSeconds:F3} s: {rule}"));
+
+    public void Count(string what) => Counts[what] = Counts.GetValueOrDefault(what) + 1;
+
+    public void OnRestarted() => restarts = true;
+
+    public void OnApplied(long index, long write)
+    {
+        if (index > Latest.Index)
+        {
+            _writes.Add(index, (write, Latest.Add(index, write)));
+        }
+        else
+        {
+            RequireWrite(index, write);
+        }
+    }
+
+    public void RequireWrite(long index, long write)
+    {
+        if (!_writes.TryGetValue(index, out var known) || known.Write != write)
+        {
+            Violate($"write {write} was applied or acknowledged at index {index}, but the log has another entry there");
+        }
+    }
+
+    public void OnHashed(Replica replica, Chain state)
+    {
+        if (state.CorruptedOn is not null)
+        {
+            _wrongHashes.Add((replica.Name, state.Index));
+        }
+    }
+
+    public void OnRestored(Replica replica, Chain state) => HasSpread |= state.CorruptedOn is { } origin && origin != replica.Name;
+
+    public void OnServed(Replica replica, string what)
+    {
+        if (world.Elapsed - replica.IsolatedSince > StopTime)
+        {
+            Violate($"{replica.Name} has been isolated since {replica.IsolatedSince?.TotalSeconds:F3} s, and served {what}");
+        }
+    }
+
+    /// <summary>Inspects a node after each of its messages.</summary>
+    public void OnStep(Replica replica, in NodeObservation node)
+    {
+        replica.IsolatedSince = node.Integrity.IsIsolated ? replica.IsolatedSince ?? world.Elapsed : null;
+        for (var index = Math.Max(_inspectedTo, node.Log.BaseIndex) + 1; index <= node.CommitIndex; index++)
+        {
+            _inspectedTo = index;
+            if (IntegrityFormat.IsCheckEntry(node.Log[index]) && IntegrityFormat.Decode(node.Log[index]) is ConsistencyCheck check)
+            {
+                Count($"check: {check.Outcome}{(check.Source.IsNone ? string.Empty : " by a source")}");
+                Inspect(check, node.Configuration.QuorumSize);
+            }
+        }
+    }
+
+    private void Inspect(ConsistencyCheck check, int quorum)
+    {
+        var lastWrite = _writes.Keys.Last(index => index < check.Index);
+        var states = check.Replicas.Where(static one => one.Hash is not null).GroupBy(static one => one.Hash).ToList();
+        if (states.Count > 1 && !check.Replicas.Any(IsWrong))
+        {
+            Violate($"false alarm: all states were right, but {check.Summary}");
+        }
+
+        if (states.Count > 1 && check.Outcome is not (CheckOutcome.Outvoted or CheckOutcome.NoMajority))
+        {
+            Violate($"the hashes differed, but {check.Summary}");
+        }
+
+        HasWrongSource |= check.Replicas.Any(one => one.ServerId == check.Source && IsWrong(one));
+        foreach (var outvoted in check.Replicas.Where(static one => one.Outcome == ReplicaOutcome.Outvoted))
+        {
+            if (check.Source.IsNone && check.Replicas.Count(static one => one.Outcome == ReplicaOutcome.Agrees) < quorum)
+            {
+                Violate($"{outvoted.ServerId} is repaired from a minority: {check.Summary}");
+            }
+            else if (!IsWrong(outvoted) && !HasWrongSource && !(HasSpread && restarts))
+            {
+                Violate($"the right state of {outvoted.ServerId} was outvoted: {check.Summary}");
+            }
+        }
+
+        bool IsWrong(ReplicaCheck replica) => _wrongHashes.Contains((replica.ServerId.Value, lastWrite));
+    }
+}
