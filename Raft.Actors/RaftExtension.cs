@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using Akka.Event;
 using Raft.Actors.Dispatch;
 using Raft.Actors.Elections;
+using Raft.Actors.Health;
 using Raft.Actors.Membership.Discovery;
 using Raft.Actors.Node;
 using Raft.Actors.Remoting;
@@ -46,11 +47,8 @@ public sealed class RaftExtension : IExtension
     /// <summary>The pace of elections that this system's groups share.</summary>
     internal ElectionPace Elections { get; } = new();
 
-    /// <summary>By group: says within a time why its server is not ready although its node is; null if it is.</summary>
-    internal ConcurrentDictionary<string, Func<TimeSpan, CancellationToken, Task<string?>>> FurtherReadiness { get; } = new();
-
-    /// <summary>By group: reports, within a timeout, a replication problem that the group's own node cannot see.</summary>
-    internal ConcurrentDictionary<string, Func<TimeSpan, CancellationToken, Task<string?>>> ReplicationChecks { get; } = new();
+    /// <summary>By group and health check: reports, within a timeout, a problem that the group's own node cannot see.</summary>
+    internal ConcurrentDictionary<(string Group, HealthQuestion Check), FurtherCheck> FurtherChecks { get; } = new();
 
     /// <summary>By group: the evidence that this server was removed without being notified; null if there is none.</summary>
     internal ConcurrentDictionary<string, string?> MissedRemovals { get; } = new();

@@ -29,7 +29,7 @@ public static class RaftHealthExtensions
     /// <list type="bullet">
     /// <item><c>live</c> is unhealthy if only a restart of the process can help. It does not depend on a quorum.</item>
     /// <item><c>ready</c> is unhealthy while the server serves nobody or knows no leader.</item>
-    /// <item><c>disk</c>, <c>replication</c> and <c>snapshots</c> are degraded if somebody should look.</item>
+    /// <item><c>disk</c>, <c>replication</c>, <c>snapshots</c> and <c>integrity</c> are degraded if somebody should look.</item>
     /// </list>
     /// </summary>
     /// <param name="builder">The builder of the actor system, which also starts the server (<c>WithRaft</c>).</param>

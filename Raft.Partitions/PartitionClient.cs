@@ -15,12 +15,14 @@ namespace Raft.Partitions;
 /// <example><code>await stock.For("apples").ApplyAsync(new Reserve("apples", 3));</code></example>
 public sealed class PartitionClient
 {
+    private readonly ActorSystem _system;
     private readonly RaftClient[] _slots;
     private readonly GroupAccess _groups;
+    private long _verifications;
 
-    private PartitionClient(RaftClient router, GroupAccess groups)
+    private PartitionClient(ActorSystem system, RaftClient router, GroupAccess groups)
     {
-        (MapGroup, _groups) = (router, groups);
+        (_system, MapGroup, _groups) = (system, router, groups);
         _slots = [.. Enumerable.Range(0, Slots.Count).Select(ClientOf)];
     }
 
@@ -35,7 +37,7 @@ public sealed class PartitionClient
     {
         var (groups, codec) = (GroupsOf(system, settings), RaftSerialization.CodecOf(system));
         var props = Props.Create(() => new RouterActor(groups, codec)).On(system.Settings.Config.GetString("raft.dispatcher"));
-        return new(new RaftClient(system.ActorOf(props, $"partition-client-{settings.Group}"), settings), groups);
+        return new(system, new RaftClient(system.ActorOf(props, $"partition-client-{settings.Group}"), settings), groups);
     }
 
     /// <summary>
@@ -62,6 +64,32 @@ public sealed class PartitionClient
     {
         var map = await GetMapAsync(cancellation).ConfigureAwait(false);
         return SurveyReport.Of(map, await ClientSurvey.TakeAsync(_groups, map, cancellation).ConfigureAwait(false));
+    }
+
+    /// <summary>Compares the replicas of one partition now, as <see cref="RaftClient.VerifyReplicasAsync"/> does.</summary>
+    /// <param name="partition">The partition's id in the map.</param>
+    /// <param name="source">See <see cref="Actors.Protocol.VerifyReplicas.Source"/>; none by default.</param>
+    /// <param name="cancellation">Stops waiting. The check goes on.</param>
+    /// <exception cref="RaftRequestException">There is no such partition, or no result within 10 minutes.</exception>
+    public async Task<ConsistencyCheck> VerifyReplicasAsync(
+        int partition, ServerId source = default, CancellationToken cancellation = default)
+    {
+        var map = await GetMapAsync(cancellation).ConfigureAwait(false);
+        var replicas = map.Find(partition)?.Replicas
+            ?? throw new RaftRequestException(new InvalidRequest($"there is no partition {partition}; see raftctl partitions"));
+        var group = Partition.GroupOf(_groups.Client.Group, partition);
+        var client = RaftClient.Start(
+            _system,
+            _groups.Client with { Group = group, Contacts = [.. map.AddressesOf(replicas)] },
+            $"verify-{group}-{Interlocked.Increment(ref _verifications)}");
+        try
+        {
+            return await client.VerifyReplicasAsync(source, cancellation: cancellation).ConfigureAwait(false);
+        }
+        finally
+        {
+            _system.Stop(client.Actor);
+        }
     }
 
     /// <summary>Orders the upper half of a partition's slots to a new one. The servers carry it out.</summary>

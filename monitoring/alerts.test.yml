@@ -34,6 +34,9 @@ tests:
       - { series: 'raft_follower_lag{group="kv", server="n1", peer="n2"}', values: '5000x60' }
       - { series: 'raft_node_restarts_total{group="kv", server="n2"}', values: '0+1x60' }
       - { series: 'raft_snapshot_failures_total{group="kv", server="n2"}', values: '0+1x60' }
+      - { series: 'raft_integrity_problem{group="kv", server="n1"}', values: '0x60' }
+      - { series: 'raft_integrity_problem{group="kv", server="n2"}', values: '1x60' }
+      - { series: 'raft_integrity_repairs_total{group="kv", server="n2"}', values: '0 1x59' }
       - { series: 'remoting_certificate_remaining_days{instance="n1:8080"}', values: '13x60' }
       - { series: 'remoting_certificate_remaining_days{instance="n2:8080"}', values: '80x60' }
     promql_expr_test:
@@ -49,4 +52,6 @@ tests:
           - { labels: '{alertname="RaftFollowerBehind"}', value: 1 }
           - { labels: '{alertname="RaftNodeRestarts"}', value: 1 }
           - { labels: '{alertname="RaftSnapshotsFail"}', value: 1 }
+          - { labels: '{alertname="RaftIntegrityProblem"}', value: 1 }
+          - { labels: '{alertname="RaftReplicaRepaired"}', value: 1 }
           - { labels: '{alertname="RaftCertificateEnds"}', value: 1 }

@@ -91,6 +91,21 @@ groups:
           summary: Server {{ $labels.server }} of group {{ $labels.group }} cannot take, send or receive snapshots.
           description: Its log has the reason. Meanwhile its log of commands grows on the disk.
 
+      - alert: RaftIntegrityProblem
+        expr: raft_integrity_problem > 0
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: Server {{ $labels.server }} of group {{ $labels.group }} knows of damage or divergence that is not repaired.
+          description: Its status has the reason in integrity.problem (docs/repair.md, Replicas that differ).
+
+      - alert: RaftReplicaRepaired
+        expr: increase(raft_integrity_repairs_total[1h]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: Server {{ $labels.server }} of group {{ $labels.group }} has repaired damaged or diverged data.
+          description: Its log has the cause. Check its disk, its memory, and whether it runs the same build as the others.
+
       - alert: RaftCertificateEnds
         expr: remoting_certificate_remaining_days < 14
         labels: { severity: warning }

@@ -36,13 +36,7 @@ internal sealed class ServerHealth(ActorSystem system, string group, HealthLimit
             var reason = server is null
                 ? "the node was shut down, and does not start again in this process"
                 : WhyNot(question, await server.Ask<object>(new GetStatus(), timeout, cancellation));
-            return reason ?? question switch
-            {
-                HealthQuestion.Ready => await WhyElseNotReadyAsync(timeout, cancellation),
-                HealthQuestion.Replication when Extension?.ReplicationChecks.GetValueOrDefault(group) is { } check =>
-                    await check(timeout, cancellation),
-                _ => null,
-            };
+            return reason ?? await WhyElseNotAsync(question, timeout, cancellation);
         }
         catch (AskTimeoutException)
         {
@@ -57,9 +51,9 @@ internal sealed class ServerHealth(ActorSystem system, string group, HealthLimit
     /// <summary>Returns whether the server's own configuration lists it, and the other servers do not contradict that.</summary>
     public bool IsMember(RaftStatus status) => status.Configuration.Contains(status.ServerId) && MissedRemoval(status) is null;
 
-    /// <summary>Why a server is not ready although its node is, such as for the replicas of partitions; null if it is.</summary>
-    public async Task<string?> WhyElseNotReadyAsync(TimeSpan timeout, CancellationToken cancellation) =>
-        Extension?.FurtherReadiness.GetValueOrDefault(group) is { } check ? await check(timeout, cancellation) : null;
+    /// <summary>Returns a problem that the group's own node cannot see, such as one of a partition's replica, or null.</summary>
+    public async Task<string?> WhyElseNotAsync(HealthQuestion question, TimeSpan timeout, CancellationToken cancellation) =>
+        Extension?.FurtherChecks.GetValueOrDefault((group, question)) is { } check ? await check(timeout, cancellation) : null;
 
     /// <summary>The room on the disk of the server's data, in bytes; null if they are in a database elsewhere.</summary>
     public (long Free, long Total)? DiskRoom()

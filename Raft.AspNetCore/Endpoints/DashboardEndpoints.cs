@@ -36,9 +36,20 @@ internal sealed class DashboardEndpoints(IActorRef history, ServerHealth health,
             MatchIndex = leads ? leader!.DurableIndex : follower?.MatchIndex,
             LastContactMs = (long?)follower?.LastContact?.TotalMilliseconds,
             Software = leads ? leader!.Software : follower?.Software,
+            Build = leads ? leader!.Build : follower?.Build,
             Snapshot = follower?.Transfer is { } transfer ? new { transfer.BytesSent, transfer.Bytes, transfer.Percent } : null,
         };
     }
+
+    /// <summary>The leader knows the group's last check, and this server its own problem.</summary>
+    private static IntegrityStatus? IntegrityOf(RaftStatus? own, RaftStatus? leader) => own is null || leader is null
+        ? (own ?? leader)?.Integrity
+        : own.Integrity with
+        {
+            LastCheck = leader.Integrity.LastCheck,
+            NotChecked = leader.Integrity.NotChecked,
+            Problem = own.Integrity.Problem ?? (leader.Integrity.Problem is { } problem ? $"{leader.ServerId}: {problem}" : null),
+        };
 
     private async Task ShowAsync(HttpContext context)
     {
@@ -66,6 +77,7 @@ internal sealed class DashboardEndpoints(IActorRef history, ServerHealth health,
             IsPartitioned = latest is not null && process.IsPartitioned(latest.Group),
             Server = own?.ServerId.Value,
             own?.NotServing,
+            Integrity = IntegrityOf(own, leader) is { } integrity ? VerifyEndpoints.Show(integrity) : null,
 
             // A server that waits to be added has an empty log.
             WasRemoved = own is { LastLogIndex: > 0 } && !health.IsMember(own),

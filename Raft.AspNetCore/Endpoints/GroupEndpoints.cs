@@ -11,6 +11,7 @@ internal sealed class GroupEndpoints
     private readonly MemberEndpoints _members;
     private readonly SnapshotEndpoints _snapshots;
     private readonly EntryEndpoints _entries;
+    private readonly VerifyEndpoints _verify;
     private readonly StatusEndpoints _status;
     private readonly DashboardEndpoints _dashboard;
 
@@ -21,6 +22,7 @@ internal sealed class GroupEndpoints
         _members = new(gateway, system, settings);
         _snapshots = new(gateway, settings);
         _entries = new(gateway, settings);
+        _verify = new(gateway, settings);
         _status = new(gateway, health, settings, process);
         _dashboard = new(history, health, process);
     }
@@ -33,6 +35,7 @@ internal sealed class GroupEndpoints
         var readable = routes.Needing(Role.Read, Role.Operate);
         MemberEndpoints.Map(readable, context => of(context)._members);
         EntryEndpoints.Map(readable, context => of(context)._entries);
+        VerifyEndpoints.Map(readable, context => of(context)._verify);
         StatusEndpoints.Map(readable, context => of(context)._status);
         DashboardEndpoints.Map(readable, context => of(context)._dashboard);
         SnapshotEndpoints.Map(routes.Needing(Role.Operate, Role.Operate), context => of(context)._snapshots);

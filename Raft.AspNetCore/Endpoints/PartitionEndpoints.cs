@@ -18,6 +18,7 @@ internal sealed class PartitionEndpoints(PartitionClient client, EndpointSetting
         routes.MapGet("/partitions", context => of(context).ShowAsync(context));
         routes.MapPost("/partitions/{id}/split", context => of(context).SplitAsync(context));
         routes.MapPost("/partitions/{id}/merge", context => of(context).MergeAsync(context));
+        routes.MapPost("/partitions/{id}/verify", context => of(context).VerifyAsync(context));
         routes.MapPost("/partitions/cancel", context => of(context).CancelAsync(context));
         routes.MapPut("/partitions/servers/{id}", context => of(context).SetUseAsync(context));
     }
@@ -81,6 +82,11 @@ internal sealed class PartitionEndpoints(PartitionClient client, EndpointSetting
         var target = Number(Allow(context, "into").Parameter("into"), "the parameter 'into'");
         return AnswerAsync(context, client.MergeAsync(source, target, context.RequestAborted), ShowOrder);
     }
+
+    private Task VerifyAsync(HttpContext context) => AnswerAsync(
+        context,
+        client.VerifyReplicasAsync(Number(IdOf(context), "the path"), VerifyEndpoints.SourceOf(context), context.RequestAborted),
+        VerifyEndpoints.Show);
 
     private Task CancelAsync(HttpContext context)
     {

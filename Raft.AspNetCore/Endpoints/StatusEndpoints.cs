@@ -81,7 +81,7 @@ internal sealed class StatusEndpoints(RaftGateway gateway, ServerHealth health, 
     {
         var (status, silence) = await AskAsync(context);
         var reason = status is null ? silence : health.WhyNotReady(status);
-        reason ??= await health.WhyElseNotReadyAsync(Patience, context.RequestAborted);
+        reason ??= await health.WhyElseNotAsync(HealthQuestion.Ready, Patience, context.RequestAborted);
         reason = await ShownAsync(reason, context);
         await JsonAnswer.WriteAsync(
             context,
@@ -125,6 +125,8 @@ internal sealed class StatusEndpoints(RaftGateway gateway, ServerHealth health, 
                 : new { status.Snapshot.Index, status.Snapshot.Term, status.Snapshot.Size },
             status.NotServing,
             status.Software,
+            status.Build,
+            Integrity = VerifyEndpoints.Show(status.Integrity),
             status.Configuration.StateMachineVersion,
             Restore = status.Restore is { } restore ? new { restore.RestoreId, restore.BytesTaken, restore.Bytes } : null,
             StateMachineFailure = status.Failure is { } failure ? new { failure.Index, failure.Term, failure.Reason } : null,
@@ -143,6 +145,7 @@ internal sealed class StatusEndpoints(RaftGateway gateway, ServerHealth health, 
                 follower.NextIndex,
                 LastContactMs = Milliseconds(follower.LastContact),
                 follower.Software,
+                follower.Build,
                 follower.LacksTypes,
                 Snapshot = follower.Transfer is { } transfer
                     ? new { transfer.Index, transfer.BytesSent, transfer.Bytes, transfer.Percent }

@@ -10,7 +10,7 @@ namespace Raft.AspNetCore.Gateway;
 
 /// <summary>
 /// Passes requests from HTTP to this server's node, once, and reports their outcome. A node that does not lead passes them on to
-/// the leader, or names it (<c>raft.apply-on-follower</c>). Only snapshot imports and exports follow the leader from here.
+/// the leader, or names it (<c>raft.apply-on-follower</c>). Only snapshots and checks follow the leader from here.
 /// </summary>
 internal sealed class RaftGateway(ActorSystem system, string group, IActorRef raft, EndpointSettings settings)
 {
@@ -84,6 +84,12 @@ internal sealed class RaftGateway(ActorSystem system, string group, IActorRef ra
             return new GatewayAnswer.Failed(failed.Failure);
         }
     }
+
+    /// <summary>Runs a consistency check on the current leader.</summary>
+    /// <exception cref="RaftRequestException">It was refused, or has no result in time.</exception>
+    public Task<ConsistencyCheck> VerifyAsync(ServerId source, CancellationToken aborted) => _stopped.IsCompleted
+        ? throw new RaftRequestException(Stopped)
+        : _client.Value.VerifyReplicasAsync(source, cancellation: aborted);
 
     /// <summary>The state of this server's node, or the reason why it has none to report.</summary>
     public async Task<(RaftStatus? Status, string? Reason)> StatusAsync(Deadline deadline, CancellationToken aborted)

@@ -33,6 +33,7 @@ internal sealed class CommandSet
             .. MemberCommands.Create(_options),
             PartitionCommands.Create(_options),
             SnapshotCommands.Create(_options),
+            VerifyCommand.Create(_options),
             .. KeyCommands.Create(_options),
             LockCommand.Create(_options),
             .. SupportCommands.Create(_options),

@@ -94,7 +94,9 @@ internal static class StatusCommand
             }.Select(static cell => Markup.Escape(cell ?? string.Empty)).ToArray());
         }
 
-        return table;
+        return status.TryGetProperty("integrity", out var integrity) && Text(integrity, "problem") is { } problem
+            ? table.Caption(Markup.Escape(problem))
+            : table;
     }
 
     private static string? InWords(string? role, bool votes) => role switch

@@ -1,6 +1,7 @@
 using Akka.Configuration;
 using Raft.Actors;
 using Raft.Actors.Client;
+using Raft.Actors.Health;
 using Raft.Actors.Serialization;
 using Raft.Actors.Settings;
 using Raft.Actors.StateMachine;
@@ -68,8 +69,10 @@ internal sealed class PartitionedServer
     {
         var (name, codec) = (_settings.Group, RaftSerialization.CodecOf(system));
         var health = new ReplicaHealth(system, _settings);
-        RaftExtension.Get(system).FurtherReadiness[name] = health.WhyNotReadyAsync;
-        RaftExtension.Get(system).ReplicationChecks[name] = health.WhyNotReplicatingAsync;
+        var checks = RaftExtension.Get(system).FurtherChecks;
+        checks[(name, HealthQuestion.Ready)] = health.WhyNotReadyAsync;
+        checks[(name, HealthQuestion.Replication)] = health.WhyNotReplicatingAsync;
+        checks[(name, HealthQuestion.Integrity)] = health.FindIntegrityProblemAsync;
         var client = new RaftClientSettings { Group = name, Contacts = ListeningAddress.ContactsOf(system, _settings) };
         var environment = new ServerEnvironment(
             _settings.ServerId.Value,

@@ -57,9 +57,7 @@ internal sealed class ReplicaHealth(ActorSystem system, RaftSettings settings)
     /// </summary>
     public async Task<string?> WhyNotReplicatingAsync(TimeSpan timeout, CancellationToken cancellation)
     {
-        var read = new Read(PartitionJson.Write(new ReadMap(Known: -1)), ReadConsistency.Stale);
-        var result = await AskAsync(Partition.OfMap, read, timeout / 2, cancellation).ConfigureAwait(false) as ReadResult;
-        if (PartitionJson.TryRead<MapAnswer>(result?.Result)?.Map is not { } map)
+        if (await ReadOwnMapAsync(timeout / 2, cancellation).ConfigureAwait(false) is not { } map)
         {
             return null;
         }
@@ -80,6 +78,29 @@ internal sealed class ReplicaHealth(ActorSystem system, RaftSettings settings)
         return string.Join(", ", leaderless) is { Length: > 0 } ids
             ? $"the replicas of these partitions do not respond or know no leader: {ids}; see 'raftctl partitions'"
             : null;
+    }
+
+    /// <summary>Reports the first partition whose replica here knows of damage or divergence, and names the others.</summary>
+    public async Task<string?> FindIntegrityProblemAsync(TimeSpan timeout, CancellationToken cancellation)
+    {
+        List<int> own = await ReadOwnMapAsync(timeout / 2, cancellation).ConfigureAwait(false) is { } map
+            ? [.. OwnPartitions(map)]
+            : [];
+        var statuses = await Task.WhenAll(own.Select(id => AskAsync(id, new GetStatus(), timeout / 2, cancellation)))
+            .ConfigureAwait(false);
+        var problems = own.Zip(statuses, static (id, status) => (Id: id, (status as RaftStatus)?.Integrity.Problem))
+            .Where(static replica => replica.Problem is not null).ToList();
+        return problems is [var first, .. var others]
+            ? $"partition {first.Id} (raftctl verify --partition {first.Id}): {first.Problem}"
+                + (others is [] ? null : $"; also partitions {string.Join(", ", others.Select(static other => other.Id))}")
+            : null;
+    }
+
+    private async Task<PartitionMap?> ReadOwnMapAsync(TimeSpan timeout, CancellationToken cancellation)
+    {
+        var read = new Read(PartitionJson.Write(new ReadMap(Known: -1)), ReadConsistency.Stale);
+        var result = await AskAsync(Partition.OfMap, read, timeout, cancellation).ConfigureAwait(false) as ReadResult;
+        return PartitionJson.TryRead<MapAnswer>(result?.Result)?.Map;
     }
 
     private IEnumerable<int> OwnPartitions(PartitionMap map) => map.Partitions

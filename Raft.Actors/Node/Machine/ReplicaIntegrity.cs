@@ -126,7 +126,9 @@ internal sealed class ReplicaIntegrity(NodeState state, Outbox outbox, Integrity
             Repairs = History.Repairs + 1,
             RecentRepairs = History.Suspension is null ? History.RecentRepairs.Add(state.Now) : History.RecentRepairs,
         };
-        (Isolation, Damage, _report) = (null, null, null);
+
+        // Damage may have been the reason why the state gave no hash.
+        (Isolation, Damage, IsHashable, _report) = (null, null, IsHashable is true ? true : null, null);
     }
 
     private ReplicaReport NewReport()

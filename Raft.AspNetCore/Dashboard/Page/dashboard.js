@@ -71,10 +71,13 @@ function memberRow(member, data) {
     ? element('a', member.id, { href: new URL(location.search, member.page), title: `The page of ${member.id}` })
     : member.id);
   server.append(element('small', member.address + (member.software ? `, version ${member.software.split('+')[0]}` : '')));
+  if (member.build) server.append(element('small', `${member.build.build.replace(/\+\w+/, '')}, ${member.build.runtime}`));
   const leads = member.role === 'leader';
   const role = element('td', member.role === 'silent' ? 'does not answer' : member.role,
     { class: { leader: 'leads', silent: 'bad' }[member.role] ?? '' });
   if (!member.votes) role.append(element('small', 'has no vote'));
+  const checked = data.integrity?.lastCheck?.replicas.find(replica => replica.id === member.id)?.outcome;
+  if (checked === 'outvoted' || checked === 'differs') role.append(element('small', 'its state differed', { class: 'bad' }));
   const match = element('td', member.matchIndex ?? '?', { 'data-name': 'Has' });
   const lag = data.commitIndex - member.matchIndex;
   if (lag > 0) match.append(element('small', `${lag} behind`));
@@ -164,6 +167,10 @@ function showServer(data) {
     ['Applied', data.lastApplied ?? 'nothing'],
     ['Snapshot', data.snapshot ? `up to entry ${data.snapshot.index}, ${bytes(data.snapshot.size)}` : 'none'],
   ];
+  if (data.integrity) {
+    facts.push(['Last check', data.integrity.lastCheck?.summary ?? data.integrity.notChecked ?? 'none yet']);
+    if (data.integrity.repairs) facts.push(['Repairs', data.integrity.repairs]);
+  }
   if (data.disk) facts.push(['Disk', `${bytes(data.disk.free)} free of ${bytes(data.disk.total)}`]);
   if (data.restore) facts.push(['Import', `${bytes(data.restore.bytesTaken)} of ${bytes(data.restore.bytes)}`]);
   if (data.notServing) facts.push(['Serves nobody', data.notServing]);
@@ -235,8 +242,9 @@ async function ask() {
     const answer = await send('GET', '/dashboard');
     find('login').hidden = answer.status !== 401;
     if (answer.ok) {
-      show(await answer.json());
-      trouble(refusal);
+      const data = await answer.json();
+      show(data);
+      trouble(refusal ?? data.integrity?.problem);
     } else {
       trouble((await answer.json()).error);
     }

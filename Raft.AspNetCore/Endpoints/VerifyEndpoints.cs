@@ -1,0 +1,68 @@
+using System.Text.Json;
+using Raft.Actors.Client;
+using Raft.Actors.Model;
+using Raft.Actors.Protocol;
+using Raft.AspNetCore.Gateway;
+using Raft.AspNetCore.Requests;
+
+namespace Raft.AspNetCore.Endpoints;
+
+/// <summary><c>POST /verify?source=SERVER</c> compares the group's replicas, and responds with the result.</summary>
+internal sealed class VerifyEndpoints(RaftGateway gateway, EndpointSettings settings)
+{
+    public static void Map(IEndpointRouteBuilder routes, Func<HttpContext, VerifyEndpoints> of) =>
+        routes.MapPost("/verify", context => of(context).VerifyAsync(context));
+
+    /// <summary>Returns the parameter <c>source</c>, which is the only one allowed; none if it is missing.</summary>
+    public static ServerId SourceOf(HttpContext context)
+    {
+        var target = context.Features.GetRequired<RequestTargetFeature>().Target;
+        target.Allow("source");
+        try
+        {
+            return target.Parameter("source") is { } source ? new ServerId(source) : default;
+        }
+        catch (ArgumentException invalid)
+        {
+            throw new RequestRefusedException(StatusCodes.Status400BadRequest, $"the parameter 'source': {invalid.Message}");
+        }
+    }
+
+    public static object Show(IntegrityStatus status) => new
+    {
+        status.Problem,
+        status.IsIsolated,
+        status.Repairs,
+        status.NotChecked,
+        LastCheck = status.LastCheck is { } check ? Show(check) : null,
+    };
+
+    public static object Show(ConsistencyCheck check) => new
+    {
+        check.Index,
+        Outcome = JsonNamingPolicy.CamelCase.ConvertName(check.Outcome.ToString()),
+        check.Summary,
+        Source = check.Source.IsNone ? null : check.Source.Value,
+        Replicas = check.Replicas.Select(static replica => new
+        {
+            Id = replica.ServerId.Value,
+            Outcome = JsonNamingPolicy.CamelCase.ConvertName(replica.Outcome.ToString()),
+            Hash = replica.Hash?.ToString(),
+            replica.LastAgreedIndex,
+            replica.IsCopy,
+        }),
+    };
+
+    private async Task VerifyAsync(HttpContext context)
+    {
+        try
+        {
+            var check = await gateway.VerifyAsync(SourceOf(context), context.RequestAborted);
+            await JsonAnswer.WriteAsync(context, StatusCodes.Status200OK, Show(check));
+        }
+        catch (RaftRequestException failed)
+        {
+            await FailureAnswer.WriteAsync(context, failed.Failure, settings);
+        }
+    }
+}

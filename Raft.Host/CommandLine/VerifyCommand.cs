@@ -1,0 +1,125 @@
+using System.CommandLine;
+using System.Text.Json.Nodes;
+
+namespace Raft.Host.CommandLine;
+
+/// <summary><c>verify</c> compares the replicas of a group, or of a partition map and all its partitions.</summary>
+internal static class VerifyCommand
+{
+    public static Command Create(ServerOptions options)
+    {
+        var source = CommandParts.Filled<string?>(
+            "--source", "After a check without a majority: the server whose state replaces all that differ from it");
+        var partition = CommandParts.Number("--partition", "Only this partition", 1, int.MaxValue);
+        var command = new Command("verify", "Compare the replicas' states; fails unless all are equal") { source, partition };
+        command.SetAction(async (parsed, cancellation) =>
+        {
+            using var servers = options.ServersOf(parsed);
+            var chosen = parsed.GetValue(source);
+            var query = chosen is null ? null : $"?source={Uri.EscapeDataString(chosen)}";
+            long?[] targets = parsed.GetValue(partition) is { } one ? [one]
+                : chosen is null ? [null, .. await PartitionsAsync(servers, cancellation)]
+                : [null];
+            var (results, failures) = (new JsonArray(), 0);
+            foreach (var target in targets)
+            {
+                var path = target is null ? "verify" : $"partitions/{target}/verify";
+                var result = await RequestAsync(servers, HttpMethod.Post, path + query, cancellation);
+                var failure = FailureOf(result, chosen);
+                failures += failure is null ? 0 : 1;
+                (result["partition"], result["failure"]) = (target, failure);
+                results.Add(result);
+                if (!parsed.GetValue(options.AsJson))
+                {
+                    await PrintAsync(parsed.Output(), result);
+                }
+            }
+
+            if (parsed.GetValue(options.AsJson))
+            {
+                await parsed.Output().WriteLineAsync(results.ToString());
+            }
+
+            return failures == 0 ? ExitCode.Success : ExitCode.Failure;
+        });
+        return command;
+    }
+
+    /// <summary>Returns why a result is not what was asked for, or null.</summary>
+    private static string? FailureOf(JsonObject result, string? source)
+    {
+        if (result["replicas"] is not JsonArray replicas)
+        {
+            return (string?)result["error"] ?? "the response has no result";
+        }
+
+        if (source is not null && (string?)result["source"] == source)
+        {
+            return null;
+        }
+
+        var others = replicas.Where(static replica => (string?)replica!["outcome"] != "agrees").ToList();
+        return source is not null
+                ? $"{source} was not used as the source: that needs a check without a majority, in which all voters take part"
+            : others.Count > 0 ? $"not verified: {string.Join(", ", others.Select(static replica => replica!["id"]))}"
+            : (string?)result["outcome"] == "consistent" ? null
+            : (string?)result["summary"];
+    }
+
+    private static async Task PrintAsync(TextWriter output, JsonObject result)
+    {
+        var prefix = result["partition"] is { } partition ? $"partition {partition}: " : null;
+        if (result["replicas"] is JsonArray replicas)
+        {
+            await output.WriteLineAsync(prefix + result["summary"]);
+            foreach (var replica in replicas.OfType<JsonObject>())
+            {
+                var copy = (bool?)replica["isCopy"] == true && (string?)replica["outcome"] == "differs";
+                await output.WriteLineAsync(
+                    $"  {replica["id"]}  {replica["hash"] ?? new string('-', 16)}  {Describe((string?)replica["outcome"])}"
+                    + (copy ? "; its state is a copy of another server's" : null));
+            }
+        }
+
+        if (result["failure"] is { } failure)
+        {
+            await output.WriteLineAsync(prefix + failure);
+        }
+    }
+
+    private static string? Describe(string? outcome) => outcome switch
+    {
+        "noHash" => "reported no hash: it is down, behind, isolated, or of a release without checks",
+        "notHashable" => "has no canonical snapshot (docs/state-machines.md), or failed to read it",
+        "notCompared" => "was not compared: no other replica reported a hash in its format",
+        "outvoted" => "differs, and is being repaired",
+        _ => outcome,
+    };
+
+    private static async Task<IEnumerable<long?>> PartitionsAsync(Servers servers, CancellationToken cancellation)
+    {
+        if ((bool?)(await RequireAsync("dashboard"))["isPartitioned"] != true)
+        {
+            return [];
+        }
+
+        return (await RequireAsync("partitions"))["partitions"]!.AsArray()
+            .Where(static partition => (int)partition!["slots"]! > 0)
+            .Select(static partition => (long?)partition!["id"]);
+
+        async Task<JsonObject> RequireAsync(string path) =>
+            await RequestAsync(servers, HttpMethod.Get, path, cancellation) is var body && body["error"] is { } error
+                ? throw new HttpRequestException(error.ToString())
+                : body;
+    }
+
+    private static async Task<JsonObject> RequestAsync(
+        Servers servers, HttpMethod method, string path, CancellationToken cancellation)
+    {
+        using var response = await servers.SendAsync(method, path, cancellation: cancellation);
+        var text = await response.Content.ReadAsStringAsync(cancellation);
+        return response.Content.Headers.ContentType?.MediaType == "application/json" && JsonNode.Parse(text) is JsonObject body
+            ? body
+            : throw new HttpRequestException($"{response.RequestMessage?.RequestUri} gives {(int)response.StatusCode}: {text}");
+    }
+}
