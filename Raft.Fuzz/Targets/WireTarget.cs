@@ -26,7 +26,7 @@ internal sealed class WireTarget(ServersUnderFire servers) : IFuzzTarget
     /// <summary>Requests that a client may make and that change more than a value.</summary>
     private static readonly HashSet<string> Rights = new(StringComparer.Ordinal)
     {
-        "q.t", "q.bs", "q.av", "q.an", "q.dv", "q.rm", "q.x", "q.rs", "q.rb", "q.rp", "q.rc", "q.se", "q.ts", "q.pb",
+        "q.t", "q.bs", "q.av", "q.an", "q.dv", "q.rm", "q.x", "q.rs", "q.rb", "q.rp", "q.rc", "q.se", "q.ts", "q.pb", "q.vr",
     };
 
     private static readonly string[] Actors =

@@ -9,6 +9,7 @@ using Raft.Actors.Client;
 using Raft.AspNetCore;
 using Raft.Collections;
 using Raft.Hosting;
+using Raft.Partitions;
 using Raft.Partitions.Hosting;
 using Raft.Tests.Documentation;
 using Raft.Tests.Infrastructure;
@@ -63,6 +64,36 @@ public sealed class LoadBalancedGroupTests(LoadBalancedGroupTests.Deployment dep
     }
 
     [Fact]
+    public async Task Verify_succeeds_for_dictionaries_and_fails_for_a_state_without_a_canonical_snapshot()
+    {
+        var verified = await RunUntilSuccessAsync("collections", "verify");
+        var (code, unverified, _) = await RunAsync("counter", "verify");
+
+        Assert.Contains("the states of n0, n1, n2 were equal", verified, StringComparison.Ordinal);
+        Assert.Equal(1, code);
+        Assert.Contains("has no canonical snapshot", unverified, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Partition_whose_replicas_all_differ_raises_an_alarm_and_is_repaired_from_the_chosen_source()
+    {
+        var slot = deployment[0].GetRequiredService<PartitionClient>().ForSlot(0);
+        await RunUntilSuccessAsync("notes", "verify");
+        await slot.ApplyAsync(new Note(Notebook.SignedKey), Timeout);
+
+        var (code, output, _) = await RunAsync("notes", "verify");
+
+        Assert.Equal(1, code);
+        Assert.Contains("partition 1: the states of n0, n1, n2 differed", output, StringComparison.Ordinal);
+        await deployment.AwaitAsync(0, "notes", "health", static health =>
+            $"{health["integrity"]}".Contains("raftctl verify --partition 1", StringComparison.Ordinal));
+        await RunUntilSuccessAsync("notes", "verify", "--partition", "1", "--source", "n1");
+        await RunUntilSuccessAsync("notes", "verify");
+        Assert.Equal("n1", Assert.Single(((Notes)(await slot.ReadAsync(new ReadNotes(), timeout: Timeout)).Result!).Keys));
+        await deployment.AwaitAsync(0, "notes", "health", static health => (string?)health["integrity"] == "ok");
+    }
+
+    [Fact]
     public async Task Replication_health_reports_a_partition_without_a_leader()
     {
         await deployment.AwaitAsync(0, "notes", "health", static health => (string?)health["replication"] == "ok");
@@ -113,6 +144,23 @@ public sealed class LoadBalancedGroupTests(LoadBalancedGroupTests.Deployment dep
     private Task<(int Code, string Output, string Error)> RunAsync(string group, params string[] words) =>
         HostCommands.RunAsync([.. words, "--url", $"{deployment.ProxyUrl}/raft/groups/{group}"]);
 
+    /// <summary>Repeats a command, which fails while a server that another test has restarted is catching up.</summary>
+    private async Task<string> RunUntilSuccessAsync(string group, params string[] words)
+    {
+        using var timeout = new CancellationTokenSource(Timeout);
+        while (true)
+        {
+            var (code, output, error) = await RunAsync(group, words);
+            if (code == 0)
+            {
+                return output;
+            }
+
+            Assert.False(timeout.IsCancellationRequested, output + error);
+            await Task.Delay(500);
+        }
+    }
+
     /// <summary>Runs the servers n0 to n2 and the proxy in this process.</summary>
     public sealed class Deployment : IAsyncLifetime, IDisposable
     {
@@ -139,7 +187,7 @@ public sealed class LoadBalancedGroupTests(LoadBalancedGroupTests.Deployment dep
                 "Partitions:Interval=200ms",
                 "Hocon=akka.loglevel = OFF"));
             builder.Services.AddRouting()
-                .AddRaftPartitions("notes", 1, static () => new Notebook(), Notebook.Types)
+                .AddRaftPartitions("notes", 1, () => new Notebook { Signature = $"n{server}" }, Notebook.Types)
                 .AddRaftGroup("counter", static () => new CounterExample.Counter())
                 .AddReplicatedDictionary<string, string>("days");
             builder.Services.AddAuthorizationBuilder()

@@ -125,7 +125,7 @@ public abstract class GroupTest : IDisposable
             Changes = ChangesOf(settings.ServerId),
             ArePeersProven = ArePeersProven,
         };
-        var supervisor = Sys.ActorOf(RaftSupervisor.Props(_time.Adapt(environment)));
+        var supervisor = Sys.ActorOf(RaftSupervisor.Props(_time.Adapt(Customize(environment))));
         Network.Attach(settings.ServerId, new NodeOf(supervisor, Sys));
         var server = new TestServer(settings, supervisor, applied, FaultyJournal.Control.Of(Sys, settings.ServerId.Value))
         {
@@ -136,6 +136,9 @@ public abstract class GroupTest : IDisposable
         ImmutableInterlocked.Update(ref _servers, servers => servers.SetItem(settings.ServerId.Value, server));
         return server;
     }
+
+    /// <summary>Lets a test class change a server's environment.</summary>
+    private protected virtual RaftEnvironment Customize(RaftEnvironment environment) => environment;
 
     /// <summary>The group of all journals that <see cref="SeedJournal"/> writes.</summary>
     private protected static GroupIdentity SeededGroup => new(1);

@@ -6,14 +6,20 @@ namespace Raft.Tests.Partitions;
 /// <param name="beforeChange">Runs before each command and each restore.</param>
 internal sealed class Notebook(Action? beforeChange = null) : IStateMachine
 {
+    /// <summary>The key that is stored as <see cref="Signature"/>, so that replicas with different signatures diverge.</summary>
+    public const string SignedKey = "signed";
+
     public static readonly Type[] Types = [typeof(Note), typeof(ReadNotes), typeof(Notes)];
 
     private List<string> _keys = [];
 
+    public string Signature { get; init; } = SignedKey;
+
     public object? Apply(in Command command)
     {
         beforeChange?.Invoke();
-        _keys.Add(((Note)command.Value!).Key);
+        var key = ((Note)command.Value!).Key;
+        _keys.Add(key == SignedKey ? Signature : key);
         return _keys.Count - 1;
     }
 

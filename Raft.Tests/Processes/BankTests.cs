@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Text.Json;
 using Akka.Persistence.Query;
+using Raft.Actors.Client;
 using Raft.Persistence;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Persistence.Plugin;
@@ -11,7 +12,8 @@ namespace Raft.Tests.Processes;
 
 /// <summary>
 /// The bank of samples/bank in three processes, under load and faults. <c>RAFT_TEST_BANK_KILLS</c> sets how often a random
-/// process is killed, and <c>RAFT_TEST_BANK_PARTITIONS</c> spreads the accounts over so many partitions.
+/// process is killed, <c>RAFT_TEST_BANK_DAMAGES</c> how often a random file is damaged, and <c>RAFT_TEST_BANK_PARTITIONS</c>
+/// spreads the accounts over so many partitions.
 /// </summary>
 [Collection(ProcessGroup.WaitingLane)]
 [Trait("Category", ProcessGroup.Category)]
@@ -22,6 +24,11 @@ public sealed class BankTests : IDisposable
 
     // The log is compacted all the time, so a server that comes back needs the leader's state.
     private const string ShortLog = "snapshots { interval = 1s, threshold-entries = 100, trailing-entries = 100 }";
+
+    private const string Scrubbing = """
+        system.raft.integrity { scrub-interval = 1s, scrub-bytes-per-second = 64MiB, max-repairs = 100 }
+        system.raft.storage.segment-bytes = 64KiB
+        """;
 
     private static readonly TimeSpan PatiencePerStep = TimeSpan.FromMinutes(3);
 
@@ -61,7 +68,7 @@ public sealed class BankTests : IDisposable
     }
 
     [Fact]
-    public async Task No_money_is_lost_or_made_by_kills_a_lost_disk_and_a_full_stop()
+    public async Task No_money_is_lost_or_made_by_kills_damaged_files_a_lost_disk_and_a_full_stop()
     {
         var kills = int.TryParse(Environment.GetEnvironmentVariable("RAFT_TEST_BANK_KILLS"), out var wanted) ? wanted : 2;
         var random = new Random(TestSeed.Value);
@@ -95,6 +102,12 @@ public sealed class BankTests : IDisposable
         var lost = random.Next(3);
         var map = Partitions > 0 ? await RaftPersistence.Get(auditor.System).Partitions!.GetMapAsync() : null;
         string[] groups = [.. map?.Partitions.Select(static one => $"entities-{Partitions}.p{one.Id}") ?? ["entities"]];
+        var damages = int.TryParse(Environment.GetEnvironmentVariable("RAFT_TEST_BANK_DAMAGES"), out var rounds) ? rounds : 3;
+        for (var round = 0; round < damages; round++)
+        {
+            await DamageAsync(auditor, groups[random.Next(groups.Length)], round, random);
+        }
+
         var compacted = _branches.SelectMany(branch => groups.Select(group => StatusAsync(auditor, branch, group, 1)));
         await StepAsync("all logs are compacted", Task.WhenAll(compacted));
         var before = await Task.WhenAll(groups.Select(group => StatusAsync(auditor, _branches[lost], group, 1)));
@@ -144,8 +157,8 @@ public sealed class BankTests : IDisposable
     internal static int RunBranch(string file)
     {
         var branches = JsonSerializer.Deserialize<Branch[]>(File.ReadAllText(file))!;
-        branches[0].Build(branches[1..], $"akka.persistence.raft {{ partitions = {Partitions}, system.raft.{ShortLog} }}")
-            .Run();
+        var settings = $"partitions = {Partitions}, system.raft.{ShortLog}\n{Scrubbing}\n";
+        branches[0].Build(branches[1..], $"akka.persistence.raft {{ {settings} }}").Run();
         return 0;
     }
 
@@ -173,6 +186,59 @@ public sealed class BankTests : IDisposable
 
         _output.WriteLine($"{_time.Elapsed.TotalSeconds:0} s: {what} ({step.Status}), {_customers.Booked} transfers");
         await step;
+    }
+
+    /// <summary>Damages a file of the leader or of a random server, and waits until the group is whole again.</summary>
+    private async Task DamageAsync(Application auditor, string group, int round, Random random)
+    {
+        var before = await AwaitWholeAsync(auditor, group, "the group is whole");
+        var victim = round % 2 == 0 ? int.Parse(before[0].LeaderId.Value, provider: null) : random.Next(3);
+        var directory = Path.Combine(_processes[victim].Options.DataDirectory, group, $"{victim}");
+        var database = Path.Combine(directory, "state", "entities.db");
+        string[] files = round % 3 != 2 ? [database] :
+        [
+            database + "-wal",
+            .. Directory.GetFiles(directory, "journal-*").Order(StringComparer.Ordinal).SkipLast(1).TakeLast(1),
+            .. Directory.GetFiles(Path.Combine(directory, "snapshots"), "*", SearchOption.AllDirectories).Order().TakeLast(1),
+        ];
+
+        // A running server would soon overwrite most damage of so small a database.
+        if (round % 3 == 0)
+        {
+            _processes[victim].Kill();
+        }
+
+        var damage = FileDamage.Inflict(files[random.Next(files.Length)], random);
+        await StepAsync($"{victim} ({before[victim].Role}): {damage}", MoreTransfersAsync());
+        var after = await AwaitWholeAsync(auditor, group, "the group is whole again");
+        _output.WriteLine($"repairs: {string.Join(", ", after.Select(static status => status.Integrity.Repairs))}");
+    }
+
+    /// <summary>Waits until a new check has found all three replicas equal, and no server reports a problem.</summary>
+    private async Task<RaftStatus[]> AwaitWholeAsync(Application auditor, string group, string what)
+    {
+        var whole = CheckAsync();
+        await StepAsync(what, whole);
+        return await whole;
+
+        async Task<RaftStatus[]> CheckAsync()
+        {
+            var settings = new RaftClientSettings { Group = group, Contacts = [.. _branches.Select(AddressOf)] };
+            var system = RaftPersistence.Get(auditor.System).ActorSystem;
+            var client = RaftClient.Start(system, settings with { Timeout = PatiencePerStep }, $"verify-{Guid.NewGuid():N}");
+            while (true)
+            {
+                var check = await client.VerifyReplicasAsync(cancellation: _giveUp.Token);
+                Assert.True(check.Outcome is CheckOutcome.Consistent or CheckOutcome.Inconclusive, check.Summary);
+                var statuses = await Task.WhenAll(_branches.Select(branch => StatusAsync(auditor, branch, group, 0)));
+                if (check.Replicas.All(static replica => replica.Outcome == ReplicaOutcome.Agrees)
+                    && statuses.All(static status => status.Integrity.Problem is null && !status.LeaderId.IsNone))
+                {
+                    system.Stop(client.Actor);
+                    return statuses;
+                }
+            }
+        }
     }
 
     // So many get through only when all shards have a home again.

@@ -74,6 +74,8 @@ public sealed class ReleaseTests : IDisposable
 
         Assert.Equal(counted, await last.TotalAsync());
         Assert.All(_servers, static server => Assert.DoesNotContain(" at entry ", server.Output, StringComparison.Ordinal));
+        Assert.All(_servers, static server => Assert.DoesNotContain(" differed ", server.Output, StringComparison.Ordinal));
+        Assert.Contains(_servers, static server => server.Output.Contains(" were equal at ", StringComparison.Ordinal));
     }
 
     private static string Configuration(int number, string address) => $$"""
@@ -83,6 +85,7 @@ public sealed class ReleaseTests : IDisposable
           servers = [{{string.Join(", ", Servers.Select(static (server, index) =>
               $"{{ id = n{index + 1}, address = \"akka.tcp://raft@{server}\" }}"))}}]
           storage.directory = data
+          integrity { check-interval = 500ms, check-delay = 200ms }
           snapshots { threshold-entries = 64, trailing-entries = 16, interval = 500ms }
         }
         akka {

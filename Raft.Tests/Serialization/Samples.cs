@@ -22,6 +22,24 @@ internal static class Samples
 
     private static readonly JournalIdentity Journal = new(0x1112_1314_1516_1718);
 
+    private static readonly ServerBuild Build = new("Ledger", "Bank 1.2.3 (0a1b2c3d)", ".NET 10.0.12 linux-x64");
+
+    private static readonly ConsistencyCheck Check = new(
+        130,
+        CheckOutcome.Outvoted,
+        [
+            new ReplicaCheck(new ServerId("n1"), ReplicaOutcome.Outvoted, new StateHash(1, new UInt128(2, 3)))
+            {
+                Journal = new JournalIdentity(4),
+                LastAgreedIndex = 100,
+                IsCopy = true,
+            },
+            new ReplicaCheck(new ServerId("n2"), ReplicaOutcome.NoHash, null),
+        ])
+    {
+        Source = new ServerId("n3"),
+    };
+
     private static readonly PeerHeader Identified = Header with
     {
         Identity = new PeerIdentity(Group, Journal, new JournalIdentity(0x2122)),
@@ -321,6 +339,42 @@ internal static class Samples
         {
             IsResting = true,
         }),
+        ("VerifyReplicas", new VerifyReplicas { Source = new ServerId("n2") }),
+        ("Heartbeat/report", new Heartbeat(
+            Identified with { Identity = Identified.Identity! with { StateMachine = 0x0102_0304_0506_0708 } }, 300)
+        {
+            KnownAbilities = 7,
+            KnownReport = 8,
+        }),
+        ("HeartbeatResponse/known-report",
+            new HeartbeatResponse(Identified, 300) { AbilitiesDigest = 7, State = new StateReport(131, 0), ReportRevision = 8 }),
+        ("HeartbeatResponse/report", new HeartbeatResponse(Identified, 300)
+        {
+            AbilitiesDigest = 7,
+            State = new StateReport(131, 0),
+            ReportRevision = 9,
+            Report = new ReplicaReport(9, 5)
+            {
+                Build = Build,
+                CheckIndex = 130,
+                Hash = new StateHash(1, new UInt128(2, 3)),
+                NeedsCheck = true,
+                IsolatedAt = 129,
+            },
+        }),
+        ("RaftStatus/integrity", new RaftStatus(
+            "bank", new ServerId("n1"), RaftRole.Leader, 300, new ServerId("n1"), new ServerId("n1"), null,
+            131, 130, 1, 132, 300, 131, Servers, 3, null,
+            [new FollowerStatus(new ServerId("n2"), ProgressState.Replicate, 131, 132, null) { Build = Build }])
+        {
+            Build = Build,
+            Integrity = new IntegrityStatus { LastCheck = Check, Problem = "why", IsIsolated = true, Repairs = 2 },
+        }),
+        ("EntriesAppended/check", new EntriesAppended(
+        [
+            new LogEntry(130, 300, EntryKind.Barrier, IntegrityFormat.Encode(new VerifyReplicas()), default, 1),
+            new LogEntry(131, 300, EntryKind.Barrier, IntegrityFormat.Encode(Check), default, 2),
+        ])),
         ("Apply/traced", new Apply(new ReadOnlyMemory<byte>(Bytes("set x"))) { TraceParent = Cause }),
         ("AppendEntries/traced", new AppendEntries(Identified, 17, 126, 4, Entries, 125) { TraceParent = Cause }),
         ("Apply/minimum-version", new Apply(new ReadOnlyMemory<byte>(Bytes("set x"))) { MinimumVersion = 300 }),

@@ -44,6 +44,26 @@ public sealed class SimulationTests(ITestOutputHelper output)
         Assert.Equal(results[0].Hash, Run.Run(results[0].Seed).Hash);
     }
 
+    [Fact]
+    public void Fixed_seeds_with_consistency_checks_raise_no_false_alarm()
+    {
+        var results = SeedThreads.From(Swarm.FirstCheckedSeed + 1).Take(8).Select(static seed => Run.Run(seed)).ToList();
+
+        results.ForEach(result => AssertNoViolation(result));
+        Assert.Contains(results, static result => result.Faults["consistency check"] > 0);
+    }
+
+    [Fact]
+    public void Fixed_corruption_seeds_break_no_rule_and_repeat()
+    {
+        var results = SeedThreads.From(CorruptionSimulation.FirstSeed + 1).Take(20).Select(static seed => Run.Run(seed)).ToList();
+
+        results.ForEach(result => AssertNoViolation(result));
+        Assert.Contains(results, static result => result.Faults.ContainsKey("check: Outvoted"));
+        Assert.Contains(results, static result => result.Faults.ContainsKey("state moved aside"));
+        Assert.Equal(results[0].Hash, Run.Run(results[0].Seed).Hash);
+    }
+
     [Theory]
     [InlineData(1)]
     [InlineData(2)]

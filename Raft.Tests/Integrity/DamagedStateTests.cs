@@ -1,0 +1,113 @@
+using System.Collections.Concurrent;
+using Raft.Actors.Integrity;
+using Raft.Actors.StateMachine;
+using Raft.Tests.Infrastructure;
+
+namespace Raft.Tests.Integrity;
+
+public sealed class DamagedStateTests(ITestOutputHelper output) : IntegrityTest(output)
+{
+    [Fact]
+    public async Task Leader_that_finds_damage_in_a_read_transfers_leadership_and_is_repaired()
+    {
+        var leader = (await StartWithState()).Leader;
+        BuildOf(leader.Id).IsDamaged = true;
+
+        var failure = Assert.IsType<Unavailable>(await Ask<object>(leader, new Read(Bytes("?"))));
+
+        Assert.Contains("page 7", failure.Reason, StringComparison.Ordinal);
+        await AssertRepaired(leader);
+    }
+
+    [Fact]
+    public async Task Scrubber_finds_damage_that_no_client_reads()
+    {
+        Integrity = Integrity with { ScrubInterval = TimeSpan.FromSeconds(3) };
+        var follower = (await StartWithState()).Follower;
+
+        BuildOf(follower.Id).IsDamaged = true;
+
+        await AssertRepaired(follower);
+    }
+
+    [Fact]
+    public async Task Server_that_cannot_open_its_damaged_state_stays_up_and_is_repaired()
+    {
+        var follower = (await StartWithState()).Follower;
+        await StopAsync(follower);
+        BuildOf(follower.Id).IsDamaged = true;
+
+        await AssertRepaired(StartServer(follower.Settings));
+    }
+
+    [Fact]
+    public async Task Two_damaged_replicas_are_repaired_from_the_third()
+    {
+        var (leader, follower) = await StartWithState();
+
+        foreach (var server in new[] { follower, leader })
+        {
+            BuildOf(server.Id).IsDamaged = true;
+            Assert.IsType<Unavailable>(await ReadStale(server));
+        }
+
+        await AssertRepaired(leader);
+        await AssertRepaired(follower);
+    }
+
+    [Fact]
+    public async Task Outvoted_state_on_disk_is_moved_aside_and_replaced()
+    {
+        var (_, follower, _) = await StartThree();
+
+        await Diverge(follower);
+
+        await AssertRepaired(follower);
+        Assert.Equal(99, BitConverter.ToInt64(File.ReadAllBytes(QuarantinedFile(follower))));
+    }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(3)]
+    public async Task Without_an_undamaged_replica_no_state_is_moved_and_the_leader_keeps_applying(int servers)
+    {
+        StartGroup(servers);
+        var leader = await Leader();
+        await Apply(leader, "pay");
+        foreach (var server in Servers.Remove(leader).Add(leader))
+        {
+            BuildOf(server.Id).IsDamaged = true;
+            Assert.IsType<Unavailable>(await ReadStale(server));
+        }
+
+        await Pass(TimeSpan.FromSeconds(10));
+
+        Assert.Equal(200L, (await Apply(await Leader(), "pay")).Result);
+        foreach (var server in Servers)
+        {
+            Assert.Contains("page 7", (await StatusOf(server)).Integrity.Problem, StringComparison.Ordinal);
+            Assert.False(File.Exists(QuarantinedFile(server)));
+        }
+    }
+
+    protected override IStateMachine StateMachineOf(ServerId server, ConcurrentQueue<string> applied) =>
+        new DurableTill(BuildOf(server));
+
+    private string QuarantinedFile(TestServer server) =>
+        PathOf(server.Id, DirectoryQuarantine.Name, "state", DurableTill.FileName);
+
+    private async Task<(TestServer Leader, TestServer Follower)> StartWithState()
+    {
+        var (leader, follower, _) = await StartThree();
+        await Apply(leader, "pay");
+        await AwaitWhole(100);
+        return (leader, follower);
+    }
+
+    private async Task AssertRepaired(TestServer server)
+    {
+        await AwaitStatus(server, static status => status.Integrity.Repairs == 1);
+        await AwaitWhole(100);
+        Assert.True(File.Exists(QuarantinedFile(server)));
+    }
+}

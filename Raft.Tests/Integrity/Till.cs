@@ -1,0 +1,99 @@
+using System.Text;
+using Raft.Actors.StateMachine;
+
+namespace Raft.Tests.Integrity;
+
+/// <summary>The behaviour of one server's build, which a test may change while the server runs.</summary>
+internal sealed class TillBuild
+{
+    public long Fee { get; set; }
+
+    /// <summary>The format of the canonical snapshot; null for a snapshot that is not canonical.</summary>
+    public string? Format { get; set; } = "till/1";
+
+    /// <summary>Whether a state on disk fails its checksum in queries and scrubs, while its directory holds a file.</summary>
+    public bool IsDamaged { get; set; }
+}
+
+/// <summary>Adds 100 for each command, less the build's fee.</summary>
+internal class Till(TillBuild build) : IStateMachine
+{
+    protected long Balance { get; set; }
+
+    public object? Apply(in Command command) => Balance += 100 - build.Fee;
+
+    public virtual object? Query(object query) => Balance;
+
+    public IStateMachineSnapshot TakeSnapshot() => build.Format is { } format
+        ? new Snapshot(Balance, format)
+        : new StreamSnapshot(stream => stream.Write(Encoding.UTF8.GetBytes($"balance {Balance}")));
+
+    public IStateMachineRestore BeginRestore() =>
+        new StreamRestore(stream => Balance = long.Parse(new StreamReader(stream).ReadToEnd().Split(' ')[1], provider: null));
+
+    private sealed class Snapshot(long balance, string format) : ICanonicalSnapshot
+    {
+        public string Format => format;
+
+        public IEnumerable<ReadOnlyMemory<byte>> Blocks() => [Encoding.UTF8.GetBytes($"balance {balance}")];
+
+        public void Dispose()
+        {
+        }
+    }
+}
+
+/// <summary>The same state in a file.</summary>
+internal sealed class DurableTill(TillBuild build) : Till(build), IDurableStateMachine
+{
+    public const string FileName = "till";
+
+    private readonly TillBuild _build = build;
+    private string _file = string.Empty;
+
+    public ReadOnlyMemory<byte> Open(string directory)
+    {
+        _file = Path.Combine(directory, FileName);
+        if (!File.Exists(_file))
+        {
+            _build.IsDamaged = false;
+            return default;
+        }
+
+        Verify();
+        var bytes = File.ReadAllBytes(_file);
+        Balance = BitConverter.ToInt64(bytes);
+        return bytes.AsMemory(sizeof(long));
+    }
+
+    public override object? Query(object query)
+    {
+        Verify();
+        return Balance;
+    }
+
+    public void Commit(ReadOnlyMemory<byte> bookmark) =>
+        File.WriteAllBytes(_file, [.. BitConverter.GetBytes(Balance), .. bookmark.Span]);
+
+    public IEnumerable<long> Scrub()
+    {
+        Verify();
+        yield return sizeof(long);
+    }
+
+    public void Sync()
+    {
+    }
+
+    public void Dispose()
+    {
+    }
+
+    private void Verify()
+    {
+        if (_build.IsDamaged)
+        {
+            throw new StateDamagedException("page 7 has a wrong checksum");
+        }
+    }
+}
