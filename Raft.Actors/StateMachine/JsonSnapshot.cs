@@ -15,10 +15,14 @@ public static class JsonSnapshot
 {
     /// <summary>Writes the state at once, so that commands may change it afterwards.</summary>
     /// <param name="state">The state: an object of which JSON loses nothing.</param>
+    /// <returns>
+    /// An <see cref="ICanonicalSnapshot"/>, so replicas compare their states. The order in dictionaries and sets is ignored, the
+    /// order in lists and arrays is not: do not copy a set into a list for the snapshot without sorting it.
+    /// </returns>
     /// <exception cref="NotSupportedException">JSON would lose something of it; the message names it.</exception>
     public static IStateMachineSnapshot Of<TState>(TState state)
         where TState : notnull =>
-        new StreamSnapshot(stream => JsonSerializer.Serialize(stream, state, JsonContract.InfoOf<TState>()));
+        new View<TState>(new StreamSnapshot(stream => JsonSerializer.Serialize(stream, state, JsonContract.InfoOf<TState>())));
 
     /// <summary>Reads the state.</summary>
     /// <param name="take">Makes it the state machine's.</param>
@@ -32,5 +36,16 @@ public static class JsonSnapshot
             var state = (TState?)JsonSerializer.Deserialize(stream, info) ?? throw new JsonException("the state is null");
             return () => take(state);
         });
+    }
+
+    private sealed class View<TState>(StreamSnapshot json) : ICanonicalSnapshot
+    {
+        public string Format => JsonDigest.FormatOf<TState>();
+
+        public IEnumerable<ReadOnlyMemory<byte>> Blocks() => json.Blocks();
+
+        public IEnumerable<ReadOnlyMemory<byte>> CanonicalBlocks() => JsonDigest.BlocksOf<TState>(json.Bytes);
+
+        public void Dispose() => json.Dispose();
     }
 }

@@ -18,6 +18,18 @@ public sealed class StreamSnapshot : IStateMachineSnapshot
         _bytes = stream.ToArray();
     }
 
+    internal ReadOnlyMemory<byte> Bytes => _bytes;
+
+    /// <summary>Writes the state like the constructor, and lets replicas compare the bytes (docs/state-machines.md).</summary>
+    /// <param name="write">
+    /// Writes the state. Equal states must give equal bytes, so sort dictionaries and sets, and strings by ordinal.
+    /// </param>
+    /// <param name="format">
+    /// Names the encoding; empty by default. Change it in a release that writes the same state differently.
+    /// </param>
+    public static ICanonicalSnapshot Canonical(Action<Stream> write, string format = "") =>
+        new CanonicalView(new StreamSnapshot(write), format);
+
     /// <inheritdoc />
     public IEnumerable<ReadOnlyMemory<byte>> Blocks()
     {
@@ -31,6 +43,15 @@ public sealed class StreamSnapshot : IStateMachineSnapshot
     public void Dispose()
     {
         // The bytes belong to the garbage collector.
+    }
+
+    private sealed class CanonicalView(StreamSnapshot snapshot, string format) : ICanonicalSnapshot
+    {
+        public string Format => format;
+
+        public IEnumerable<ReadOnlyMemory<byte>> Blocks() => snapshot.Blocks();
+
+        public void Dispose() => snapshot.Dispose();
     }
 }
 

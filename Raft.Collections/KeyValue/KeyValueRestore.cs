@@ -43,6 +43,9 @@ internal sealed class KeyValueRestore(Action<ImmutableSortedSet<KeyValueEntry>.B
     public void Complete()
     {
         Check();
+
+        // Freezing visits each new node. Otherwise the next TakeSnapshot would visit all of them while commands wait.
+        _ = _entries.ToImmutable();
         complete(_entries, _bytes);
     }
 

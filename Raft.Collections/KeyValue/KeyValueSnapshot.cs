@@ -9,7 +9,7 @@ namespace Raft.Collections.KeyValue;
 /// The entries at one point in time. The first block holds "RKV", the format version and the number of entries. The other
 /// blocks hold whole entries, each with its version, key and value, in the order of the keys.
 /// </summary>
-internal sealed class KeyValueSnapshot(ImmutableSortedSet<KeyValueEntry> entries) : IStateMachineSnapshot
+internal sealed class KeyValueSnapshot(ImmutableSortedSet<KeyValueEntry> entries) : ICanonicalSnapshot
 {
     public const byte FormatVersion = 1;
     public const int HeaderBytes = 4 + sizeof(long);
@@ -18,6 +18,9 @@ internal sealed class KeyValueSnapshot(ImmutableSortedSet<KeyValueEntry> entries
     private const int BlockBytes = 64 * 1024;
 
     public static ReadOnlySpan<byte> Magic => "RKV"u8;
+
+    /// <inheritdoc />
+    public string Format => $"key-value/{FormatVersion}";
 
     /// <inheritdoc />
     public IEnumerable<ReadOnlyMemory<byte>> Blocks()

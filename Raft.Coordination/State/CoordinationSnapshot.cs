@@ -3,9 +3,12 @@ using Raft.Actors.StateMachine;
 namespace Raft.Coordination.State;
 
 /// <summary>Writes a state in blocks of some hundred names each.</summary>
-internal sealed class CoordinationSnapshot(CoordinationState state) : IStateMachineSnapshot
+internal sealed class CoordinationSnapshot(CoordinationState state) : ICanonicalSnapshot
 {
     private const int NamesPerBlock = 256;
+
+    /// <summary>Raise the version with any change of <see cref="SavedBlock"/> or <see cref="NamesPerBlock"/>.</summary>
+    public string Format => "coordination/1";
 
     /// <inheritdoc />
     public IEnumerable<ReadOnlyMemory<byte>> Blocks()

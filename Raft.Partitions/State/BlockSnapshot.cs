@@ -12,4 +12,20 @@ internal sealed class BlockSnapshot(IEnumerable<ReadOnlyMemory<byte>> first, ISt
     public IEnumerable<ReadOnlyMemory<byte>> Blocks() => first.Concat(rest?.Blocks() ?? []);
 
     public void Dispose() => rest?.Dispose();
+
+    /// <summary>Returns this snapshot as one that replicas compare. Both functions run on a background thread.</summary>
+    public ICanonicalSnapshot AsCanonical(Func<string> format, Func<IEnumerable<ReadOnlyMemory<byte>>> blocks) =>
+        new CanonicalView(this, format, blocks);
+
+    private sealed class CanonicalView(
+        BlockSnapshot snapshot, Func<string> format, Func<IEnumerable<ReadOnlyMemory<byte>>> blocks) : ICanonicalSnapshot
+    {
+        public string Format => format();
+
+        public IEnumerable<ReadOnlyMemory<byte>> Blocks() => snapshot.Blocks();
+
+        public IEnumerable<ReadOnlyMemory<byte>> CanonicalBlocks() => blocks();
+
+        public void Dispose() => snapshot.Dispose();
+    }
 }

@@ -73,9 +73,22 @@ internal sealed class FixedPartitionMachine(IDurableStateMachine state, PayloadC
 
     public void Sync() => state.Sync();
 
+    public IEnumerable<long> Scrub() => state.Scrub();
+
     public ReadOnlyMemory<byte> Mark() => state.Mark();
 
-    public IStateMachineSnapshot TakeSnapshot() => new BlockSnapshot([PartitionJson.Write(_head)], state.TakeSnapshot());
+    public IStateMachineSnapshot TakeSnapshot()
+    {
+        var (head, view) = (_head, state.TakeSnapshot());
+        var snapshot = new BlockSnapshot([PartitionJson.Write(head)], view);
+
+        // The members are not compared: they repeat the log's configuration.
+        return view is ICanonicalSnapshot canonical
+            ? snapshot.AsCanonical(
+                () => $"fixed-partition/1 {canonical.Format}",
+                () => canonical.CanonicalBlocks().Prepend(PartitionJson.Write(head.Partition)))
+            : snapshot;
+    }
 
     public IStateMachineSnapshot TakeChanges(ReadOnlyMemory<byte> mark) =>
         new BlockSnapshot([PartitionJson.Write(_head)], state.TakeChanges(mark));

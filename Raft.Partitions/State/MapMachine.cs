@@ -1,3 +1,4 @@
+using Raft.Actors.Json;
 using Raft.Actors.StateMachine;
 using Raft.Partitions.Messages;
 using Raft.Partitions.Model;
@@ -33,7 +34,12 @@ internal sealed class MapMachine : IStateMachine, IConfigurationObserver, IVersi
     public object? Query(object query) =>
         PartitionJson.Write(new MapAnswer(PartitionJson.Read<ReadMap>(query).Differs(Map) ? Map : null));
 
-    public IStateMachineSnapshot TakeSnapshot() => new BlockSnapshot([PartitionJson.Write(Map)]);
+    public IStateMachineSnapshot TakeSnapshot()
+    {
+        var json = PartitionJson.Write(Map);
+        return new BlockSnapshot([json]).AsCanonical(
+            static () => $"partition-map/1 {JsonDigest.FormatOf<PartitionMap>()}", () => JsonDigest.BlocksOf<PartitionMap>(json));
+    }
 
     public IStateMachineRestore BeginRestore() => new Restore(this);
 

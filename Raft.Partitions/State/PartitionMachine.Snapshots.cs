@@ -17,7 +17,17 @@ internal sealed partial class PartitionMachine
             blocks.Add(_incoming!.Slice(offset, BlockBytes));
         }
 
-        return new BlockSnapshot(blocks, new SlotSnapshot(Numbered(_slots)));
+        var slots = new SlotSnapshot(Numbered(_slots), _blank);
+        var snapshot = new BlockSnapshot(blocks, slots);
+
+        // The members are not compared: they repeat the log's configuration. An incoming copy is, because its bytes come from
+        // the log. Frozen slots are compared like all others, and never by the outgoing copy, whose bytes are one replica's.
+        return slots.IsCanonical
+            ? snapshot.AsCanonical(
+                () => $"partition/1 {slots.Format}",
+                () => blocks.Skip(1).Prepend(PartitionJson.Write(head with { Members = new(0, []) }))
+                    .Concat(slots.CanonicalBlocks()))
+            : snapshot;
     }
 
     public IStateMachineRestore BeginRestore() => new Restore(this);

@@ -1,3 +1,4 @@
+using System.Buffers.Binary;
 using System.Text.Json.Serialization;
 using Raft.Actors.StateMachine;
 using Raft.Partitions.Messages;
@@ -13,8 +14,11 @@ internal sealed class SlotSnapshot : IStateMachineSnapshot
 {
     private readonly List<int> _empty = [];
     private readonly List<(Filled Slot, IStateMachineSnapshot View)> _views = [];
+    private readonly IStateMachineSnapshot? _blankView;
 
-    public SlotSnapshot(IEnumerable<(int Number, Slot Slot)> slots)
+    /// <param name="slots">The slots, by rising number.</param>
+    /// <param name="blank">A state machine without commands. If no slot has state, it determines <see cref="Format"/>.</param>
+    public SlotSnapshot(IEnumerable<(int Number, Slot Slot)> slots, IStateMachine? blank = null)
     {
         try
         {
@@ -30,11 +34,44 @@ internal sealed class SlotSnapshot : IStateMachineSnapshot
                     _views.Add((filled, slot.Machine.TakeSnapshot()));
                 }
             }
+
+            _blankView = _views.Count == 0 ? blank?.TakeSnapshot() : null;
         }
         catch
         {
             Dispose();
             throw;
+        }
+    }
+
+    /// <summary>Whether the application's snapshots are canonical.</summary>
+    public bool IsCanonical => AllViews.All(static view => view is ICanonicalSnapshot);
+
+    /// <summary>The distinct formats of the application's snapshots. Requires <see cref="IsCanonical"/>.</summary>
+    public string Format => string.Join(
+        ' ', AllViews.Cast<ICanonicalSnapshot>().Select(static view => view.Format).Distinct().Order(StringComparer.Ordinal));
+
+    private IEnumerable<IStateMachineSnapshot> AllViews =>
+        _blankView is null ? _views.Select(static view => view.View) : [_blankView];
+
+    /// <summary>Returns the list of slots, then each slot's canonical bytes and their length.</summary>
+    public IEnumerable<ReadOnlyMemory<byte>> CanonicalBlocks()
+    {
+        // A replica that restored a snapshot of an earlier release does not know LastIndex until the slot's next command.
+        yield return PartitionJson.Write(
+            new Contents([.. _empty], [.. _views.Select(static view => view.Slot with { LastIndex = 0 })]));
+        foreach (var (_, view) in _views)
+        {
+            var length = 0L;
+            foreach (var block in ((ICanonicalSnapshot)view).CanonicalBlocks())
+            {
+                length += block.Length;
+                yield return block;
+            }
+
+            var trailer = new byte[sizeof(long)];
+            BinaryPrimitives.WriteInt64LittleEndian(trailer, length);
+            yield return trailer;
         }
     }
 
@@ -51,7 +88,13 @@ internal sealed class SlotSnapshot : IStateMachineSnapshot
         }
     }
 
-    public void Dispose() => _views.ForEach(static view => view.View.Dispose());
+    public void Dispose()
+    {
+        foreach (var view in AllViews)
+        {
+            view.Dispose();
+        }
+    }
 
     /// <summary>Reads such blocks into new state machines.</summary>
     internal sealed class Reader(Func<IStateMachine> factory) : IDisposable

@@ -26,10 +26,24 @@ internal sealed class SlotRegister(SeededRandom random, Action<string> violate) 
 
     public object? Query(object query) => _value;
 
+    // A partition without state takes a snapshot of a blank register. That draws nothing, so the recorded traces stay valid.
     public IStateMachineSnapshot TakeSnapshot() =>
-        JsonSnapshot.Of(new Saved(new string('.', random.Next(200)), _value, _index, _time));
+        new View(new Saved(new string('.', _index == 0 ? 0 : random.Next(200)), _value, _index, _time));
 
     public IStateMachineRestore BeginRestore() => JsonSnapshot.Restore<Saved>(saved => (_, _value, _index, _time) = saved);
 
     internal sealed record Saved(string Padding, long Value, long Index, long Time);
+
+    /// <summary>The padding is stored, but replicas do not compare it.</summary>
+    private sealed class View(Saved saved) : ICanonicalSnapshot
+    {
+        public IEnumerable<ReadOnlyMemory<byte>> Blocks() => JsonSnapshot.Of(saved).Blocks();
+
+        public IEnumerable<ReadOnlyMemory<byte>> CanonicalBlocks() =>
+            JsonSnapshot.Of(saved with { Padding = string.Empty }).Blocks();
+
+        public void Dispose()
+        {
+        }
+    }
 }
