@@ -71,7 +71,8 @@ internal sealed partial class RaftNode
 
     /// <summary>Messages that belong to one part in every role.</summary>
     private bool OnPart(object message) =>
-        _snapshots.Handle(message) || _founding.Handle(message) || _reading.Handle(message) || _passedOn.Handle(message);
+        _snapshots.Handle(message) || _founding.Handle(message) || _reading.Handle(message) || _passedOn.Handle(message)
+        || _storageRepair.Handle(message);
 
     /// <summary>Messages that every role answers alike.</summary>
     private bool OnCommon(object message)

@@ -24,6 +24,7 @@ internal sealed partial class RaftNode
         _recovery.Check();
         _state.Journal.Recovered(_state.Log.LastIndex);
         _snapshots.Start();
+        _storageRepair.Start();
         if (_state.Identity.Journal.IsNone)
         {
             _state.Identity.BeginJournal(_environment.NewIdentity);

@@ -56,6 +56,7 @@ internal sealed partial class RaftNode
             var followers = _leader?.Followers.Present ?? [];
             _installation.AbandonIfLeft();
             _leader?.Transfers.RenewIfOutdated();
+            _storageRepair.RepairIfDue();
             _compaction.CompactIfDue(followers);
             _sweeping.SweepIfDue(followers);
             _snapshots.TakeIfDue();

@@ -43,6 +43,7 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
     private readonly Compaction _compaction;
     private readonly Exports _exports;
     private readonly Sweeping _sweeping;
+    private readonly StorageRepair _storageRepair;
     private readonly HandOver _handOver;
     private readonly RestoreRequests _restores;
     private readonly FollowerReading _reading;
@@ -85,6 +86,7 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
         _compaction = new Compaction(state, outbox, _kept, _machine);
         _exports = new Exports(state, outbox, _kept);
         _sweeping = new Sweeping(state, outbox, _kept, _snapshots, _exports);
+        _storageRepair = new StorageRepair(state, outbox, _machine, _kept, _snapshots, _compaction);
         _founding = new GroupFounding(state, outbox);
         _passedOn = new PassedOnRequests(state, outbox);
         var serving = new Serving(state, _founding, _machine);

@@ -15,6 +15,13 @@ internal sealed class CompactionPlanner(int maxEventsPerDelete)
     private readonly List<Slice> _slices = [];
     private int _eventsPerSlice = maxEventsPerDelete;
 
+    // The last index of the log that the events so far describe.
+    private long _lastIndex;
+
+    // The index of the latest completed snapshot, and whether the log had no later entry when its event was written.
+    private long _completedIndex;
+    private bool _isLogCovered;
+
     /// <summary>
     /// The sequence number of the latest event of a completed snapshot; the events before it may go, and never the event itself.
     /// </summary>
@@ -28,6 +35,7 @@ internal sealed class CompactionPlanner(int maxEventsPerDelete)
     /// <param name="lastIndex">The last index of its entries; 0 if it has none.</param>
     public void Add(long sequenceNr, long lastIndex)
     {
+        _lastIndex = lastIndex > 0 ? lastIndex : _lastIndex;
         if (_slices.Count > 0 && _slices[^1].Events < _eventsPerSlice)
         {
             var slice = _slices[^1];
@@ -49,9 +57,11 @@ internal sealed class CompactionPlanner(int maxEventsPerDelete)
     /// <param name="discardsLog">Whether no entry before the event counts any more.</param>
     public void AddCompleted(long sequenceNr, long index, bool discardsLog = false)
     {
-        CompletedSequenceNr = sequenceNr;
+        (CompletedSequenceNr, _completedIndex) = (sequenceNr, index);
+        _isLogCovered = discardsLog || _lastIndex <= index;
         if (discardsLog)
         {
+            _lastIndex = index;
             for (var i = 0; i < _slices.Count; i++)
             {
                 _slices[i] = _slices[i] with { LastIndex = 0 };
@@ -68,7 +78,26 @@ internal sealed class CompactionPlanner(int maxEventsPerDelete)
     /// after the snapshot. If deleting is slower than writing, several slices go at a time, the more the more there are: one at
     /// a time might never catch up, and the journal would grow forever (seed 330003659).
     /// </summary>
-    public long? Next(long belowIndex)
+    public long? Next(long belowIndex) =>
+        CountDue(belowIndex) is > 0 and var due ? _slices[(due - 1) / ShareOfDue].LastSequenceNr : null;
+
+    /// <summary>
+    /// Returns the highest sequence number up to which one request may delete, keeping no trailing entries; 0 if there is none.
+    /// If the latest snapshot covered the whole log, the journal may begin with its event, as after an installed snapshot.
+    /// </summary>
+    public long MaxDeletable() =>
+        _isLogCovered ? CompletedSequenceNr - 1
+        : CountDue(_completedIndex) is > 0 and var due ? _slices[due - 1].LastSequenceNr
+        : 0;
+
+    /// <summary>The journal has deleted.</summary>
+    public void Deleted(long sequenceNr)
+    {
+        DeletedSequenceNr = Math.Max(DeletedSequenceNr, sequenceNr);
+        _slices.RemoveAll(slice => slice.LastSequenceNr <= sequenceNr);
+    }
+
+    private int CountDue(long belowIndex)
     {
         var due = 0;
         while (due < _slices.Count && _slices[due].LastIndex < belowIndex && _slices[due].LastSequenceNr < CompletedSequenceNr)
@@ -76,14 +105,7 @@ internal sealed class CompactionPlanner(int maxEventsPerDelete)
             due++;
         }
 
-        return due == 0 ? null : _slices[(due - 1) / ShareOfDue].LastSequenceNr;
-    }
-
-    /// <summary>The journal has deleted.</summary>
-    public void Deleted(long sequenceNr)
-    {
-        DeletedSequenceNr = Math.Max(DeletedSequenceNr, sequenceNr);
-        _slices.RemoveAll(slice => slice.LastSequenceNr <= sequenceNr);
+        return due;
     }
 
     private void Merge()

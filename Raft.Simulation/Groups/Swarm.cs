@@ -224,6 +224,7 @@ internal sealed record Swarm
                 Timeout = TimeSpan.FromSeconds(random.Pick(1, 5, 600)),
                 MaxAnswers = random.Pick(1, 3, 256),
             },
+            Integrity = new IntegritySettings { ScrubInterval = TimeSpan.Zero },
             RestartMaxBackoff = TimeSpan.FromSeconds(random.Pick(1, 10)),
             // As ever, so that the recorded traces stay: a world has one thread, whatever the dispatcher.
             Dispatcher = string.Empty,

@@ -102,6 +102,7 @@ internal sealed class SimulatedProcess(PartitionedState state, ServerId id, stri
             Membership = new() { CatchUpBytesPerSecond = state.Plan.Settings.MaxBytesPerSecond },
             Snapshots = state.Plan.Snapshots,
             RestAfter = state.Plan.RestAfter,
+            Integrity = new() { ScrubInterval = TimeSpan.Zero },
         };
         if (partition == Partition.OfMap)
         {

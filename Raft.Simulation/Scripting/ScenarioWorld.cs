@@ -80,7 +80,7 @@ internal sealed class ScenarioWorld
     {
         var settings = RaftSettings.Create(ConfigurationFactory.ParseString(
             $"raft {{ group = {CheckedGroup.Group}, server-id = n1, snapshots.plugin = \"{Swarm.SnapshotPlugin}\" "
-                + $"}}\nraft.rest-after = 0s\n{string.Join('\n', _settings)}"));
+                + $"}}\nraft.rest-after = 0s\nraft.integrity.scrub-interval = 0s\n{string.Join('\n', _settings)}"));
         var world = new SimulatedWorld(Seed, Trace) { LatestTimer = TimeSpan.Zero };
         var millisecond = TimeSpan.FromMilliseconds(1);
         var group = new CheckedGroup(world, new Swarm

@@ -90,6 +90,7 @@ internal sealed class SimulatedGroup
                 ServerId = server.Id,
                 InitialConfiguration = _configuration.Contains(server.Id) ? _configuration : Configuration.Empty,
                 Snapshots = _plan.Snapshots with { Plugin = GroupPlan.SnapshotPlugin },
+                Integrity = new() { ScrubInterval = TimeSpan.Zero },
             },
             Network.ResolverOf(server, life),
             () => server.StateMachine = _factory(server),

@@ -21,6 +21,9 @@ internal enum NodeTick
     /// <summary>Time to look whether a snapshot is due.</summary>
     Snapshot,
 
+    /// <summary>Time to verify the stored snapshots and the journal.</summary>
+    Scrub,
+
     /// <summary>Reads wait on a follower: one may have reached its deadline, or the leader is to be asked again.</summary>
     Reads,
 

@@ -26,6 +26,12 @@ internal sealed class Compaction(NodeState state, Outbox outbox, KeptSnapshots k
     /// </summary>
     public long Superfluous { get; private set; }
 
+    /// <summary>The sequence number up to which the journal has confirmed a deletion since the node started.</summary>
+    public long DeletedSequenceNr => _planner.DeletedSequenceNr;
+
+    /// <summary>Whether the journal has yet to respond to a deletion.</summary>
+    public bool IsDeleting => _isDeleting;
+
     /// <summary>An event is in the journal.</summary>
     public void Add(long sequenceNr, IJournalEvent written)
     {
@@ -65,6 +71,23 @@ internal sealed class Compaction(NodeState state, Outbox outbox, KeptSnapshots k
 
     private bool IsHeldFor(ImmutableArray<FollowerActors> followers) =>
         followers.Any(follower => follower.NeedsFrom >= state.Log.BaseIndex && follower.NeedsFrom < Superfluous);
+
+    /// <summary>
+    /// Deletes all events that the newest snapshot covers, if that reaches a sequence number. The trailing entries stay in
+    /// memory for the followers. Requires that no deletion is in progress.
+    /// </summary>
+    public bool TryDeleteJournalPast(long sequenceNr)
+    {
+        var limit = _planner.MaxDeletable();
+        if (limit < sequenceNr)
+        {
+            return false;
+        }
+
+        _isDeleting = true;
+        outbox.DeleteJournalTo(limit);
+        return true;
+    }
 
     /// <summary>The journal has deleted what it was told to.</summary>
     public void Deleted(DeleteMessagesSuccess deleted)

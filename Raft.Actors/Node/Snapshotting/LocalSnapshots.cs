@@ -104,6 +104,15 @@ internal sealed class LocalSnapshots(
         }
     }
 
+    /// <summary>Takes a snapshot to replace damaged files, also if no entry is new. Waits out the backoff of a failure.</summary>
+    public void TakeEvenIfUpToDate()
+    {
+        if (WhyNot() is null or SnapshotNotTaken.UpToDate && machine.LastApplied >= Math.Max(1, kept.NewestIndex) && !IsPausing)
+        {
+            BeginTaking();
+        }
+    }
+
     /// <summary>Takes a snapshot, unless something speaks against it.</summary>
     public void TakeIfPossible()
     {

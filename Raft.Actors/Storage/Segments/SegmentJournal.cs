@@ -57,8 +57,16 @@ internal sealed class SegmentJournal : WriteJournalBase, IWithTimers
     }
 
     /// <inheritdoc />
+    protected override void PreStart()
+    {
+        SegmentJournals.Of(Context.System)[_persistenceId] = Self;
+        base.PreStart();
+    }
+
+    /// <inheritdoc />
     protected override void PostStop()
     {
+        SegmentJournals.Of(Context.System).TryRemove(KeyValuePair.Create(_persistenceId, Self));
         if (_log is { } log)
         {
             Mark(mark => mark.Seal(log.LastSequenceNr));
@@ -82,6 +90,12 @@ internal sealed class SegmentJournal : WriteJournalBase, IWithTimers
                 return true;
             case DeleteMessagesTo delete:
                 Delete(delete);
+                return true;
+            case ListSegments:
+                Sender.Tell(new SegmentsListed(_log?.Extents() ?? []), Self);
+                return true;
+            case SealSegment seal:
+                Sender.Tell(new SegmentSealed(_log?.Seal(seal.Path)), Self);
                 return true;
             case MarkIsDue:
                 _isMarkDue = false;

@@ -144,6 +144,19 @@ internal sealed class SegmentedLog : IDisposable
         }
     }
 
+    /// <summary>Returns the synced bytes of each segment, the oldest first.</summary>
+    public ImmutableArray<SegmentExtent> Extents() =>
+        [.. _segments.Select(static segment => new SegmentExtent(segment.Path, segment.Header, segment.End))];
+
+    /// <summary>Closes a segment for further writes, so that <see cref="DeleteTo"/> can remove its file.</summary>
+    /// <returns>The sequence number of its last event; null if the segment was deleted.</returns>
+    public long? Seal(string path)
+    {
+        var segment = _segments.Find(segment => segment.Path == path);
+        _mustRoll |= segment is not null && segment == _segments[^1];
+        return segment?.LastSequenceNr;
+    }
+
     /// <summary>Reads the events of a range that are not deleted, in their order.</summary>
     public IEnumerable<(long SequenceNr, ReadOnlyMemory<byte> Body)> Read(long from, long to)
     {

@@ -1,0 +1,164 @@
+using Akka.Event;
+using Raft.Actors.Dispatch;
+using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.Machine;
+using Raft.Actors.Node.State;
+using Raft.Actors.Snapshots;
+using Raft.Actors.Storage.Scrubbing;
+
+namespace Raft.Actors.Node.Snapshotting;
+
+/// <summary>
+/// Schedules the <see cref="StorageScrubber"/> and repairs what it finds. A running node has its state and its log in memory, so
+/// it needs no peer: a new snapshot replaces a damaged one, and lets the journal delete a damaged segment.
+/// </summary>
+internal sealed class StorageRepair(
+    NodeState state, Outbox outbox, MachineState machine, KeptSnapshots kept, LocalSnapshots snapshots, Compaction compaction)
+{
+    private readonly List<StoredSnapshot> _damagedSnapshots = [];
+    private readonly HashSet<string> _damagedSegments = [];
+    private IActorRef? _scrubber;
+
+    // The repair needs a snapshot with a higher number than this, and a journal that is deleted up to this sequence number.
+    private long _staleSnapshotNumber;
+    private long _deleteTo;
+
+    // The snapshot after which a deletion was requested. A failed deletion is repeated after the next snapshot, not at once.
+    private long _deletionSnapshotNumber;
+
+    /// <summary>Describes the first damage that is not repaired yet; null if there is none.</summary>
+    public string? Damage { get; private set; }
+
+    /// <summary>The number of damaged snapshots and segments that were found since the node started.</summary>
+    public long Findings { get; private set; }
+
+    /// <summary>Schedules the first pass. Call it once the journal is read.</summary>
+    public void Start()
+    {
+        if (state.Settings.Integrity.IsScrubbingOn)
+        {
+            Schedule(state.Settings.Integrity.FirstScrubDelay(state.Random));
+        }
+    }
+
+    /// <summary>Handles the timer and the scrubber's reports.</summary>
+    /// <returns>False for any other message.</returns>
+    public bool Handle(object message)
+    {
+        switch (message)
+        {
+            case NodeTick.Scrub:
+                outbox.Tell(_scrubber ??= StartScrubber(), new BeginScrub(kept.All));
+                return true;
+            case ScrubEnded:
+                outbox.Logger.Debug("{0} scrubbed its snapshots and its journal", state.Name);
+                Schedule(state.Settings.Integrity.ScrubInterval);
+                return true;
+            case SnapshotUnreadable unreadable:
+                OnSnapshotUnreadable(unreadable);
+                return true;
+            case SegmentDamaged damaged:
+                OnSegmentDamaged(damaged);
+                return true;
+            default:
+                return false;
+        }
+    }
+
+    /// <summary>Takes the next step of a repair.</summary>
+    public void RepairIfDue()
+    {
+        if (Damage is null)
+        {
+            return;
+        }
+
+        // A snapshot that was being completed during the finding brings back the list of its predecessors.
+        kept.RemoveAll(_damagedSnapshots.Contains);
+        if (snapshots.UnderWay is not null || !machine.HasState)
+        {
+            return;
+        }
+
+        if (kept.Newest is not { } newest || newest.Number <= _staleSnapshotNumber)
+        {
+            snapshots.TakeEvenIfUpToDate();
+        }
+        else if (compaction.DeletedSequenceNr >= _deleteTo)
+        {
+            OnRepaired(newest);
+        }
+        else if (_deletionSnapshotNumber != newest.Number && !compaction.IsDeleting)
+        {
+            DeleteSegments(newest);
+        }
+    }
+
+    private void Schedule(TimeSpan delay) => outbox.Timers.StartSingleTimer(NodeTick.Scrub, NodeTick.Scrub, delay);
+
+    private IActorRef StartScrubber()
+    {
+        var (settings, store, keys) = (state.Settings, kept.Store, kept.Keys);
+        var props = Props.Create(() => new StorageScrubber(settings, store, keys));
+        return outbox.Spawn(props.On(settings.StateMachineDispatcher), "scrubber");
+    }
+
+    private void OnSnapshotUnreadable(SnapshotUnreadable unreadable)
+    {
+        // Only snapshots that are no longer kept are ever deleted.
+        if (kept.All.Contains(unreadable.Snapshot))
+        {
+            _damagedSnapshots.Add(unreadable.Snapshot);
+            _staleSnapshotNumber = kept.HighestNumber;
+            Report($"the snapshot of entry {unreadable.Snapshot.Index} is damaged: {unreadable.Reason}");
+        }
+    }
+
+    private void OnSegmentDamaged(SegmentDamaged damaged)
+    {
+        // The journal removes files only during a deletion, so one is needed even if all events of the segment are deleted.
+        _deleteTo = Math.Max(_deleteTo, Math.Max(damaged.LastSequenceNr, compaction.DeletedSequenceNr + 1));
+        _staleSnapshotNumber = kept.HighestNumber;
+        if (_damagedSegments.Add(damaged.Path))
+        {
+            Report($"the journal segment {damaged.Path} is damaged: {damaged.Reason}");
+        }
+    }
+
+    private void Report(string damage)
+    {
+        Findings++;
+        Damage ??= damage;
+        outbox.Logger.Error(
+            "{0} found that {1}. {2}. Check the disk",
+            state.Name,
+            damage,
+            state.Settings.Snapshots.AreOn
+                ? "It repairs this by a new snapshot; do not restart it before it logs the repair"
+                : "It cannot repair this, because raft.snapshots.plugin = none: remove its data and let it join again");
+    }
+
+    private void DeleteSegments(StoredSnapshot newest)
+    {
+        if (compaction.TryDeleteJournalPast(_deleteTo))
+        {
+            _deletionSnapshotNumber = newest.Number;
+        }
+        else if (machine.LastApplied > newest.Index)
+        {
+            // The segment's last events share a slice with entries that the snapshot lacks. A later snapshot has them.
+            snapshots.TakeEvenIfUpToDate();
+        }
+    }
+
+    private void OnRepaired(StoredSnapshot newest)
+    {
+        outbox.Logger.Info(
+            "{0} repaired its storage: the snapshot of entry {1} replaced {2} damaged snapshots and {3} damaged journal segments",
+            state.Name, newest.Index, _damagedSnapshots.Count, _damagedSegments.Count);
+        _damagedSnapshots.ForEach(damaged => outbox.Tell(_scrubber!, new DeleteDamagedSnapshot(damaged)));
+        _damagedSnapshots.Clear();
+        _damagedSegments.Clear();
+        Damage = null;
+    }
+}

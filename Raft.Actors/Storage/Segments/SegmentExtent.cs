@@ -1,0 +1,87 @@
+using System.Buffers;
+using System.Collections.Concurrent;
+using System.Runtime.CompilerServices;
+
+namespace Raft.Actors.Storage.Segments;
+
+/// <summary>The synced bytes of a segment. They never change, so another thread can verify them beside later writes.</summary>
+/// <param name="Path">The file.</param>
+/// <param name="Header">Its header.</param>
+/// <param name="End">The offset after its last synced record.</param>
+internal sealed record SegmentExtent(string Path, SegmentHeader Header, long End)
+{
+    private const int BufferBytes = 64 * 1024;
+    private const int StepBytes = 256 * 1024;
+
+    /// <summary>Verifies the header and each record, in steps of about 256 KiB.</summary>
+    /// <returns>The number of bytes that each step has read.</returns>
+    /// <exception cref="InvalidDataException">The bytes are not those that were written.</exception>
+    /// <exception cref="IOException">The file is missing, too short or unreadable.</exception>
+    public IEnumerable<long> Verify()
+    {
+        using var file = new FileStream(
+            Path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete, BufferBytes);
+        var header = new byte[SegmentHeader.LengthFor(Header.PersistenceId)];
+        file.ReadExactly(header);
+        if (SegmentHeader.TryDecode(header, out _) != Header)
+        {
+            throw new InvalidDataException("its header is invalid");
+        }
+
+        var (reported, next) = (0L, Header.FirstSequenceNr);
+        while (file.Position < End)
+        {
+            next = VerifyRecord(file, next);
+            if (file.Position - reported >= StepBytes)
+            {
+                yield return file.Position - reported;
+                reported = file.Position;
+            }
+        }
+
+        yield return End - reported;
+    }
+
+    /// <returns>The sequence number of the next event.</returns>
+    private long VerifyRecord(FileStream file, long sequenceNr)
+    {
+        var offset = file.Position;
+        Span<byte> fixedPart = stackalloc byte[RecordHeader.Size];
+        file.ReadExactly(fixedPart);
+        if (RecordHeader.TryRead(fixedPart, out var header) && header.Length <= End - file.Position
+            && (header.Kind == RecordKind.Deletion || header.SequenceNr == sequenceNr))
+        {
+            using var buffer = MemoryPool<byte>.Shared.Rent(header.TotalLength);
+            var record = buffer.Memory.Span[..header.TotalLength];
+            fixedPart.CopyTo(record);
+            file.ReadExactly(record[RecordHeader.Size..]);
+            if (RecordHeader.IsIntact(record))
+            {
+                return header.Kind == RecordKind.Event ? sequenceNr + 1 : sequenceNr;
+            }
+        }
+
+        throw new InvalidDataException($"the record at byte {offset} is invalid");
+    }
+}
+
+/// <summary>Finds a node's <see cref="SegmentJournal"/>. Other journal plugins do not know the scrubber's requests.</summary>
+internal static class SegmentJournals
+{
+    private static readonly ConditionalWeakTable<ActorSystem, ConcurrentDictionary<string, IActorRef>> BySystem = [];
+
+    /// <summary>Returns the running journals of an actor system, by persistence id.</summary>
+    public static ConcurrentDictionary<string, IActorRef> Of(ActorSystem system) => BySystem.GetOrCreateValue(system);
+}
+
+/// <summary>Asks a <see cref="SegmentJournal"/> for <see cref="SegmentsListed"/>.</summary>
+internal sealed record ListSegments;
+
+/// <summary>The journal's segments, the oldest first.</summary>
+internal sealed record SegmentsListed(ImmutableArray<SegmentExtent> Segments);
+
+/// <summary>Closes a segment for further events. The response is <see cref="SegmentSealed"/>.</summary>
+internal sealed record SealSegment(string Path);
+
+/// <summary>The sequence number of the segment's last event; null if compaction has deleted the segment.</summary>
+internal sealed record SegmentSealed(long? LastSequenceNr);
