@@ -1,5 +1,6 @@
 using System.Text;
 using Raft.Actors.Serialization;
+using Raft.Actors.StateMachine;
 using Raft.TestKit.Checking;
 
 namespace Raft.TestKit;
@@ -73,6 +74,38 @@ public sealed class ReleaseCheck(string file)
         }
 
         File.WriteAllLines(file, [Title, .. written, .. added]);
+    }
+
+    /// <summary>
+    /// Checks that this build, on this runtime, computes what an earlier one recorded. If the file is missing, the commands are
+    /// applied and recorded with each result and each hash of an <see cref="ICanonicalSnapshot"/>. Otherwise the file's commands
+    /// are replayed, with their recorded <see cref="Command.Version"/>, and compared. Use another file than for
+    /// <see cref="Run"/>.
+    /// </summary>
+    /// <param name="factory">Creates an empty state machine that keeps its state in memory.</param>
+    /// <param name="commands">
+    /// The commands to record, as bytes or objects; at least one. A replay uses only their types, to read the file.
+    /// </param>
+    /// <exception cref="StateMachineCheckException">
+    /// A result or a state differs: the message names the first such command, and both builds and runtimes. Or the results are
+    /// equal but the snapshot's format has changed. Or the file is missing and <see cref="AddsSamples"/> is false.
+    /// </exception>
+    public void Replay(Func<IStateMachine> factory, IEnumerable<object> commands)
+    {
+        object[] all = [.. commands];
+        ArgumentOutOfRangeException.ThrowIfZero(all.Length, nameof(commands));
+        if (!File.Exists(file) && !AddsSamples)
+        {
+            throw new StateMachineCheckException(
+                $"{file} is missing. Run the test on your machine with the deployed build and runtime, and commit the file.",
+                cause: null);
+        }
+
+        var recording = new Recording(file, factory, all);
+        if ((File.Exists(file) ? recording.Compare() : recording.Write()) is { } flaw)
+        {
+            throw new StateMachineCheckException(flaw.Of(factory()), flaw.Cause);
+        }
     }
 
     private IEnumerable<string> FlawsOf(string line, PayloadCodec codec, ObjectForms forms)

@@ -9,7 +9,8 @@ namespace Raft.TestKit;
 /// <summary>
 /// Checks that a state machine is deterministic, that its snapshots hold the whole state, and that it never throws. It runs the
 /// same commands on several instances: as they come, on "another server" (later, in another thread and culture, in batches), and
-/// through snapshots. Answers, queries, fields and snapshots must be the same. It takes milliseconds and needs no group.
+/// through snapshots. Answers, queries, fields and snapshots must be the same, and so must the bytes of an
+/// <see cref="ICanonicalSnapshot"/>. It takes milliseconds and needs no group.
 /// </summary>
 /// <param name="factory">Makes a state machine without any state, as for a server.</param>
 /// <example><code>

@@ -1,3 +1,4 @@
+using System.Security.Cryptography;
 using Raft.Actors.StateMachine;
 
 namespace Raft.TestKit.Checking;
@@ -8,6 +9,12 @@ internal sealed class Instance(Subject subject, IStateMachine machine)
     private static readonly DateTimeOffset Epoch = new(2026, 1, 1, 0, 0, 0, TimeSpan.Zero);
 
     private readonly int _version = subject.Version ?? (machine as IVersionedStateMachine)?.SupportedVersion ?? 0;
+
+    /// <summary>The <see cref="Command.Version"/> of its commands.</summary>
+    public int Version => _version;
+
+    /// <summary>The state machine's type.</summary>
+    public Type Type => machine.GetType();
 
     /// <summary>Applies one command.</summary>
     /// <param name="index">Its place, from 1 on.</param>
@@ -86,6 +93,34 @@ internal sealed class Instance(Subject subject, IStateMachine machine)
         }
     }
 
+    /// <summary>Hashes the state as a replica does; null if its snapshot is no <see cref="ICanonicalSnapshot"/>.</summary>
+    /// <param name="index">The last command that was applied.</param>
+    /// <param name="beforeReading">Runs between taking the snapshot and reading it.</param>
+    public StateHash? Hash(int index, Action? beforeReading = null)
+    {
+        try
+        {
+            using var snapshot = machine.TakeSnapshot();
+            if (snapshot is not ICanonicalSnapshot canonical)
+            {
+                return null;
+            }
+
+            beforeReading?.Invoke();
+            using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
+            foreach (var block in canonical.CanonicalBlocks())
+            {
+                hash.AppendData(block.Span);
+            }
+
+            return new StateHash(canonical.Format, Convert.ToHexStringLower(hash.GetHashAndReset(), 0, 8));
+        }
+        catch (Exception thrown) when (thrown is not ThrownByMachineException)
+        {
+            throw new ThrownByMachineException("reading its canonical snapshot", index, thrown);
+        }
+    }
+
     /// <summary>Replaces the state by that of a snapshot.</summary>
     /// <param name="blocks">The snapshot.</param>
     /// <param name="index">The last command that is in it.</param>
@@ -153,6 +188,9 @@ internal sealed class Instance(Subject subject, IStateMachine machine)
         LogTime = index * 1000L,
     };
 }
+
+/// <summary>The hash of a canonical snapshot. Hashes are comparable only if their formats are equal.</summary>
+internal sealed record StateHash(string Format, string Hash);
 
 /// <summary>The state machine threw where it may not.</summary>
 /// <param name="where">The step that it was in.</param>

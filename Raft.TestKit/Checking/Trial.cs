@@ -26,7 +26,8 @@ internal sealed class Trial(Subject subject, Func<object, string> describe)
         {
             var first = subject.Start();
             Seen = ([.. commands.Select((command, place) => first.Apply(place + 1, command))], first.Look(commands.Count));
-            return OnAnotherServer(commands, names) ?? ThroughSnapshots(commands, names);
+            return OnAnotherServer(commands, names) ?? ThroughSnapshots(commands, names)
+                ?? (first.Hash(commands.Count) is null ? null : CompareHashes(commands, names));
         }
         catch (ThrownByMachineException thrown)
         {
@@ -95,6 +96,54 @@ internal sealed class Trial(Subject subject, Func<object, string> describe)
         }
 
         return null;
+    }
+
+    /// <summary>
+    /// Compares the canonical snapshots of an instance that only replays with those of one on "another server" that restores at
+    /// random points. Each of its snapshots is read after the next command.
+    /// </summary>
+    private Flaw? CompareHashes(IReadOnlyList<object> commands, Lazy<string[]> names)
+    {
+        var replayed = HashesOf(commands, restores: false);
+        var restored = AnotherServer.Run(TimeSpan.Zero, () => HashesOf(commands, restores: true));
+        return replayed.Keys.FirstOrDefault(index => replayed[index] != restored[index]) is > 0 and var first
+            ? new Flaw(
+                "its canonical snapshot differs between equal states",
+                $"After {Flaw.NameOf(names.Value, first)}",
+                [$"{replayed[first]} after a replay, {restored[first]} after restores"],
+                """
+                Replicas would report a divergence and repair one another needlessly. CanonicalBlocks must not depend on the order
+                of a Dictionary or HashSet (also one that was copied into a list), on the culture, or on later commands.
+                """)
+            : null;
+    }
+
+    private SortedDictionary<int, StateHash?> HashesOf(IReadOnlyList<object> commands, bool restores)
+    {
+        var (random, instance, hashes) = (new Random(commands.Count), subject.Start(), new SortedDictionary<int, StateHash?>());
+        for (var index = 1; index <= commands.Count; index++)
+        {
+            instance.Apply(index, commands[index - 1]);
+            if (index < commands.Count && random.Next(commands.Count) >= MostSnapshots)
+            {
+                continue;
+            }
+
+            if (!restores)
+            {
+                hashes[index] = instance.Hash(index);
+                continue;
+            }
+
+            var (blocks, next) = (instance.TakeSnapshot(index, static () => { }), index + 1);
+            var (hashed, fresh) = (subject.StartEmpty(), subject.StartEmpty());
+            hashed.Restore(blocks, index);
+            fresh.Restore(blocks, index);
+            hashes[index] = hashed.Hash(index, next > commands.Count ? null : () => hashed.Apply(next, commands[next - 1]));
+            instance = fresh;
+        }
+
+        return hashes;
     }
 
     /// <summary>Takes a snapshot as a server does, and restores it as one that has a state does, and one that has none.</summary>

@@ -1,0 +1,144 @@
+using System.Reflection;
+using System.Runtime.InteropServices;
+using System.Text;
+using System.Text.Encodings.Web;
+using System.Text.Json;
+using Raft.Actors.Serialization;
+using Raft.Actors.StateMachine;
+
+namespace Raft.TestKit.Checking;
+
+/// <summary>The file of <see cref="ReleaseCheck.Replay"/>, in JSON Lines: a header, then one line for each command.</summary>
+internal sealed class Recording(string file, Func<IStateMachine> factory, IReadOnlyList<object> commands)
+{
+    private static readonly JsonSerializerOptions Options = new()
+    {
+        Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
+        RespectNullableAnnotations = true,
+        RespectRequiredConstructorParameters = true,
+    };
+
+    private readonly PayloadCodec _codec = new(
+        commands.Where(static command => command is not (byte[] or ReadOnlyMemory<byte>))
+            .Select(static command => command.GetType()).Distinct());
+
+    private readonly List<string> _applied = [];
+
+    /// <summary>Applies the commands and writes the file, unless the state machine throws.</summary>
+    public Flaw? Write() => Catch(() =>
+    {
+        var instance = Start(version: null);
+        List<string> lines = [JsonSerializer.Serialize(HeaderOf(instance), Options)];
+        foreach (var payload in commands.Select(_codec.Encode))
+        {
+            var bytes = payload.Bytes.Span;
+            var text = payload.Format == PayloadFormat.Json ? Encoding.UTF8.GetString(bytes) : Convert.ToBase64String(bytes);
+            lines.Add(JsonSerializer.Serialize(Apply(instance, payload.Format, text), Options));
+        }
+
+        File.WriteAllLines(file, lines);
+        return null;
+    });
+
+    /// <summary>Replays the file, and returns its first difference; null if there is none.</summary>
+    public Flaw? Compare() => Catch(() =>
+    {
+        var lines = File.ReadAllLines(file);
+        var header = Parse<Header>(lines.FirstOrDefault() ?? string.Empty);
+        var instance = Start(header.Version);
+        var now = HeaderOf(instance);
+        var origins = $"""
+            Recorded by {header.Build} on {header.Runtime} ({file}).
+            Replayed by {now.Build} on {now.Runtime}.
+            """;
+        Flaw? otherFormat = null;
+        foreach (var recorded in lines.Skip(1).Select(Parse<Step>))
+        {
+            var replayed = Apply(instance, recorded.Payload, recorded.Command);
+            if (DifferencesOf(recorded, replayed).ToList() is [_, ..] differences)
+            {
+                return new Flaw("it differs from the recording", $"After {LastCommand}", differences, $"""
+                    {origins}
+                    Replicas would diverge during the upgrade. Restore the old behavior, or put the new one behind a version
+                    (IVersionedStateMachine). If only the result's type has changed, delete the file to record it again.
+                    """);
+            }
+
+            if (recorded.State is { Format: var format } && replayed.State?.Format != format)
+            {
+                otherFormat ??= new Flaw(
+                    "its results equal the recording, but its state cannot be compared",
+                    $"After {LastCommand}",
+                    [$"the format is {ValueText.Of(replayed.State?.Format)}, recorded was {ValueText.Of(format)}"],
+                    $"{origins}\nIf the state has a new shape on purpose, delete the file to record it again.");
+            }
+        }
+
+        return otherFormat;
+    });
+
+    private string LastCommand => Flaw.NameOf(_applied, _applied.Count);
+
+    private static IEnumerable<string> DifferencesOf(Step recorded, Step replayed)
+    {
+        if (replayed.Result != recorded.Result)
+        {
+            var (now, before) = TextDifference.Between(replayed.Result, recorded.Result);
+            yield return $"the result is {now}, recorded was {before}";
+        }
+
+        if (replayed.State?.Format == recorded.State?.Format && replayed.State != recorded.State)
+        {
+            yield return $"the state's hash is {replayed.State!.Hash}, recorded was {recorded.State!.Hash}";
+        }
+    }
+
+    private static Header HeaderOf(Instance instance)
+    {
+        var assembly = instance.Type.Assembly;
+        var version = assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()?.InformationalVersion;
+        return new Header(
+            $"{assembly.GetName().Name} {version}",
+            $"{RuntimeInformation.FrameworkDescription} ({RuntimeInformation.RuntimeIdentifier})",
+            instance.Version);
+    }
+
+    private Instance Start(int? version) => new Subject(factory, [], [], null, version) { ComparesSnapshots = false }.Start();
+
+    /// <summary>Decodes the command also while recording, so that the state machine gets what a server would give it.</summary>
+    private Step Apply(Instance instance, PayloadFormat format, string text)
+    {
+        var bytes = format == PayloadFormat.Json ? Encoding.UTF8.GetBytes(text) : Convert.FromBase64String(text);
+        var command = _codec.Decode(new EncodedPayload(format, bytes))!;
+        _applied.Add(ValueText.Of(command));
+        return new Step(format, text, instance.Apply(_applied.Count, command), instance.Hash(_applied.Count));
+    }
+
+    private static T Parse<T>(string line) =>
+        JsonSerializer.Deserialize<T>(line, Options) ?? throw new JsonException("a line is null");
+
+    private Flaw? Catch(Func<Flaw?> run)
+    {
+        try
+        {
+            return run();
+        }
+        catch (ThrownByMachineException thrown)
+        {
+            return Flaw.Thrown(_applied, thrown);
+        }
+        catch (Exception error) when (error is JsonException or PayloadException)
+        {
+            return new Flaw(
+                $"{file} is no recording that this build can read",
+                $"After {_applied.Count} commands",
+                [error.Message],
+                "Give Replay a file of its own, and a command of each type that was recorded.",
+                error);
+        }
+    }
+
+    private sealed record Header(string Build, string Runtime, int Version);
+
+    private sealed record Step(PayloadFormat Payload, string Command, string Result, StateHash? State);
+}
