@@ -83,6 +83,16 @@ internal sealed partial class RaftNode
         }
     }
 
+    private void RepairStorageIfDue()
+    {
+        _storageRepair.RepairIfDue();
+        if (_storageRepair.Damage != _machine.Integrity.StorageDamage)
+        {
+            _machine.Integrity.OnStorageChanged(_storageRepair.Damage);
+            PublishIntegrity();
+        }
+    }
+
     private void PublishIntegrity()
     {
         var integrity = _machine.Integrity;

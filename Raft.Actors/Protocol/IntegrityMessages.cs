@@ -141,7 +141,7 @@ public sealed record IntegrityStatus
     /// <summary>Whether the server serves no client because its state is not trusted. It still votes and stores the log.</summary>
     public bool IsIsolated { get; init; }
 
-    /// <summary>How often the server's state was repaired since its process started.</summary>
+    /// <summary>How often the server's state or storage was repaired since its process started.</summary>
     public int Repairs { get; init; }
 }
 

@@ -25,7 +25,7 @@ internal sealed record GroupPlan
 
     public SnapshotSettings Snapshots { get; init; } = new();
 
-    public IntegritySettings Integrity { get; init; } = new();
+    public IntegritySettings Integrity { get; init; } = new() { ScrubInterval = TimeSpan.Zero };
 
     /// <summary>Deletes a server's simulated state on disk; null if states are in real directories.</summary>
     public Action<SimulatedServer>? DeleteState { get; init; }

@@ -27,7 +27,7 @@ public sealed class BankTests : IDisposable
 
     private const string Scrubbing = """
         system.raft.integrity { scrub-interval = 1s, scrub-bytes-per-second = 64MiB, max-repairs = 100 }
-        system.raft.storage.segment-bytes = 64KiB
+        system.raft.storage.segment-size = 64KiB
         """;
 
     private static readonly TimeSpan PatiencePerStep = TimeSpan.FromMinutes(3);

@@ -228,7 +228,6 @@ internal sealed class MachineState(
         {
             outbox.Logger.Warning("{Server} repaired its state from the leader's", state.Name);
             integrity.OnRepaired();
-            state.Metrics.Repaired();
         }
 
         (Loading, HasState, HandedOut) = (null, true, Math.Max(HandedOut, snapshot.Index));

@@ -23,6 +23,9 @@ internal sealed class ReplicaIntegrity(NodeState state, Outbox outbox, Integrity
     /// <summary>Damage that a read has found; null if there is none. The replica serves until another one leads.</summary>
     public string? Damage { get; private set; }
 
+    /// <summary>Damage in a snapshot or a journal segment, which the server repairs from its own state; null if none.</summary>
+    public string? StorageDamage { get; private set; }
+
     /// <summary>Whether the state has a canonical snapshot; null until that is known.</summary>
     public bool? IsHashable { get; set; }
 
@@ -58,6 +61,7 @@ internal sealed class ReplicaIntegrity(NodeState state, Outbox outbox, Integrity
             : null,
         Problem = WhyIsolated
             ?? (Damage is { } damage ? $"its state is damaged, and no other server has taken over: {damage}" : null)
+            ?? StorageDamage
             ?? (LastCheck is { Outcome: CheckOutcome.Outvoted or CheckOutcome.NoMajority } failed ? failed.Summary : null),
         IsIsolated = IsIsolated,
         Repairs = History.Repairs,
@@ -100,6 +104,15 @@ internal sealed class ReplicaIntegrity(NodeState state, Outbox outbox, Integrity
 
     public void OnDamaged(string reason) => Damage ??= reason;
 
+    public void OnStorageChanged(string? damage)
+    {
+        StorageDamage = damage;
+        if (damage is null)
+        {
+            CountRepair();
+        }
+    }
+
     public void OnIsolated(StateIsolated isolation)
     {
         ImmutableArray<TimeSpan> recent = [.. History.RecentRepairs.Where(at => state.Now - at < RepairWindow)];
@@ -121,14 +134,20 @@ internal sealed class ReplicaIntegrity(NodeState state, Outbox outbox, Integrity
 
     public void OnRepaired()
     {
-        History = History with
+        CountRepair();
+        if (History.Suspension is null)
         {
-            Repairs = History.Repairs + 1,
-            RecentRepairs = History.Suspension is null ? History.RecentRepairs.Add(state.Now) : History.RecentRepairs,
-        };
+            History = History with { RecentRepairs = History.RecentRepairs.Add(state.Now) };
+        }
 
         // Damage may have been the reason why the state gave no hash.
         (Isolation, Damage, IsHashable, _report) = (null, null, IsHashable is true ? true : null, null);
+    }
+
+    private void CountRepair()
+    {
+        History = History with { Repairs = History.Repairs + 1 };
+        state.Metrics.Repaired();
     }
 
     private ReplicaReport NewReport()
