@@ -3,6 +3,7 @@ using Akka.Event;
 using Raft.Actors.Dispatch;
 using Raft.Actors.Elections;
 using Raft.Actors.Health;
+using Raft.Actors.Integrity;
 using Raft.Actors.Membership.Discovery;
 using Raft.Actors.Node;
 using Raft.Actors.Remoting;
@@ -96,6 +97,8 @@ public sealed class RaftExtension : IExtension
             ArePeersProven = ArePeersProven(),
             HasGauges = true,
             AnnouncesBuild = true,
+            Files = new ReplicaFiles(
+                Path.Combine(RaftStorage.DirectoryOf(_system.Settings.Config, settings.Group), settings.ServerId.Value)),
         };
         var cluster = settings.Discovery.Enabled ? ICluster.Require(_system, "raft.discovery.enabled", "on") : null;
         RequireFrames(settings);

@@ -12,8 +12,8 @@ namespace Raft.Actors.Applying;
 
 /// <summary>
 /// The state machine's part of integrity (docs/integrity.md): it hashes the state at a check entry, scrubs a state on disk, and
-/// isolates a state that is damaged or outvoted. An outvoted state stops before the entry with the result, so a restart replays
-/// that entry and isolates it again.
+/// isolates a state that is damaged or outvoted. An outvoted state stops before the entry with the result, and is marked, so
+/// that a restart does not make it trusted.
 /// </summary>
 internal sealed partial class StateMachineActor
 {
@@ -27,6 +27,7 @@ internal sealed partial class StateMachineActor
     // Null while the state is trusted.
     private StateIsolated? _isolation;
     private bool _mustMoveState;
+    private ReplicaMarks _marks = ReplicaMarks.None;
 
     /// <summary>A state machine that keeps its own state may be ahead of the index at which it is asked for a hash.</summary>
     private bool IsAtAppliedIndex => _disk is not null || settings.Snapshots.RestoreOnStart;
@@ -37,6 +38,14 @@ internal sealed partial class StateMachineActor
         {
             case ProbeHashing:
                 Context.Parent.Tell(new HashingProbed(_fault is null && !IsWithoutState ? IsHashable() : null));
+                return true;
+            case CopyMarked marked:
+                Mark(_marks with { IsCopy = marked.IsCopy });
+                return true;
+            case ForgetOutvoted:
+                // The node starts again with a new actor. It must not if the mark stays, so a failure is not caught.
+                files.WriteMarks(_marks with { Outvoted = null });
+                Context.Stop(Self);
                 return true;
             case ReadEnded ended:
                 OnReadEnded(ended.Failure);
@@ -57,19 +66,52 @@ internal sealed partial class StateMachineActor
         }
     }
 
+    private void ReadMarks()
+    {
+        _marks = files.ReadMarks();
+        if (_marks.IsCopy)
+        {
+            Context.Parent.Tell(new CopyMarked(true));
+        }
+
+        if (_marks.Outvoted is { } outvoted)
+        {
+            Isolate(outvoted);
+        }
+    }
+
+    private void Mark(ReplicaMarks marks)
+    {
+        try
+        {
+            if (marks != _marks)
+            {
+                _marks = marks;
+                files.WriteMarks(marks);
+            }
+        }
+        catch (Exception unwritable) when (unwritable is IOException or UnauthorizedAccessException)
+        {
+            // A server with its journal in a database may have no writable directory. The marks hold until its next restart.
+            Context.GetLogger().Warning(
+                "{Server} failed to store its integrity marks in raft.storage.directory: {Reason}",
+                settings.PersistenceId, unwritable.Message);
+        }
+    }
+
     /// <summary>Handles an entry of a consistency check, after all entries before it.</summary>
     /// <returns>False if the state is isolated now.</returns>
     private bool TryCheck(LogEntry entry, ApplyCommitted committed)
     {
         // A recovery from one server makes its state the group's, whatever an earlier check has found.
-        if (entry.Term >> TermLimits.ElectionBits != committed.Log.LastTerm >> TermLimits.ElectionBits)
+        if (TermLimits.IsRecoveryBetween(entry.Term, committed.Log.LastTerm))
         {
             return true;
         }
 
         switch (IntegrityFormat.Decode(entry))
         {
-            case VerifyReplicas start when settings.Integrity.AreChecksOn:
+            case VerifyReplicas start when settings.AreChecksOn && !IsSuperseded(entry.Index, committed):
                 StopHashing();
                 StartHashing(entry.Index, start.Source);
                 break;
@@ -82,7 +124,13 @@ internal sealed partial class StateMachineActor
                 Context.Parent.Tell(new CheckConcluded(check));
                 if (check.Find(settings.ServerId, committed.Journal) is { Outcome: ReplicaOutcome.Outvoted })
                 {
-                    Isolate(check.Summary, entry.Index);
+                    var outvoted = new StateIsolated(check.Summary, entry.Index)
+                    {
+                        Term = entry.Term,
+                        Journal = committed.Journal,
+                    };
+                    Mark(_marks with { Outvoted = outvoted });
+                    Isolate(outvoted);
                     SaveToQuarantine();
                 }
 
@@ -92,36 +140,55 @@ internal sealed partial class StateMachineActor
         return _isolation is null;
     }
 
-    private bool IsHashable()
+    /// <summary>Returns whether a check is already concluded or replaced, as most are when a restart replays the log.</summary>
+    private static bool IsSuperseded(long index, ApplyCommitted committed)
     {
-        using var snapshot = TakeCanonicalSnapshot();
-        return snapshot is not null;
+        for (var later = index + 1; later <= committed.CommitIndex; later++)
+        {
+            var entry = committed.Log[later];
+            if (IntegrityFormat.IsCheckEntry(entry) && !((IntegrityFormat.Decode(entry) as ConsistencyCheck)?.Index < index))
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
+    private bool? IsHashable()
+    {
+        using var snapshot = TakeCanonicalSnapshot(out var isHashable);
+        return isHashable;
     }
 
     private void StartHashing(long index, ServerId source)
     {
         Context.Parent.Tell(new HashStarted(index, source));
-        if (TakeCanonicalSnapshot() is { } snapshot)
+        if (TakeCanonicalSnapshot(out var isHashable) is { } snapshot)
         {
             var hasher = new StateHasher(_sessions.CanonicalBytes(), snapshot);
             _hashing = (StartReader(hasher.Steps(), snapshot, settings.Integrity.HashBytesPerSecond), index, hasher);
         }
         else
         {
-            Context.Parent.Tell(new HashComputed(index, null));
+            Context.Parent.Tell(new HashComputed(index, null, isHashable));
         }
     }
 
-    private ICanonicalSnapshot? TakeCanonicalSnapshot()
+    /// <param name="isHashable">Whether the state has a canonical snapshot; null if taking a snapshot failed.</param>
+    private ICanonicalSnapshot? TakeCanonicalSnapshot(out bool? isHashable)
     {
-        if (!IsAtAppliedIndex || !TryCommit())
+        isHashable = false;
+        if (!IsAtAppliedIndex)
         {
             return null;
         }
 
+        Commit();
         try
         {
             var snapshot = _stateMachine.TakeSnapshot();
+            isHashable = snapshot is ICanonicalSnapshot;
             if (snapshot is not ICanonicalSnapshot)
             {
                 snapshot.Dispose();
@@ -131,23 +198,9 @@ internal sealed partial class StateMachineActor
         }
         catch (Exception thrown)
         {
+            isHashable = null;
             OnReadFailed("hash", thrown);
             return null;
-        }
-    }
-
-    /// <summary>Commits in the middle of a batch of entries, whose clients still need their responses.</summary>
-    private bool TryCommit()
-    {
-        try
-        {
-            Commit();
-            return true;
-        }
-        catch (StateDamagedException damage)
-        {
-            IsolateDamaged(damage.Message);
-            return false;
         }
     }
 
@@ -208,7 +261,7 @@ internal sealed partial class StateMachineActor
         {
             _hashing = null;
             OnReadFailed("hash", failure);
-            Context.Parent.Tell(new HashComputed(hashing.Index, hashing.Hasher.Hash));
+            Context.Parent.Tell(new HashComputed(hashing.Index, hashing.Hasher.Hash, IsHashable: true));
         }
         else if (Sender.Equals(_scrubber))
         {
@@ -247,19 +300,25 @@ internal sealed partial class StateMachineActor
     /// <summary>Reports damage that a read has found. The node isolates the state once another server can serve.</summary>
     private void ReportDamage(StateDamagedException damage)
     {
-        if (_isolation is null)
+        if (_isolation is null && _disk is not null && _isWaitingForState)
+        {
+            // The state serves nobody anyway, and a difference must not be fetched into its files.
+            IsolateDamaged(damage.Message);
+        }
+        else if (_isolation is null)
         {
             Context.Parent.Tell(new StateDamaged(damage.Message));
         }
     }
 
     /// <summary>A state on disk fetches the leader's present state, so any checkpoint repairs it.</summary>
-    private void IsolateDamaged(string reason) => Isolate($"its state is damaged: {reason}", _disk is null ? _lastApplied : 0);
+    private void IsolateDamaged(string reason) => Isolate(
+        new StateIsolated($"its state is damaged: {reason}", Math.Max(_disk is null ? _lastApplied : 0, _isolation?.Index ?? 0)));
 
-    private void Isolate(string reason, long index)
+    private void Isolate(StateIsolated isolation)
     {
-        _isolation = new StateIsolated(reason, Math.Max(index, _isolation?.Index ?? 0));
-        (_overruled, _isWaitingForState, _mustMoveState) = (reason, true, _disk is not null);
+        _isolation = isolation;
+        (_overruled, _isWaitingForState, _mustMoveState) = (isolation.Reason, true, _stateMachine is IDurableStateMachine);
 
         // The open transaction may hold half a command.
         _isCommitDue = false;
@@ -269,20 +328,20 @@ internal sealed partial class StateMachineActor
         StopReaders();
         _senders.ForEach(static sender => Context.Stop(sender.Actor));
         Context.Parent.Tell(_isolation);
-        FailFetch(reason);
+        FailFetch(isolation.Reason);
     }
 
     /// <summary>Saves an outvoted in-memory state. A state on disk is moved when the leader's is about to arrive.</summary>
     private void SaveToQuarantine()
     {
-        if (_disk is not null || _quarantineWriter is not null || TakeCanonicalSnapshot() is not { } snapshot)
+        if (_disk is not null || _quarantineWriter is not null || TakeCanonicalSnapshot(out _) is not { } snapshot)
         {
             return;
         }
 
         var head = new SnapshotFileHead(settings.Group, new(_lastApplied, _lastAppliedTerm, Configuration.Empty, 0, 0, 0));
         var content = SnapshotFrames.Write(SessionBlocks.Write(_sessions), [], BlocksOf(snapshot));
-        _quarantineWriter = StartReader(quarantine.Save(head, content), snapshot, bytesPerSecond: 0);
+        _quarantineWriter = StartReader(files.QuarantineSnapshot(head, content), snapshot, bytesPerSecond: 0);
 
         // The user's method must run on the reader's thread.
         static IEnumerable<ReadOnlyMemory<byte>> BlocksOf(IStateMachineSnapshot view)
@@ -296,8 +355,18 @@ internal sealed partial class StateMachineActor
 
     private void MoveStateToQuarantine()
     {
-        var target = quarantine.MoveState();
+        if (_marks.IsQuarantined)
+        {
+            // These are the remains of a failed repair. They must not replace the original.
+            files.DeleteState();
+        }
+        else
+        {
+            var target = files.QuarantineState();
+            Mark(_marks with { IsQuarantined = true });
+            Context.GetLogger().Warning("{Server} moved its old state to {Path}", settings.PersistenceId, target);
+        }
+
         _mustMoveState = false;
-        Context.GetLogger().Warning("{Server} moved its old state to {Path}", settings.PersistenceId, target);
     }
 }

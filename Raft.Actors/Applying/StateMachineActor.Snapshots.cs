@@ -109,6 +109,12 @@ internal sealed partial class StateMachineActor
         _restoration?.End();
         (_restoration, _isWaitingForState) = (null, true);
         StopHashing();
+        if (restore.Snapshot.Index < _isolation?.Index)
+        {
+            FailRestore(restore.Snapshot, $"it is not trusted, because {_isolation.Reason}");
+            return;
+        }
+
         if (TryRestoreFromDisk(restore.Snapshot))
         {
             return;
@@ -177,6 +183,7 @@ internal sealed partial class StateMachineActor
     private void OnRestored(StoredSnapshot snapshot)
     {
         _isWaitingForState = false;
+        Mark(_marks with { Outvoted = null, IsQuarantined = false });
         _reported = snapshot.Index > _reported.Index ? (snapshot.Index, snapshot.Content.Term) : _reported;
         Context.Parent.Tell(new StateRestored(snapshot));
         WaitForTimedCommand();

@@ -22,11 +22,11 @@ namespace Raft.Actors.Applying;
 /// <param name="failed">The entries at which an earlier state machine threw; null if none threw. They are applied one at a
 /// time, so that it is known which one it is.</param>
 /// <param name="metrics">Is told how long batches take.</param>
-/// <param name="quarantine">Keeps a state that a repair replaces.</param>
+/// <param name="files">Keeps the replica's marks, and a state that a repair replaces.</param>
 /// <param name="reportsBuild">Whether the node waits for <see cref="StateMachineCreated"/>.</param>
 internal sealed partial class StateMachineActor(
     Func<IStateMachine> factory, PayloadCodec codec, RaftSettings settings, SnapshotSource snapshots, Func<string> directory,
-    FailedEntries? failed, ServerMetrics metrics, IQuarantine quarantine, bool reportsBuild)
+    FailedEntries? failed, ServerMetrics metrics, IReplicaFiles files, bool reportsBuild)
     : UntypedActor, IWithTimers
 {
     private readonly PayloadReading _reading = new(codec);
@@ -49,6 +49,8 @@ internal sealed partial class StateMachineActor(
 
     protected override void PreStart()
     {
+        // The node elects nobody before it knows the build, and so not before it knows the marks.
+        ReadMarks();
         if (reportsBuild)
         {
             Context.Parent.Tell(new StateMachineCreated(ServerBuilds.Describe(_stateMachine, settings.StateMachineName)));
@@ -126,6 +128,25 @@ internal sealed partial class StateMachineActor(
         }
 
         var reply = 0;
+        try
+        {
+            ApplyBatches(committed, ref reply);
+        }
+        catch (StateDamagedException damage)
+        {
+            IsolateDamaged(damage.Message);
+        }
+
+        foreach (var pending in committed.Replies.AsSpan()[reply..])
+        {
+            // It failed before them, or they wait until it is decided whether an entry is skipped.
+            var reason = _fault?.Cause.Message ?? _isolation?.Reason ?? "an entry before it may be skipped";
+            pending.Client.Tell(new StateMachineFailed(pending.Index, reason, Outcome.Unknown));
+        }
+    }
+
+    private void ApplyBatches(ApplyCommitted committed, ref int reply)
+    {
         while (_lastApplied < committed.CommitIndex && _fault is null && _isolation is null)
         {
             var lastIndex = Collect(committed);
@@ -146,7 +167,8 @@ internal sealed partial class StateMachineActor(
                 var answer = _answers[index - _lastApplied - 1] ?? Complete(entry, _batch.Results[result++]);
                 if (reply < committed.Replies.Length && committed.Replies[reply].Index == index)
                 {
-                    committed.Replies[reply++].Client.Tell(RefusalOf(entry) ?? _reading.Readable(answer, entry));
+                    committed.Replies[reply].Client.Tell(RefusalOf(entry) ?? _reading.Readable(answer, entry));
+                    reply++;
                 }
             }
 
@@ -159,13 +181,6 @@ internal sealed partial class StateMachineActor(
             CommitSoon();
             metrics.Applied(took, commands);
             WaitForTimedCommand();
-        }
-
-        foreach (var pending in committed.Replies.AsSpan()[reply..])
-        {
-            // It failed before them, or they wait until it is decided whether an entry is skipped.
-            var reason = _fault?.Cause.Message ?? _isolation?.Reason ?? "an entry before it may be skipped";
-            pending.Client.Tell(new StateMachineFailed(pending.Index, reason, Outcome.Unknown));
         }
     }
 

@@ -20,6 +20,9 @@ internal static class TermLimits
     /// </summary>
     public const int ElectionBits = 20;
 
+    /// <summary>Returns whether a recovery from one server lies between two terms.</summary>
+    public static bool IsRecoveryBetween(long one, long other) => one >> ElectionBits != other >> ElectionBits;
+
     /// <summary>Why a term cannot be true for a server; null if it can.</summary>
     /// <param name="term">The term that a message says.</param>
     /// <param name="current">The receiver's.</param>

@@ -23,24 +23,31 @@ internal static class CheckRules
             == voters;
         var results = members.ToDictionary(static member => member.Check.ServerId, static member => member.Check);
         var (hasQuorum, usedSource) = (false, false);
-        foreach (var format in members.Where(static member => member.Check.Hash is not null).GroupBy(FormatOf))
+        var formats = members.Where(static member => member.Check.Hash is not null).GroupBy(FormatOf).ToList();
+        foreach (var format in formats)
         {
             var states = format.GroupBy(static member => member.Check.Hash).ToList();
             var majority = states.Find(state => Witnesses(state) >= quorum && 2 * state.Count() > format.Count());
             var chosen = majority is null && states.Count > 1 && mayUseSource
-                ? states.Find(state => state.Any(member => member.Check.ServerId == source))
+                ? states.Find(state => state.Any(member => member.IsVoter && member.Check.ServerId == source))
                 : null;
             var reference = states.Count == 1 ? states[0] : majority ?? chosen;
             var agreeing = reference?.Count(static member => member.IsVoter) ?? 0;
             var isConfirmed = majority is not null || chosen is not null || agreeing == voters;
+            var isApart = states.Count == 1 && (formats.Count > 1 ? agreeing < quorum : format.Count() == 1 && members.Count > 1);
             (hasQuorum, usedSource) = (hasQuorum || agreeing >= quorum, usedSource || chosen is not null);
             foreach (var check in format.Select(static member => member.Check))
             {
                 results[check.ServerId] =
                     reference is null ? check with { Outcome = ReplicaOutcome.Differs }
                     : check.Hash != reference.Key ? check with { Outcome = ReplicaOutcome.Outvoted, IsCopy = true }
-                    : format.Count() == 1 && members.Count > 1 ? check with { Outcome = ReplicaOutcome.NotCompared }
-                    : check with { Outcome = ReplicaOutcome.Agrees, LastAgreedIndex = index, IsCopy = check.IsCopy && !isConfirmed };
+                    : isApart ? check with { Outcome = ReplicaOutcome.NotCompared }
+                    : check with
+                    {
+                        Outcome = ReplicaOutcome.Agrees,
+                        LastAgreedIndex = index,
+                        IsCopy = check.IsCopy && !isConfirmed,
+                    };
             }
         }
 

@@ -9,7 +9,7 @@ internal sealed record ProbeHashing
     public static readonly ProbeHashing Instance = new();
 }
 
-/// <summary>The response to <see cref="ProbeHashing"/>; null if there is no state to probe at the moment.</summary>
+/// <summary>The response to <see cref="ProbeHashing"/>; null if the state could not be probed this time.</summary>
 internal sealed record HashingProbed(bool? IsHashable);
 
 /// <summary>To the node: the state machine has reached a check entry.</summary>
@@ -17,8 +17,20 @@ internal sealed record HashingProbed(bool? IsHashable);
 /// <param name="Source">The operator's source; none in an automatic check.</param>
 internal sealed record HashStarted(long Index, ServerId Source);
 
-/// <summary>To the node: the hash of a check; null if the state has no canonical snapshot, or if reading it failed.</summary>
-internal sealed record HashComputed(long Index, StateHash? Hash);
+/// <summary>To the node: hashing has ended.</summary>
+/// <param name="Index">The index of the check entry.</param>
+/// <param name="Hash">The hash; null if the state has no canonical snapshot, or if reading it failed.</param>
+/// <param name="IsHashable">Whether the state has a canonical snapshot; null if taking a snapshot failed.</param>
+internal sealed record HashComputed(long Index, StateHash? Hash, bool? IsHashable);
+
+/// <summary>From the node to the state machine's actor, or back after a restart: whether the state is a copy.</summary>
+internal sealed record CopyMarked(bool IsCopy);
+
+/// <summary>From the node to the state machine's actor: remove the mark of an outvoted state, and stop.</summary>
+internal sealed record ForgetOutvoted
+{
+    public static readonly ForgetOutvoted Instance = new();
+}
 
 /// <summary>To the node: no hash follows for this check.</summary>
 internal sealed record HashCancelled(long Index);
@@ -35,14 +47,21 @@ internal sealed record IsolateState(string Reason);
 /// <summary>To the node: the state machine applies and serves nothing until it has the leader's state.</summary>
 /// <param name="Reason">The damage or the divergence.</param>
 /// <param name="Index">The lowest index of a snapshot that repairs it.</param>
-internal sealed record StateIsolated(string Reason, long Index);
+internal sealed record StateIsolated(string Reason, long Index)
+{
+    /// <summary>The term of the result that outvoted the state; 0 for damage.</summary>
+    public long Term { get; init; }
+
+    /// <summary>The journal by which that result names this server.</summary>
+    public JournalIdentity Journal { get; init; }
+}
 
 /// <summary>The facts about a replica that its supervisor keeps across restarts of the node.</summary>
 /// <param name="IsCopy">See <see cref="ReplicaCheck.IsCopy"/>.</param>
 /// <param name="Repairs">The number of repairs.</param>
-/// <param name="RecentRepairs">The times of the repairs that count for <c>raft.integrity.max-repairs</c>.</param>
+/// <param name="RecentFaults">The times of the isolations that count for <c>raft.integrity.max-repairs</c>.</param>
 /// <param name="Suspension">The fault that exceeded that limit; null if none has.</param>
-internal sealed record IntegrityHistory(bool IsCopy, int Repairs, ImmutableArray<TimeSpan> RecentRepairs, string? Suspension)
+internal sealed record IntegrityHistory(bool IsCopy, int Repairs, ImmutableArray<TimeSpan> RecentFaults, string? Suspension)
 {
     public static readonly IntegrityHistory Empty = new(false, 0, [], null);
 }

@@ -38,8 +38,9 @@ internal sealed record RaftEnvironment(
     public Func<string> StateDirectory { get; init; } =
         static () => throw new InvalidOperationException("this server has no directory for a state on disk");
 
-    /// <summary>Keeps a state that a repair replaces; null: a directory beside <see cref="StateDirectory"/>.</summary>
-    public IQuarantine? Quarantine { get; init; }
+    /// <summary>Keeps the replica's marks, and a state that a repair replaces.</summary>
+    public IReplicaFiles Files { get; init; } =
+        new TransientReplicaFiles(static () => throw new InvalidOperationException("this server has no state on disk"));
 
     /// <summary>
     /// Whether the node announces its state machine, build and runtime. A simulation does not, because its traces must not

@@ -1,4 +1,5 @@
 using Akka.Event;
+using Raft.Actors.Elections;
 using Raft.Actors.Integrity;
 
 namespace Raft.Actors.Node;
@@ -22,7 +23,10 @@ internal sealed partial class RaftNode
                 break;
             case HashingProbed probed:
                 integrity.IsHashable ??= probed.IsHashable;
-                _leader?.Checks.OnProbed();
+                _leader?.Checks.OnProbed(probed);
+                break;
+            case CopyMarked:
+                integrity.OnCopyMarked();
                 break;
             case HashStarted started:
                 integrity.OnHashStarted(started);
@@ -54,7 +58,7 @@ internal sealed partial class RaftNode
     private void OnCheckConcluded(ConsistencyCheck check)
     {
         var before = _machine.Integrity.LastCheck?.Outcome;
-        _machine.Integrity.OnConcluded(check);
+        _machine.OnCheckConcluded(check);
         var level = check.Outcome is CheckOutcome.Outvoted or CheckOutcome.NoMajority ? LogLevel.ErrorLevel
             : check.Outcome != before ? LogLevel.InfoLevel
             : LogLevel.DebugLevel;
@@ -69,14 +73,22 @@ internal sealed partial class RaftNode
         _logger.Error("{Server} stopped serving, and keeps voting: {Reason}", PersistenceId, reason);
         _snapshots.Abandon("the state is isolated");
         _leader?.Transfers.AbortAll();
+        _leader?.Checks.OnProbed(new HashingProbed(null));
         RefuseWaiting(new Unavailable(reason));
+
+        // The mark of an earlier process is void if the journal was replaced since, or if the group was recovered.
+        if (isolated.Term > 0
+            && (isolated.Journal != _state.Identity.Journal || TermLimits.IsRecoveryBetween(isolated.Term, _state.Log.LastTerm)))
+        {
+            _machine.Tell(ForgetOutvoted.Instance);
+        }
     }
 
-    /// <summary>A damaged state is better than none, because its reads are verified. So it is kept until another server leads.</summary>
+    /// <summary>A damaged state, whose reads are verified, is better than none. It stays until a leader can repair it.</summary>
     private void IsolateIfDamaged()
     {
         if (_machine.Integrity is { Damage: { } damage, Isolation: null } && !_hasOrderedIsolation
-            && _state.Role == RaftRole.Follower && !_state.Leader.Id.IsNone)
+            && _state.Role == RaftRole.Follower && _machine.Integrity.TrustedLeaderTerm == _state.Term)
         {
             _hasOrderedIsolation = true;
             _machine.Tell(new IsolateState(damage));
@@ -97,6 +109,7 @@ internal sealed partial class RaftNode
     {
         var integrity = _machine.Integrity;
         _state.Metrics.Show(_reports.Integrity);
+        _leader?.Followers.AnnounceTrust(integrity.IsTrusted);
         var changed = new IntegrityChanged(integrity.History, integrity.WhyIsolated);
         if (changed != _reportedIntegrity)
         {

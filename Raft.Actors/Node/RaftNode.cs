@@ -139,10 +139,9 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
         // Akka.NET compiles whatever is computed inside of the expression, each time.
         var (make, codec, settings) = (_environment.StateMachine, _environment.Codec, _state.Settings);
         var (directory, failedBefore, metrics) = (_environment.StateDirectory, _environment.FailedBefore, _environment.Metrics);
-        var quarantine = _environment.Quarantine ?? new DirectoryQuarantine(directory);
-        var reportsBuild = _environment.AnnouncesBuild;
+        var (files, reportsBuild) = (_environment.Files, _environment.AnnouncesBuild);
         var props = Akka.Actor.Props.Create(() => new StateMachineActor(
-            make, codec, settings, source, directory, failedBefore, metrics, quarantine, reportsBuild));
+            make, codec, settings, source, directory, failedBefore, metrics, files, reportsBuild));
         _machine.Start(Context.Watch(Context.ActorOf(props.On(_state.Settings.StateMachineDispatcher), "state-machine")));
         base.PreStart();
     }

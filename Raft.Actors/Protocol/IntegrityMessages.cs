@@ -9,7 +9,7 @@ namespace Raft.Actors.Protocol;
 public sealed record VerifyReplicas : IRaftRequest
 {
     /// <summary>
-    /// The server whose state replaces all states that differ from it; none by default. The leader refuses it unless the last
+    /// The voter whose state replaces all states that differ from it; none by default. The leader refuses it unless the last
     /// check found no majority. It takes effect if this check finds none either, and every voter that has a state takes part.
     /// </summary>
     public ServerId Source { get; init; }
@@ -49,7 +49,7 @@ public enum ReplicaOutcome : byte
     /// <summary>Its snapshot is no <see cref="StateMachine.ICanonicalSnapshot"/>, or could not be read.</summary>
     NotHashable = 1,
 
-    /// <summary>No other replica reported a hash in the same format, as during an upgrade.</summary>
+    /// <summary>Too few replicas reported a hash in the same format, as during an upgrade.</summary>
     NotCompared = 2,
 
     /// <summary>Its state equals the majority's, or that of all replicas with which it was compared.</summary>
@@ -127,7 +127,7 @@ public sealed record IntegrityStatus
 {
     /// <summary>The status of a server on which checks are off, or whose release has none.</summary>
     public static IntegrityStatus Unchecked { get; } =
-        new() { NotChecked = "checks are off (raft.integrity.check-interval), or the server's release has none" };
+        new() { NotChecked = "raft.integrity.check-interval or snapshots are off, or the server's release has no checks" };
 
     /// <summary>The last check that the server has applied since its start; null if there is none.</summary>
     public ConsistencyCheck? LastCheck { get; init; }
@@ -165,6 +165,9 @@ internal sealed record ReplicaReport(ulong Revision, ulong Incarnation)
 
     /// <inheritdoc cref="ReplicaCheck.IsCopy" />
     public bool IsCopy { get; init; }
+
+    /// <summary>Whether a read has found damage in its state.</summary>
+    public bool IsDamaged { get; init; }
 
     /// <summary>The lowest index of a snapshot that repairs the replica; null if it is not isolated.</summary>
     public long? IsolatedAt { get; init; }

@@ -175,6 +175,9 @@ internal sealed record Heartbeat(PeerHeader Header, long Sequence) : IPeerMessag
     /// <summary>The revision of the follower's report that the leader has; 0: none. Null: the leader does not ask.</summary>
     public ulong? KnownReport { get; init; }
 
+    /// <summary>Whether the leader's own state is damaged or isolated. Sent only with <see cref="KnownReport"/>.</summary>
+    public bool IsLeaderUntrusted { get; init; }
+
     /// <inheritdoc />
     public IPeerMessage With(PeerHeader header) => this with { Header = header };
 }

@@ -6,8 +6,8 @@ namespace Raft.Actors.Replication;
 /// Tells one follower that the leader lives, and tells the leader that the follower lives. A child of the leader's node, for
 /// one term, with a timer of its own: its messages never wait for entries or for the leader's disk.
 /// </summary>
-internal sealed class HeartbeatActor(FollowerLink link, TimeSpan interval, TimeSpan silence, bool wantsReports)
-    : UntypedActor, IWithTimers
+internal sealed class HeartbeatActor(
+    FollowerLink link, TimeSpan interval, TimeSpan silence, bool wantsReports, bool isLeaderTrusted) : UntypedActor, IWithTimers
 {
     // Answers to what was sent longer ago than this many heartbeats say nothing that the later ones do not.
     private const int Remembered = 64;
@@ -45,6 +45,9 @@ internal sealed class HeartbeatActor(FollowerLink link, TimeSpan interval, TimeS
                 Timers.StartPeriodicTimer(Tick.Interval, Tick.Interval, interval);
                 Send();
                 break;
+            case LeaderTrust trust:
+                isLeaderTrusted = trust.IsTrusted;
+                break;
             case Pause pause:
                 Timers.Cancel(Tick.Interval);
                 link.Peer.Tell(new Rest(link.Header, pause.Token), Self);
@@ -76,6 +79,7 @@ internal sealed class HeartbeatActor(FollowerLink link, TimeSpan interval, TimeS
         {
             KnownAbilities = _abilities?.Digest ?? 0,
             KnownReport = wantsReports ? _report?.Revision ?? 0 : null,
+            IsLeaderUntrusted = !isLeaderTrusted,
         };
         link.Peer.Tell(heartbeat, Self);
     }

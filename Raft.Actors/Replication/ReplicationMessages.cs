@@ -28,6 +28,9 @@ internal sealed record FollowerProgress(
 /// <summary>From the node to its heartbeats: a round of confirmation begins.</summary>
 internal sealed record BeginRound(long Round);
 
+/// <summary>From the node to its heartbeats: whether the leader's own state can repair others.</summary>
+internal sealed record LeaderTrust(bool IsTrusted);
+
 /// <summary>From the node to its heartbeats: the settings have changed.</summary>
 /// <param name="Interval">How often heartbeats are sent.</param>
 /// <param name="Silence">After how long without an answer a follower counts as one that returns.</param>

@@ -11,12 +11,17 @@ internal static class AbilitiesFormat
             if (message.KnownReport is { } revision)
             {
                 writer.Hash(revision);
+                writer.Bool(message.IsLeaderUntrusted);
             }
         }
     }
 
-    public static IPeerMessage ReadAsked(ref WireReader reader, IPeerMessage message) =>
-        (Heartbeat)message with { KnownAbilities = reader.Hash(), KnownReport = reader.Remaining > 0 ? reader.Hash() : null };
+    public static IPeerMessage ReadAsked(ref WireReader reader, IPeerMessage message) => (Heartbeat)message with
+    {
+        KnownAbilities = reader.Hash(),
+        KnownReport = reader.Remaining > 0 ? reader.Hash() : null,
+        IsLeaderUntrusted = reader.Remaining > 0 && reader.Bool(),
+    };
 
     public static void Write(ref WireWriter writer, HeartbeatResponse message)
     {

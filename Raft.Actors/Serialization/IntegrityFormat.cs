@@ -53,6 +53,7 @@ internal static class IntegrityFormat
         Write(ref writer, report.Hash);
         writer.Bool(report.NeedsCheck);
         writer.Bool(report.IsCopy);
+        writer.Bool(report.IsDamaged);
         writer.Bool(report.IsolatedAt is not null);
         if (report.IsolatedAt is { } index)
         {
@@ -73,6 +74,7 @@ internal static class IntegrityFormat
             Hash = ReadHash(ref reader),
             NeedsCheck = reader.Bool(),
             IsCopy = reader.Bool(),
+            IsDamaged = reader.Bool(),
             IsolatedAt = reader.Bool() ? reader.Index() : null,
         };
     }

@@ -35,8 +35,6 @@ public sealed record IntegritySettings
     /// </summary>
     public int MaxRepairs { get; init; } = 3;
 
-    internal bool AreChecksOn => CheckInterval > TimeSpan.Zero;
-
     internal bool IsScrubbingOn => ScrubInterval > TimeSpan.Zero;
 
     /// <summary>

@@ -132,6 +132,9 @@ public sealed record RaftSettings
     /// <summary>The section <c>raft.integrity</c>.</summary>
     public IntegritySettings Integrity { get; init; } = new();
 
+    /// <summary>Whether replicas are compared. Without snapshots an outvoted replica could not be repaired.</summary>
+    internal bool AreChecksOn => Integrity.CheckInterval > TimeSpan.Zero && Snapshots.AreOn;
+
     /// <summary>The section <c>raft.partitions</c>.</summary>
     public PartitionSettings Partitions { get; init; } = new();
 

@@ -188,12 +188,14 @@ public sealed class RaftStorage : IDisposable
     /// Makes <c>{directory}/{group}/{server}/state</c> for a state on disk. The directory is that of the group's storage; for a
     /// group with plugins of its own it is <c>raft.storage.directory</c>.
     /// </summary>
-    internal static string CreateStateDirectory(Config system, string group, ServerId server)
-    {
-        var root = system.GetString(PluginId(group, GroupStorage.StateRootKey), null)
-            ?? GroupSections.Read(system, group, RaftStorageSettings.Read).Directory;
-        return DurableDirectory.Create(Path.Combine(Path.GetFullPath(root), group), server.Value, "state");
-    }
+    internal static string CreateStateDirectory(Config system, string group, ServerId server) =>
+        DurableDirectory.Create(DirectoryOf(system, group), server.Value, "state");
+
+    /// <summary>Returns the directory in which each server of a group has its own. It need not exist.</summary>
+    internal static string DirectoryOf(Config system, string group) => Path.Combine(
+        Path.GetFullPath(system.GetString(PluginId(group, GroupStorage.StateRootKey), null)
+            ?? GroupSections.Read(system, group, RaftStorageSettings.Read).Directory),
+        group);
 
     /// <exception cref="RaftConfigurationException">The system's storage holds another kind of group of that name.</exception>
     internal static void RequireKind(Config system, RaftSettings server)

@@ -91,7 +91,7 @@ internal static class VerifyCommand
     {
         "noHash" => "reported no hash: it is down, behind, isolated, or of a release without checks",
         "notHashable" => "has no canonical snapshot (docs/state-machines.md), or failed to read it",
-        "notCompared" => "was not compared: no other replica reported a hash in its format",
+        "notCompared" => "was not compared: too few replicas reported a hash in its format",
         "outvoted" => "differs, and is being repaired",
         _ => outcome,
     };

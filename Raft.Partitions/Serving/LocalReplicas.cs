@@ -75,6 +75,7 @@ internal sealed class LocalReplicas : IReplicas
                 ArePeersProven = _arePeersProven,
                 HasGauges = true,
                 AnnouncesBuild = true,
+                Files = _directories.FilesOf(partition),
             };
             if (_supervisors.TryGetValue(partition, out var supervisor))
             {

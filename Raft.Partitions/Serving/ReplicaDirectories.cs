@@ -1,3 +1,4 @@
+using Raft.Actors.Integrity;
 using Raft.Actors.Settings;
 using Raft.Actors.Storage;
 using Raft.Actors.Storage.Files;
@@ -47,6 +48,8 @@ internal sealed class ReplicaDirectories(RaftSettings server, RaftStorageSetting
 
     public string CreateStateDirectory(int partition) =>
         DurableDirectory.Create(Path.GetDirectoryName(DirectoryOf(partition))!, server.ServerId.Value, "state");
+
+    public IReplicaFiles FilesOf(int partition) => new ReplicaFiles(DirectoryOf(partition));
 
     public void Delete(PartitionMap map, int partition)
     {

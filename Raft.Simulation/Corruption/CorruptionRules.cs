@@ -5,9 +5,7 @@ using Raft.TestKit.World;
 namespace Raft.Simulation.Corruption;
 
 /// <summary>The safety rules of isolation and repair. They know which states are right, which the library cannot.</summary>
-/// <param name="world">The world.</param>
-/// <param name="restarts">Whether servers restart, and so may forget that their state is a copy.</param>
-internal sealed class CorruptionRules(SimulatedWorld world, bool restarts)
+internal sealed class CorruptionRules(SimulatedWorld world)
 {
     // A stop takes a few messages, but a paused process handles none of them.
     private static readonly TimeSpan StopTime = TimeSpan.FromSeconds(5);
@@ -15,6 +13,9 @@ internal sealed class CorruptionRules(SimulatedWorld world, bool restarts)
     private readonly SortedList<long, (long Write, Chain Chain)> _writes = new() { [0] = (0, Chain.Empty) };
     private readonly HashSet<(string Server, long Index)> _wrongHashes = [];
     private long _inspectedTo;
+
+    // The copies of a wrong state are confirmed then. They outvote its origin, if a restart makes that one right again.
+    private bool _haveAllAgreedOnWrong;
 
     public List<string> Violations { get; } = [];
 
@@ -33,8 +34,6 @@ internal sealed class CorruptionRules(SimulatedWorld world, bool restarts)
         Violations.Add(FormattableString.Invariant($"at {world.Elapsed.TotalSeconds:F3} s: {rule}"));
 
     public void Count(string what) => Counts[what] = Counts.GetValueOrDefault(what) + 1;
-
-    public void OnRestarted() => restarts = true;
 
     public void OnApplied(long index, long write)
     {
@@ -110,11 +109,13 @@ internal sealed class CorruptionRules(SimulatedWorld world, bool restarts)
             {
                 Violate($"{outvoted.ServerId} is repaired from a minority: {check.Summary}");
             }
-            else if (!IsWrong(outvoted) && !HasWrongSource && !(HasSpread && restarts))
+            else if (!IsWrong(outvoted) && !HasWrongSource && !_haveAllAgreedOnWrong)
             {
                 Violate($"the right state of {outvoted.ServerId} was outvoted: {check.Summary}");
             }
         }
+
+        _haveAllAgreedOnWrong |= check.Replicas.All(one => one.Outcome == ReplicaOutcome.Agrees && IsWrong(one));
 
         bool IsWrong(ReplicaCheck replica) => _wrongHashes.Contains((replica.ServerId.Value, lastWrite));
     }

@@ -329,7 +329,7 @@ internal sealed class CheckedGroup
             (index, restored, registers, digest) => Rules.CheckReplaced(server, index, restored, registers, digest))
         {
             SupportedVersion = version,
-            IsCanonical = _swarm.Settings.Integrity.AreChecksOn,
+            IsCanonical = _swarm.Settings.AreChecksOn,
             MayOpenWithPoison = _swarm.IsDurable,
             TakesPoison = () => server.TakesPoison,
             Locks = _swarm.Load.LockClients > 0 ? new LockTable(Rules.Locks.CheckApplied, Rules.Locks.OnImported) : null,

@@ -33,7 +33,7 @@ internal sealed class CorruptionSimulation
         _world = new SimulatedWorld(seed, new Trace(options.KeepsText)) { Logged = OnLogged };
         _random = SeededRandom.Stream(seed, "corruption");
         (_isDurable, _kills) = (_random.Chance(0.5), _random.Chance(0.5));
-        _rules = new CorruptionRules(_world, _kills);
+        _rules = new CorruptionRules(_world);
         var plan = GroupFaults.Plan(seed);
         plan = plan with
         {
@@ -157,7 +157,6 @@ internal sealed class CorruptionSimulation
                 Note(replica, "restarted after too many repairs");
                 _group.Kill(replica.Server);
                 _group.Start(replica.Server);
-                _rules.OnRestarted();
             }
         }
 

@@ -1,3 +1,4 @@
+using Raft.Actors.Integrity;
 using Raft.Actors.Node;
 using Raft.Actors.Serialization;
 using Raft.Actors.Settings;
@@ -48,6 +49,7 @@ internal sealed class SimulatedGroup
     private readonly Configuration _configuration;
     private readonly HashSet<SimulatedServer> _isolated = [];
     private readonly HashSet<SimulatedServer> _decommissioned = [];
+    private readonly Dictionary<SimulatedServer, TransientReplicaFiles> _files = [];
     private long _requests;
 
     /// <summary>Starts a group.</summary>
@@ -104,7 +106,7 @@ internal sealed class SimulatedGroup
         {
             Changes = _plan.NewFeed(server),
             StateDirectory = () => _plan.DeleteState is null ? CreateStateDirectory(server) : "simulated",
-            Quarantine = new SimulatedQuarantine(() => (_plan.DeleteState ?? DeleteStateDirectory)(server)),
+            Files = _files[server],
         });
     }
 
@@ -189,6 +191,7 @@ internal sealed class SimulatedGroup
                 CommittedUpTo = static _ => [],
             },
             _world.Now);
+        _files[server] = new TransientReplicaFiles(() => (_plan.DeleteState ?? DeleteStateDirectory)(server));
         Network.Add(server);
         return server;
     }

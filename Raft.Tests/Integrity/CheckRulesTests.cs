@@ -26,6 +26,8 @@ public sealed class CheckRulesTests
     [InlineData("a ac b", 0, CheckOutcome.NoMajority, "DDD")]
     [InlineData("a a B", 0, CheckOutcome.Consistent, "AA.")]
     [InlineData("a B -", 0, CheckOutcome.Inconclusive, "...")]
+    [InlineData("a a a B B", 0, CheckOutcome.Consistent, "AAA..")]
+    [InlineData("a bn", 2, CheckOutcome.NoMajority, "DD")]
     [InlineData("a b d", 2, CheckOutcome.Outvoted, "OAO")]
     [InlineData("a ac b", 3, CheckOutcome.Outvoted, "OOA")]
     [InlineData("a b -i", 2, CheckOutcome.Outvoted, "OA.")]

@@ -15,7 +15,7 @@ public sealed class ConsistencyCheckTests(ITestOutputHelper output) : IntegrityT
 
         await AwaitStatus(follower, static status => status.Integrity.Repairs == 1);
         await AwaitWhole(100);
-        var path = PathOf(follower.Id, DirectoryQuarantine.Name, DirectoryQuarantine.SnapshotName);
+        var path = PathOf(follower.Id, ReplicaFiles.Quarantine, ReplicaFiles.SnapshotName);
         Assert.EndsWith("balance 99", File.ReadAllText(path), StringComparison.Ordinal);
         Assert.Equal("test", (await SnapshotFile.VerifyAsync(new MemoryStream(File.ReadAllBytes(path)))).Group);
     }
@@ -57,19 +57,84 @@ public sealed class ConsistencyCheckTests(ITestOutputHelper output) : IntegrityT
     }
 
     [Fact]
-    public async Task Outvoted_replica_that_restarts_before_its_repair_is_isolated_again()
+    public async Task Outvoted_replica_that_restarts_without_a_leader_stays_isolated()
     {
-        var (leader, follower, _) = await StartThree();
+        var (leader, follower, other) = await StartThree();
         leader.Snapshots.OnSave = static _ => throw new IOException("the disk is full");
         await Diverge(follower);
         await AwaitStatus(follower, static status => status.Integrity.IsIsolated);
 
-        await StopAsync(follower);
+        await Task.WhenAll(Servers.Select(StopAsync));
         follower = StartServer(follower.Settings);
 
         await AwaitStatus(follower, static status => status.Integrity.IsIsolated);
         leader.Snapshots.OnSave = null;
+        StartServer(leader.Settings);
+        StartServer(other.Settings);
         await AwaitWhole(100);
+    }
+
+    [Fact]
+    public async Task Mark_of_an_outvoted_state_is_void_for_another_journal()
+    {
+        var outvoted = new StateIsolated("it differed", 1_000_000) { Term = 1, Journal = new JournalIdentity(7) };
+        new ReplicaFiles(PathOf(Id(1))).WriteMarks(ReplicaMarks.None with { Outvoted = outvoted });
+
+        StartGroup(1);
+
+        await Eventually(async () => Assert.IsType<Applied>(await Ask<object>(this[1], new Apply(Bytes("pay")))));
+    }
+
+    [Fact]
+    public async Task Copy_of_a_diverged_leader_does_not_outvote_the_right_replica_after_a_full_restart()
+    {
+        (Integrity, TrailingEntries) = (Integrity with { CheckDelay = TimeSpan.FromHours(1) }, 0);
+        var (leader, copy, right) = await StartThree();
+        await StopAsync(copy);
+        await Diverge(leader);
+        await Ask<SnapshotTaken>(leader, new TakeSnapshot());
+        await AwaitStatus(StartServer(copy.Settings), static status => status is { Snapshot.Index: > 0, NotServing: null });
+        await Task.WhenAll(Servers.Select(StopAsync));
+
+        Integrity = Integrity with { CheckDelay = TimeSpan.FromSeconds(1) };
+        StartGroup(3);
+
+        right = this[NumberOf(right.Id)];
+        await AwaitStatus(right, static status => status.Integrity.LastCheck?.Replicas.All(HasHash) == true);
+        Assert.Equal(CheckOutcome.NoMajority, (await StatusOf(right)).Integrity.LastCheck!.Outcome);
+        Assert.Equal(100L, Assert.IsType<ReadResult>(await ReadStale(right)).Result);
+
+        static bool HasHash(ReplicaCheck replica) => replica.Hash is not null;
+    }
+
+    [Fact]
+    public async Task Snapshot_that_fails_once_does_not_turn_checks_off()
+    {
+        var (leader, _, _) = await StartThree();
+        BuildOf(leader.Id).FailingSnapshots = 1;
+
+        await Apply(leader, "pay");
+
+        await AwaitWhole(100);
+    }
+
+    [Fact]
+    public async Task Restart_does_not_hash_again_for_concluded_checks()
+    {
+        var (leader, follower, _) = await StartThree();
+        for (var round = 0; round < 10; round++)
+        {
+            var applied = await Apply(leader, "pay");
+            await AwaitStatus(follower, status => status.Integrity.LastCheck?.Index > applied.Index);
+        }
+
+        var last = (await StatusOf(follower)).LastApplied;
+        await StopAsync(follower);
+        BuildOf(follower.Id).Snapshots = 0;
+
+        await AwaitStatus(StartServer(follower.Settings), status => status.LastApplied >= last);
+
+        Assert.InRange(BuildOf(follower.Id).Snapshots, 0, 1);
     }
 
     [Fact]

@@ -66,6 +66,18 @@ public sealed class DamagedStateTests(ITestOutputHelper output) : IntegrityTest(
         Assert.Equal(99, BitConverter.ToInt64(File.ReadAllBytes(QuarantinedFile(follower))));
     }
 
+    [Fact]
+    public async Task Repairs_that_fail_on_a_bad_disk_end_and_keep_the_original_in_quarantine()
+    {
+        var (leader, follower) = await StartWithState();
+        BuildOf(follower.Id).IsDiskBad = true;
+
+        await Apply(leader, "pay");
+
+        await AwaitStatus(follower, static status => status.NotServing?.Contains("out of service") == true);
+        Assert.Equal(100, BitConverter.ToInt64(File.ReadAllBytes(QuarantinedFile(follower))));
+    }
+
     [Theory]
     [InlineData(1)]
     [InlineData(3)]
@@ -74,12 +86,13 @@ public sealed class DamagedStateTests(ITestOutputHelper output) : IntegrityTest(
         StartGroup(servers);
         var leader = await Leader();
         await Apply(leader, "pay");
-        foreach (var server in Servers.Remove(leader).Add(leader))
-        {
-            BuildOf(server.Id).IsDamaged = true;
-            Assert.IsType<Unavailable>(await ReadStale(server));
-        }
+        await Pass(TimeSpan.FromSeconds(1));
+        Servers.ToList().ForEach(server => (BuildOf(server.Id).IsDamaged, BuildOf(server.Id).Opens) = (true, true));
 
+        // After a restart each server finds its damage before any of them leads.
+        await Task.WhenAll(Servers.Select(StopAsync));
+        Integrity = Integrity with { ScrubInterval = TimeSpan.FromMilliseconds(100) };
+        StartGroup(servers);
         await Pass(TimeSpan.FromSeconds(10));
 
         Assert.Equal(200L, (await Apply(await Leader(), "pay")).Result);
@@ -94,7 +107,7 @@ public sealed class DamagedStateTests(ITestOutputHelper output) : IntegrityTest(
         new DurableTill(BuildOf(server));
 
     private string QuarantinedFile(TestServer server) =>
-        PathOf(server.Id, DirectoryQuarantine.Name, "state", DurableTill.FileName);
+        PathOf(server.Id, ReplicaFiles.Quarantine, "state", DurableTill.FileName);
 
     private async Task<(TestServer Leader, TestServer Follower)> StartWithState()
     {

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Raft.Actors.Integrity;
 using Raft.Actors.Node;
 using Raft.Actors.Settings;
 using Raft.Actors.StateMachine;
@@ -19,6 +20,8 @@ public abstract class IntegrityTest(ITestOutputHelper output) : GroupTest(output
         ScrubInterval = TimeSpan.Zero,
     };
 
+    protected int TrailingEntries { get; set; } = 1000;
+
     public Task InitializeAsync() => Task.CompletedTask;
 
     public async Task DisposeAsync()
@@ -29,7 +32,7 @@ public abstract class IntegrityTest(ITestOutputHelper output) : GroupTest(output
 
     protected override RaftSettings SettingsOf(int number, int size) => base.SettingsOf(number, size) with
     {
-        Snapshots = new SnapshotSettings { Plugin = $"test-snapshots.n{number}" },
+        Snapshots = new SnapshotSettings { Plugin = $"test-snapshots.n{number}", TrailingEntries = TrailingEntries },
         Integrity = Integrity,
     };
 
@@ -39,6 +42,7 @@ public abstract class IntegrityTest(ITestOutputHelper output) : GroupTest(output
     private protected override RaftEnvironment Customize(RaftEnvironment environment) => environment with
     {
         AnnouncesBuild = true,
+        Files = new ReplicaFiles(PathOf(environment.Settings.ServerId)),
         StateDirectory = () => Directory.CreateDirectory(PathOf(environment.Settings.ServerId, "state")).FullName,
     };
 

@@ -13,6 +13,18 @@ internal sealed class TillBuild
 
     /// <summary>Whether a state on disk fails its checksum in queries and scrubs, while its directory holds a file.</summary>
     public bool IsDamaged { get; set; }
+
+    /// <summary>Whether a damaged state can still be opened.</summary>
+    public bool Opens { get; set; }
+
+    /// <summary>Whether the commits of a state on disk report damage, also in a new directory.</summary>
+    public bool IsDiskBad { get; set; }
+
+    /// <summary>How many snapshots were taken.</summary>
+    public int Snapshots { get; set; }
+
+    /// <summary>How many of the first snapshots throw.</summary>
+    public int FailingSnapshots { get; set; }
 }
 
 /// <summary>Adds 100 for each command, less the build's fee.</summary>
@@ -24,8 +36,9 @@ internal class Till(TillBuild build) : IStateMachine
 
     public virtual object? Query(object query) => Balance;
 
-    public IStateMachineSnapshot TakeSnapshot() => build.Format is { } format
-        ? new Snapshot(Balance, format)
+    public IStateMachineSnapshot TakeSnapshot() =>
+        ++build.Snapshots <= build.FailingSnapshots ? throw new IOException("a transient error")
+        : build.Format is { } format ? new Snapshot(Balance, format)
         : new StreamSnapshot(stream => stream.Write(Encoding.UTF8.GetBytes($"balance {Balance}")));
 
     public IStateMachineRestore BeginRestore() =>
@@ -60,7 +73,11 @@ internal sealed class DurableTill(TillBuild build) : Till(build), IDurableStateM
             return default;
         }
 
-        Verify();
+        if (!_build.Opens)
+        {
+            Verify();
+        }
+
         var bytes = File.ReadAllBytes(_file);
         Balance = BitConverter.ToInt64(bytes);
         return bytes.AsMemory(sizeof(long));
@@ -72,8 +89,11 @@ internal sealed class DurableTill(TillBuild build) : Till(build), IDurableStateM
         return Balance;
     }
 
-    public void Commit(ReadOnlyMemory<byte> bookmark) =>
-        File.WriteAllBytes(_file, [.. BitConverter.GetBytes(Balance), .. bookmark.Span]);
+    public void Commit(ReadOnlyMemory<byte> bookmark) => File.WriteAllBytes(
+        _file,
+        _build.IsDiskBad
+            ? throw new StateDamagedException("the page that was just written is wrong")
+            : [.. BitConverter.GetBytes(Balance), .. bookmark.Span]);
 
     public IEnumerable<long> Scrub()
     {

@@ -167,6 +167,7 @@ internal sealed class LogReceiver(
     /// </summary>
     public void OnHeartbeat(Heartbeat heartbeat)
     {
+        machine.Integrity.TrustedLeaderTerm = heartbeat.IsLeaderUntrusted ? 0 : state.Term;
         if (state.HardState.DurableTerm == state.Term)
         {
             Answer(outbox.Sender, heartbeat);

@@ -33,6 +33,7 @@ internal sealed class ConsistencyChecks(
     private long _scannedTo;
     private long _lastCommand;
     private TimeSpan? _dueAt;
+    private TimeSpan _notBefore;
     private bool _isProbing;
 
     /// <summary>Whether a check waits for hashes. The group must not quiesce then, because they come with heartbeats.</summary>
@@ -54,9 +55,9 @@ internal sealed class ConsistencyChecks(
     /// <summary>Starts a check for an operator.</summary>
     public void OnRequest(VerifyReplicas request)
     {
-        var refusal = !state.Settings.Integrity.AreChecksOn ? "checks are off on the leader; set raft.integrity.check-interval"
-            : !request.Source.IsNone && !state.Configuration.Contains(request.Source)
-                ? $"the source {request.Source} is not a member ({state.Configuration})"
+        var refusal = !state.Settings.AreChecksOn ? "checks need raft.integrity.check-interval and snapshots on the leader"
+            : !request.Source.IsNone && !state.Configuration.IsVoter(request.Source)
+                ? $"the source {request.Source} is not a voter ({state.Configuration}), so it could not lead the repair"
             : !request.Source.IsNone && _own.LastCheck?.Outcome != CheckOutcome.NoMajority
                 ? "a source is chosen only after a check that found no majority; verify without a source first"
             : null;
@@ -72,7 +73,7 @@ internal sealed class ConsistencyChecks(
     /// <summary>Concludes the running check, or schedules the next one. The timer also runs while the group is quiescent.</summary>
     public void OnTick()
     {
-        if (!state.Settings.Integrity.AreChecksOn || !IsReady)
+        if (!state.Settings.AreChecksOn || !IsReady)
         {
             return;
         }
@@ -81,7 +82,7 @@ internal sealed class ConsistencyChecks(
         {
             ConcludeIfComplete();
         }
-        else if (NextDueAt() is { } dueAt && !(_dueAt <= dueAt))
+        else if (!_isProbing && NextDueAt() is { } dueAt && !(_dueAt <= dueAt))
         {
             Schedule(dueAt);
         }
@@ -112,14 +113,22 @@ internal sealed class ConsistencyChecks(
         }
     }
 
-    public void OnProbed()
+    public void OnProbed(HashingProbed probed)
     {
-        if (_isProbing)
+        if (_isProbing && probed.IsHashable is not null)
         {
             _isProbing = false;
             OnDue();
         }
+        else if (_isProbing)
+        {
+            (_isProbing, _notBefore) = (false, state.Now + state.Settings.Integrity.CheckInterval);
+        }
     }
+
+    /// <summary>Returns whether the last check has outvoted a server.</summary>
+    public bool WasOutvoted(ServerId server) =>
+        _own.LastCheck?.Replicas.Any(replica => replica.ServerId == server && replica.Outcome == ReplicaOutcome.Outvoted) == true;
 
     private TimeSpan? NextDueAt()
     {
@@ -131,7 +140,7 @@ internal sealed class ConsistencyChecks(
         // A replica whose hash is in the last result stops asking for a check as soon as it has applied that result.
         var waiting = Reports.Where(report => report.NeedsCheck && !_compared.Contains(report.Incarnation)).ToList();
         var settings = state.Settings.Integrity;
-        var earliest = state.Now + settings.CheckDelay;
+        var earliest = Max(state.Now + settings.CheckDelay, _notBefore);
         if (_own.LastCheckAt is not { } last || waiting.Exists(report => !_invited.Contains(report.Incarnation)))
         {
             return earliest;
@@ -217,7 +226,7 @@ internal sealed class ConsistencyChecks(
 
     private CheckedMember MemberOf(ServerId server, JournalIdentity journal, ReplicaReport? report, long index)
     {
-        // A replica forgets that it is a copy when its process restarts, and the last result remembers it.
+        // The last result also remembers a copy whose server could not store its mark.
         var before = _own.LastCheck?.Replicas.FirstOrDefault(replica => replica.ServerId == server);
         var hasReported = HasReported(report, index);
         var check = new ReplicaCheck(

@@ -10,7 +10,7 @@ namespace Raft.Actors.Node.Leading;
 /// A leader's followers: an actor that replicates and one that sends heartbeats for each, from the term's start to its
 /// end.
 /// </summary>
-internal sealed class Followers(NodeState state, Outbox outbox, Leadership leadership)
+internal sealed class Followers(NodeState state, Outbox outbox, Leadership leadership, bool isTrusted)
 {
     // The actors of servers that were removed and must still learn of it.
     private readonly List<FollowerActors> _leaving = [];
@@ -76,8 +76,8 @@ internal sealed class Followers(NodeState state, Outbox outbox, Leadership leade
         var log = new LogAdvanced(state.Log.View, state.CommitIndex, state.Log.Skips.All);
         var (last, interval, timeout) = (log.Log.LastIndex, settings.HeartbeatInterval, settings.HeartbeatTimeout);
         var replicator = Props.Create(() => new ReplicatorActor(link, settings, random, log, last));
-        var wantsReports = settings.Integrity.AreChecksOn || state.Identity.Build is not null;
-        var heartbeat = Props.Create(() => new HeartbeatActor(link, interval, timeout, wantsReports));
+        var (wantsReports, trusted) = (settings.AreChecksOn || state.Identity.Build is not null, isTrusted);
+        var heartbeat = Props.Create(() => new HeartbeatActor(link, interval, timeout, wantsReports, trusted));
         var name = NewName(server.Id);
         var follower = new FollowerActors(
             server,
@@ -211,6 +211,19 @@ internal sealed class Followers(NodeState state, Outbox outbox, Leadership leade
             if (follower.Transfer is { } transfer)
             {
                 outbox.Tell(transfer.Sender, returned);
+            }
+        }
+    }
+
+    /// <summary>Makes the heartbeats say whether this leader's state can repair others.</summary>
+    public void AnnounceTrust(bool trusted)
+    {
+        if (trusted != isTrusted)
+        {
+            isTrusted = trusted;
+            foreach (var follower in Present)
+            {
+                outbox.Tell(follower.Heartbeat, new LeaderTrust(trusted));
             }
         }
     }

@@ -38,7 +38,7 @@ internal sealed class LeaderRole
         (_state, _outbox, _proposals, _handOver, _machine) = (state, outbox, proposals, handOver, machine);
         _leadership = new Leadership(state, wallClock);
         _lastTick = state.Now;
-        Followers = new Followers(state, outbox, _leadership);
+        Followers = new Followers(state, outbox, _leadership, machine.Integrity.IsTrusted);
         Reads = new LeaderReads(state, outbox, _leadership, Followers, handOver, machine);
         _version = new CommandVersion(state, outbox, machine, Followers);
         var types = new CommandTypes(state, machine, Followers);
@@ -240,6 +240,10 @@ internal sealed class LeaderRole
                 break;
             case TransferEnded ended:
                 Transfers.OnEnded(ended);
+                break;
+            case SendState send when Checks.WasOutvoted(send.Link.Follower):
+                // It may have missed the result, and a difference would leave its diverged rows in place.
+                _machine.Tell(send with { Wanted = send.Wanted with { Mark = default } });
                 break;
             case SendState:
                 _machine.Tell(report);

@@ -3,6 +3,7 @@ using Raft.Actors.Elections;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Machine;
 using Raft.Actors.Node.State;
+using Raft.Actors.Replication;
 
 namespace Raft.Actors.Node.Leading;
 
@@ -14,7 +15,11 @@ internal sealed class Succession(
     NodeState state, Outbox outbox, MachineState machine, Leadership leadership, Followers followers, HandOver handOver,
     ProposalQueue proposals)
 {
+    // A leader that still serves waits so many election timeouts between two attempts, because a transfer blocks commands.
+    private const int TimeoutsBetweenAttempts = 10;
+
     private bool _hasToldSinceTick;
+    private TimeSpan _nextAttemptAt;
 
     /// <summary>An operator asks for another leader.</summary>
     public void OnTransferRequest(TransferLeadership request)
@@ -43,10 +48,16 @@ internal sealed class Succession(
     }
 
     /// <summary>The voter that has most of the log and was heard of late; none where no other was.</summary>
-    public ServerId Best()
+    public ServerId Best() => BestOf(followers.Present.Where(IsUndamaged)) is { IsNone: false } undamaged
+        ? undamaged
+        : BestOf(followers.Present);
+
+    private static bool IsUndamaged(FollowerActors follower) => follower.Report?.IsDamaged != true;
+
+    private ServerId BestOf(IEnumerable<FollowerActors> candidates)
     {
         var now = state.Now;
-        return LeadershipTransfer.Choose(followers.Present
+        return LeadershipTransfer.Choose(candidates
             .Where(follower => state.Configuration.IsVoter(follower.Server.Id, follower.KnownJournal))
             .Where(static follower => follower.NotServing is null)
             .Select(follower => (follower.Server.Id, MatchIndex: follower.Progress?.MatchIndex ?? 0))
@@ -102,8 +113,9 @@ internal sealed class Succession(
     public void OnTick()
     {
         _hasToldSinceTick = false;
-        if (!machine.Integrity.IsTrusted && !handOver.IsUnderWay && Best() is { IsNone: false } serving)
+        if (!machine.Integrity.IsTrusted && !handOver.IsUnderWay && ReplacementOfUntrusted() is { IsNone: false } serving)
         {
+            _nextAttemptAt = state.Now + (TimeoutsBetweenAttempts * state.Settings.ElectionTimeout);
             HandOverTo(serving, null);
         }
 
@@ -120,6 +132,12 @@ internal sealed class Succession(
             HandOverTo(further.Server.Id, null);
         }
     }
+
+    /// <summary>A damaged leader that still serves makes way only for an undamaged voter that needs no snapshot of it.</summary>
+    private ServerId ReplacementOfUntrusted() =>
+        machine.Integrity.IsIsolated ? Best()
+        : state.Now < _nextAttemptAt ? default
+        : BestOf(followers.Present.Where(static one => IsUndamaged(one) && one.Progress?.State == ProgressState.Replicate));
 
     private void Tell(Server successor)
     {

@@ -257,6 +257,22 @@ internal sealed class MachineState(
     /// <summary>The state machine applies nothing more in this life.</summary>
     public void StopAt(StateMachineFault fault) => StoppedAt = fault;
 
+    /// <summary>Marks the state as a copy of the leader's. The state machine stores the mark before it takes that state.</summary>
+    public void MarkAsCopy()
+    {
+        var wasCopy = integrity.History.IsCopy;
+        integrity.OnCopying();
+        StoreCopyMark(wasCopy);
+    }
+
+    /// <summary>The state machine has reached the result of a check, which may confirm a copy.</summary>
+    public void OnCheckConcluded(ConsistencyCheck check)
+    {
+        var wasCopy = integrity.History.IsCopy;
+        integrity.OnConcluded(check);
+        StoreCopyMark(wasCopy);
+    }
+
     /// <summary>The state machine has given up its state.</summary>
     public void Isolate(StateIsolated isolation)
     {
@@ -303,6 +319,14 @@ internal sealed class MachineState(
         else
         {
             HandOut([]);
+        }
+    }
+
+    private void StoreCopyMark(bool wasCopy)
+    {
+        if (integrity.History.IsCopy != wasCopy)
+        {
+            Tell(new CopyMarked(integrity.History.IsCopy));
         }
     }
 }

@@ -14,6 +14,7 @@ internal sealed class ReplicaIntegrity(NodeState state, Outbox outbox, Integrity
     private ulong _revisions;
     private ReplicaReport? _report;
     private bool _isChecked;
+    private bool _hasAttemptedRepair;
 
     public IntegrityHistory History { get; private set; } = history;
 
@@ -37,18 +38,21 @@ internal sealed class ReplicaIntegrity(NodeState state, Outbox outbox, Integrity
     /// <summary>When the result of <see cref="LastCheck"/> was applied.</summary>
     public TimeSpan? LastCheckAt { get; private set; }
 
+    /// <summary>The term whose leader has said in its latest heartbeat that it can repair others; 0 if it has not.</summary>
+    public long TrustedLeaderTerm { get; set; }
+
     public bool IsIsolated => Isolation is not null || History.Suspension is not null;
 
     /// <summary>Whether nothing speaks against this replica as the leader.</summary>
     public bool IsTrusted => !IsIsolated && Damage is null;
 
-    /// <summary>A suspended replica needs a state only to compact its log, without which it would stop counting as a voter.</summary>
+    /// <summary>A suspended replica needs a state only to compact its log, so that it can take further entries.</summary>
     public bool DefersRepair => History.Suspension is not null && state.Log.Bytes < state.Settings.Snapshots.LogBound / 2;
 
     /// <summary>Why the replica serves no client; null if it is not isolated.</summary>
     public string? WhyIsolated =>
         History.Suspension is { } suspension
-            ? $"it stays out of service after {History.RecentRepairs.Length} repairs within an hour: {suspension}. "
+            ? $"it stays out of service after {state.Settings.Integrity.MaxRepairs} repairs within an hour: {suspension}. "
                 + "Fix the cause, then restart the server (docs/repair.md, Replicas that differ)"
         : Isolation is { } isolation ? $"it waits for the leader's state, because {isolation.Reason}"
         : null;
@@ -56,7 +60,7 @@ internal sealed class ReplicaIntegrity(NodeState state, Outbox outbox, Integrity
     public IntegrityStatus Status => new()
     {
         LastCheck = LastCheck,
-        NotChecked = !state.Settings.Integrity.AreChecksOn ? IntegrityStatus.Unchecked.NotChecked
+        NotChecked = !state.Settings.AreChecksOn ? IntegrityStatus.Unchecked.NotChecked
             : IsHashable is false ? "the state machine has no canonical snapshot (docs/state-machines.md)"
             : null,
         Problem = WhyIsolated
@@ -76,7 +80,7 @@ internal sealed class ReplicaIntegrity(NodeState state, Outbox outbox, Integrity
         if (Check is { } check && check.Index == computed.Index)
         {
             (Check, _report) = (check with { Hash = computed.Hash, EndedAt = state.Now }, null);
-            IsHashable = computed.Hash is not null || IsHashable is true;
+            IsHashable = computed.IsHashable ?? IsHashable;
         }
     }
 
@@ -102,7 +106,7 @@ internal sealed class ReplicaIntegrity(NodeState state, Outbox outbox, Integrity
         }
     }
 
-    public void OnDamaged(string reason) => Damage ??= reason;
+    public void OnDamaged(string reason) => (Damage, _report) = (Damage ?? reason, null);
 
     public void OnStorageChanged(string? damage)
     {
@@ -115,33 +119,31 @@ internal sealed class ReplicaIntegrity(NodeState state, Outbox outbox, Integrity
 
     public void OnIsolated(StateIsolated isolation)
     {
-        ImmutableArray<TimeSpan> recent = [.. History.RecentRepairs.Where(at => state.Now - at < RepairWindow)];
-        if (History.Suspension is null)
+        // A repair that fails on new damage counts too, or a bad disk would be filled for ever.
+        if (History.Suspension is null && (Isolation is null || _hasAttemptedRepair))
         {
-            var isSuspended = recent.Length >= state.Settings.Integrity.MaxRepairs;
-            History = History with { RecentRepairs = recent, Suspension = isSuspended ? isolation.Reason : null };
+            ImmutableArray<TimeSpan> recent = [.. History.RecentFaults.Where(at => state.Now - at < RepairWindow), state.Now];
+            var isSuspended = recent.Length > state.Settings.Integrity.MaxRepairs;
+            History = History with { RecentFaults = recent, Suspension = isSuspended ? isolation.Reason : null };
         }
 
-        (Isolation, Check, _report) = (isolation, null, null);
+        (Isolation, Check, _hasAttemptedRepair, _report) = (isolation, null, false, null);
     }
 
-    /// <summary>The state is about to be that of a leader's snapshot.</summary>
-    public void OnSnapshotInstalled()
+    /// <summary>Marks the state as a copy, because a leader's state is about to replace it or has replaced it.</summary>
+    public void OnCopying()
     {
-        History = History with { IsCopy = state.Settings.Integrity.AreChecksOn };
-        (Check, _isChecked, _incarnation, _report) = (null, false, null, null);
+        History = History with { IsCopy = state.Settings.AreChecksOn };
+        (Check, _isChecked, _hasAttemptedRepair, _incarnation, _report) = (null, false, true, null, null);
     }
+
+    /// <summary>An earlier process has marked the state as a copy.</summary>
+    public void OnCopyMarked() => (History, _report) = (History with { IsCopy = true }, null);
 
     public void OnRepaired()
     {
         CountRepair();
-        if (History.Suspension is null)
-        {
-            History = History with { RecentRepairs = History.RecentRepairs.Add(state.Now) };
-        }
-
-        // Damage may have been the reason why the state gave no hash.
-        (Isolation, Damage, IsHashable, _report) = (null, null, IsHashable is true ? true : null, null);
+        (Isolation, Damage, _report) = (null, null, null);
     }
 
     private void CountRepair()
@@ -160,8 +162,9 @@ internal sealed class ReplicaIntegrity(NodeState state, Outbox outbox, Integrity
             CheckIndex = check?.Index ?? 0,
             IsHashing = check is { EndedAt: null },
             Hash = check?.Hash,
-            NeedsCheck = !_isChecked && !IsIsolated && state.Settings.Integrity.AreChecksOn,
+            NeedsCheck = !_isChecked && !IsIsolated && state.Settings.AreChecksOn,
             IsCopy = History.IsCopy,
+            IsDamaged = Damage is not null,
             IsolatedAt = IsIsolated ? Isolation?.Index ?? 0 : null,
         };
     }

@@ -154,6 +154,7 @@ internal sealed class Installation(
     /// </summary>
     public void OnStored(StoredSnapshot snapshot)
     {
+        machine.MarkAsCopy();
         if (Checkpoint.Is(snapshot.Content))
         {
             machine.Tell(new ReachCheckpoint(snapshot, state.HeaderTo(_latest.Piece.Header.From), _latest.Sender));
@@ -215,7 +216,7 @@ internal sealed class Installation(
 
         observing.TellSnapshot(SnapshotActivity.Installed, message.Header.From, index, bytes, bytes);
         state.CommitSnapshot(snapshot);
-        machine.Integrity.OnSnapshotInstalled();
+        machine.MarkAsCopy();
         membership.Learn(snapshot.Content.Configuration);
         if (machine.StoppedAt is { } fault)
         {

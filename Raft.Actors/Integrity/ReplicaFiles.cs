@@ -1,0 +1,115 @@
+using Raft.Actors.Serialization;
+using Raft.Actors.Snapshots;
+using Raft.Actors.Storage.Files;
+
+namespace Raft.Actors.Integrity;
+
+/// <summary>Keeps the file <c>marks</c> and the directory <c>quarantine</c>, beside the directory <c>state</c>.</summary>
+/// <param name="directory">The server's directory for the group. It is created when it is first written to.</param>
+internal sealed class ReplicaFiles(string directory) : IReplicaFiles
+{
+    public const string Quarantine = "quarantine";
+    public const string SnapshotName = "state.snapshot";
+
+    private const string StateName = "state";
+    private const byte Format = 1;
+
+    private string MarksPath => Path.Combine(directory, "marks");
+
+    public ReplicaMarks ReadMarks()
+    {
+        if (!File.Exists(MarksPath))
+        {
+            return ReplicaMarks.None;
+        }
+
+        try
+        {
+            var file = new WireReader(File.ReadAllBytes(MarksPath));
+            JournalFormat.CheckVersion(file.Byte(), Format, "the marks of a replica");
+            var reader = file.CheckedBody();
+            return new ReplicaMarks(
+                reader.Bool(),
+                reader.Bool()
+                    ? new StateIsolated(reader.Text(), reader.Index()) { Term = reader.Index(), Journal = reader.Journal() }
+                    : null,
+                reader.Bool());
+        }
+        catch (MalformedMessageException)
+        {
+            // An outvoted state is isolated again when it replays the result, and the next check replaces the file.
+            return ReplicaMarks.None with { IsCopy = true };
+        }
+    }
+
+    public void WriteMarks(ReplicaMarks marks)
+    {
+        var writer = new WireWriter(256);
+        writer.Byte(Format);
+        writer.Bool(marks.IsCopy);
+        writer.Bool(marks.Outvoted is not null);
+        if (marks.Outvoted is { } outvoted)
+        {
+            writer.Text(outvoted.Reason);
+            writer.Index(outvoted.Index);
+            writer.Index(outvoted.Term);
+            writer.Journal(outvoted.Journal);
+        }
+
+        writer.Bool(marks.IsQuarantined);
+        writer.Checksum();
+        var bytes = writer.ToArray();
+        Directory.CreateDirectory(directory);
+        NewFile.Replace(MarksPath, _ => bytes, isDurable: true);
+    }
+
+    public string QuarantineState()
+    {
+        var quarantine = CreateQuarantine();
+        var target = Path.Combine(quarantine, StateName);
+        if (Directory.Exists(target))
+        {
+            Directory.Delete(target, recursive: true);
+        }
+
+        Directory.Move(Path.Combine(directory, StateName), target);
+        DurableDirectory.Sync(quarantine);
+        DurableDirectory.Sync(directory);
+        return target;
+    }
+
+    public void DeleteState() => Directory.Delete(Path.Combine(directory, StateName), recursive: true);
+
+    public IEnumerable<long> QuarantineSnapshot(SnapshotFileHead head, IEnumerable<ReadOnlyMemory<byte>> content)
+    {
+        var quarantine = CreateQuarantine();
+
+        // The head comes first in the file, and names the length and the checksum of the content.
+        using var buffer = new FileStream(
+            Path.Combine(quarantine, "content.tmp"), FileMode.Create, FileAccess.ReadWrite, FileShare.None, 4096,
+            FileOptions.DeleteOnClose);
+        var checksum = 0u;
+        foreach (var block in content)
+        {
+            buffer.Write(block.Span);
+            checksum = Crc32C.Continue(checksum, block.Span);
+            yield return block.Length;
+        }
+
+        using var file = File.Create(Path.Combine(quarantine, SnapshotName));
+        file.Write(SnapshotFile.Head(head with { Content = head.Content with { Bytes = buffer.Length, Checksum = checksum } }));
+        buffer.Position = 0;
+        var bytes = new byte[64 * 1024];
+        while (buffer.Read(bytes) is > 0 and var count)
+        {
+            file.Write(bytes, 0, count);
+            yield return count;
+        }
+
+        file.Flush();
+        DurableFile.Sync(file.SafeFileHandle, file.Name);
+        DurableDirectory.Sync(quarantine);
+    }
+
+    private string CreateQuarantine() => Directory.CreateDirectory(Path.Combine(directory, Quarantine)).FullName;
+}
