@@ -62,7 +62,7 @@ public sealed class ReplayTests : IDisposable
     {
         Check.Replay(static () => new Till(), Commands);
 
-        Assert.Contains("its state cannot be compared", FailureOf(static () => new Till { Format = "2" }), StringComparison.Ordinal);
+        Assert.Contains("state cannot be compared", FailureOf(static () => new Till { Format = "2" }), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -86,7 +86,8 @@ public sealed class ReplayTests : IDisposable
         Assert.Contains("its canonical snapshot differs between equal states", failure.Message, StringComparison.Ordinal);
 
         static void Run(Func<HashSet<int>, IStateMachineSnapshot> snapshotOf) =>
-            new StateMachineCheck(() => new Toggles(snapshotOf)) { ComparesSnapshots = false }.Run(static random => random.Next(9));
+            new StateMachineCheck(() => new Toggles(snapshotOf)) { ComparesSnapshots = false }
+                .Run(static random => random.Next(9));
     }
 
     private string FailureOf(Func<IStateMachine> factory) =>

@@ -3,7 +3,6 @@ using Raft.Actors.Dispatch;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Machine;
 using Raft.Actors.Node.State;
-using Raft.Actors.Snapshots;
 using Raft.Actors.Storage.Scrubbing;
 
 namespace Raft.Actors.Node.Snapshotting;

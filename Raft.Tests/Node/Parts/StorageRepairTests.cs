@@ -108,7 +108,8 @@ public sealed class StorageRepairTests
     private void CompleteSnapshot()
     {
         _bench.Write();
-        _bench.Snapshots.Handle(new SnapshotStored(Bench.Snapshot(_bench.Snapshots.UnderWay!.Number, _bench.Machine.LastApplied)));
+        var snapshot = Bench.Snapshot(_bench.Snapshots.UnderWay!.Number, _bench.Machine.LastApplied);
+        _bench.Snapshots.Handle(new SnapshotStored(snapshot));
         _bench.Write();
         _repair.RepairIfDue();
     }
