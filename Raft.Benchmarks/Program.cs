@@ -80,8 +80,8 @@ static int Usage()
                     [--commands N] [--bytes 1KiB] [--write-time MILLISECONDS] [--mailbox bounded|unbounded]
           longrun   millions of entries into a small state: memory and files over time, and the time to start in the
                     end [--entries N] [--servers N]
-          snapshot  a large key-value state: a snapshot of it under load, and its installation on an empty follower, with
-                    latencies and memory [--size 1GiB] [--value 4KiB] [--seconds S]
+          snapshot  a large key-value state: a snapshot of it under load, its installation on an empty follower, and
+                    consistency checks, with latencies and memory [--size 1GiB] [--value 4KiB] [--seconds S]
           entities  persistent actors on our three servers and on Akka.Persistence.Sql with PostgreSQL, in turn: writes of 1, 64
                     and N entities, and their recovery [--entities N] [--events EACH] [--seconds S] [--warm-up S] [--rounds N]
                     [--beside leader|follower] [--hocon TEXT]

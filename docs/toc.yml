@@ -54,6 +54,8 @@
     href: run.md
   - name: Repair
     href: repair.md
+  - name: Replica integrity
+    href: integrity.md
   - name: Kubernetes
     href: kubernetes.md
 - name: Metrics and traces

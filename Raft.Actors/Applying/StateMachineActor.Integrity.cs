@@ -218,7 +218,8 @@ internal sealed partial class StateMachineActor
     {
         if (settings.Integrity is { IsScrubbingOn: true } scrubbing)
         {
-            Timers.StartSingleTimer(Tick.Scrub, Tick.Scrub, isFirst ? scrubbing.FirstScrubDelay(_random) : scrubbing.ScrubInterval);
+            var delay = isFirst ? scrubbing.FirstScrubDelay(_random) : scrubbing.ScrubInterval;
+            Timers.StartSingleTimer(Tick.Scrub, Tick.Scrub, delay);
         }
     }
 

@@ -19,6 +19,7 @@ internal static class ServerBuilds
 
         // Many applications never raise their version. The module id changes with the code.
         var module = type.Module.ModuleVersionId.ToString("N")[..8];
-        return new ServerBuild(name.Length > 0 ? name : type.Name, $"{type.Assembly.GetName().Name} {version} ({module})", Runtime);
+        var build = $"{type.Assembly.GetName().Name} {version} ({module})";
+        return new ServerBuild(name.Length > 0 ? name : type.Name, build, Runtime);
     }
 }

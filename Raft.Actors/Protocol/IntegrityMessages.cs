@@ -16,7 +16,7 @@ public sealed record VerifyReplicas : IRaftRequest
 }
 
 /// <summary>The hash of a replica's state and client sessions at a log index.</summary>
-/// <param name="Format">The hash of <see cref="StateMachine.ICanonicalSnapshot.Format"/>. Only equal formats are compared.</param>
+/// <param name="Format">The hash of <see cref="StateMachine.ICanonicalSnapshot.Format"/>. Only equal ones are compared.</param>
 /// <param name="Value">The first 128 bits of the SHA-256 of the canonical bytes.</param>
 public readonly record struct StateHash(ulong Format, UInt128 Value)
 {
@@ -99,7 +99,8 @@ public sealed record ConsistencyCheck(long Index, CheckOutcome Outcome, Immutabl
             + Range(ReplicaOutcome.Outvoted),
         CheckOutcome.NoMajority =>
             $"the states of {Names(ReplicaOutcome.Differs)} differed {Range(ReplicaOutcome.Differs)}. No state has a majority, "
-            + "so none is repaired: fix the cause, then run raftctl verify --source SERVER (docs/repair.md, Replicas that differ)",
+            + "so none is repaired: fix the cause, then run raftctl verify --source SERVER "
+            + "(docs/repair.md, Replicas that differ)",
         _ => $"too few replicas could be compared at index {Index}",
     };
 
@@ -138,7 +139,7 @@ public sealed record IntegrityStatus
     /// <summary>Damage on this server or divergence in the group that is not repaired yet; null if none is known.</summary>
     public string? Problem { get; init; }
 
-    /// <summary>Whether the server serves no client because its state is not trusted. It still votes and stores the log.</summary>
+    /// <summary>Whether the server serves no client because its state is not trusted. It still votes and replicates.</summary>
     public bool IsIsolated { get; init; }
 
     /// <summary>How often the server's state or storage was repaired since its process started.</summary>

@@ -16,12 +16,13 @@ internal static class AbilitiesFormat
         }
     }
 
-    public static IPeerMessage ReadAsked(ref WireReader reader, IPeerMessage message) => (Heartbeat)message with
+    public static IPeerMessage ReadAsked(ref WireReader reader, IPeerMessage message)
     {
-        KnownAbilities = reader.Hash(),
-        KnownReport = reader.Remaining > 0 ? reader.Hash() : null,
-        IsLeaderUntrusted = reader.Remaining > 0 && reader.Bool(),
-    };
+        var heartbeat = (Heartbeat)message with { KnownAbilities = reader.Hash() };
+        return reader.Remaining > 0
+            ? heartbeat with { KnownReport = reader.Hash(), IsLeaderUntrusted = reader.Bool() }
+            : heartbeat;
+    }
 
     public static void Write(ref WireWriter writer, HeartbeatResponse message)
     {
@@ -77,14 +78,17 @@ internal static class AbilitiesFormat
         }
 
         var version = reader.Int();
-        return response with
+        response = response with
         {
             Abilities = version > 0 ? abilities?.With(version) : abilities,
             NotServing = reader.OptionalText(),
             State = reader.Remaining > 0 ? new StateReport(reader.Index(), reader.Index()) : null,
             MayRest = reader.Remaining > 0 && reader.Bool(),
-            ReportRevision = reader.Remaining > 0 ? reader.Hash() : null,
-            Report = reader.Remaining > 0 && reader.Bool() ? IntegrityFormat.ReadReport(ref reader) : null,
+        };
+        return reader.Remaining == 0 ? response : response with
+        {
+            ReportRevision = reader.Hash(),
+            Report = reader.Bool() ? IntegrityFormat.ReadReport(ref reader) : null,
         };
     }
 

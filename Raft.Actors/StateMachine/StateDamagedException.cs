@@ -7,4 +7,5 @@ namespace Raft.Actors.StateMachine;
 /// </summary>
 /// <param name="message">What is damaged, and where.</param>
 /// <param name="innerException">The error that revealed the damage, if there is one.</param>
-public sealed class StateDamagedException(string message, Exception? innerException = null) : IOException(message, innerException);
+public sealed class StateDamagedException(string message, Exception? innerException = null)
+    : IOException(message, innerException);

@@ -110,7 +110,8 @@ internal sealed class BenchmarkNode
         ["resources"] => Resources.OfThisProcess().Encode(),
         ["probe"] => _probe.Start(),
         ["probed"] => await _probe.FirstAsync(),
-        ["run-snapshot", var clients, var bytes] => await LoadDuringSnapshotAsync(Parse(clients), Parse(bytes)),
+        ["run-snapshot", var clients, var bytes] => await LoadDuringAsync(SnapshotAsync(), Parse(clients), Parse(bytes)),
+        ["run-check", var clients, var bytes] => await LoadDuringAsync(CheckAsync(), Parse(clients), Parse(bytes)),
         ["fill", var keys, var bytes] => await FillAsync(Parse(keys), Parse(bytes)),
         ["snapshot"] => await SnapshotAsync(),
         ["flood", var commands, var bytes] => (await FloodLoad.RunAsync(_system, _raft, Parse(commands), Parse(bytes))).Encode(),
@@ -211,11 +212,12 @@ internal sealed class BenchmarkNode
         return filled.Sum().ToString(CultureInfo.InvariantCulture);
     }
 
-    private async Task<string> LoadDuringSnapshotAsync(int clients, int bytes)
+    private async Task<string> CheckAsync() => (await Client.VerifyReplicasAsync()).Summary;
+
+    private async Task<string> LoadDuringAsync(Task<string> work, int clients, int bytes)
     {
-        var snapshot = SnapshotAsync();
-        var load = await LoadAsync(clients, client => Requests(client, bytes), snapshot, warmUpSeconds: 0);
-        return $"{load}|{await snapshot}";
+        var load = await LoadAsync(clients, client => Requests(client, bytes), work, warmUpSeconds: 0);
+        return $"{load}|{await work}";
     }
 
     private async Task<string> LoadAsync(

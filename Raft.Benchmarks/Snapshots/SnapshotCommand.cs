@@ -7,12 +7,13 @@ namespace Raft.Benchmarks.Snapshots;
 
 /// <summary>
 /// A large key-value state: what taking a snapshot of it costs those who write meanwhile, and what sending it to an empty
-/// follower takes in time and memory.
+/// follower takes in time and memory. Then the same for a consistency check on all three servers.
 /// </summary>
 internal static class SnapshotCommand
 {
     private const int Clients = 64;
     private const int CommandBytes = 256;
+    private const int CheckRounds = 3;
 
     public static async Task<int> RunAsync(string[] options)
     {
@@ -30,6 +31,7 @@ internal static class SnapshotCommand
               # A machine that is busy otherwise must not cost an election in the midst of it.
               heartbeat-timeout = 5s, election-timeout = 5s, leader-lease-timeout = 5s
               storage.journal = {{line.Text("journal", "segments")}}
+              integrity { check-delay = 1h, scrub-interval = 0s }
               snapshots {
                 interval = 1h, threshold-entries = 1000000000, threshold-bytes = 1000GiB
                 trailing-entries = 1000, trailing-bytes = 4MiB
@@ -75,6 +77,17 @@ internal static class SnapshotCommand
         Write(
             $"follower's live memory: {mostOfFollower:0} MiB at most during it, {withState:0} MiB with the state "
                 + $"(+{Math.Max(0, mostOfFollower - withState):0})");
+        for (var round = 0; round < CheckRounds; round++)
+        {
+            without = WorkloadResult.Decode(await leader.AskAsync($"run {Clients} {CommandBytes} {seconds}"));
+            answer = (await leader.AskAsync($"run-check {Clients} {CommandBytes}")).Split('|');
+            during = WorkloadResult.Decode(answer[0]);
+            Write(
+                $"without a check {without.OperationsPerSecond:0}/s, p99 {without.P99:0.00} ms; during one "
+                    + $"{during.OperationsPerSecond:0}/s, p99 {during.P99:0.00} ms (x{during.P99 / without.P99:0.00}); "
+                    + $"{answer[1]} after {during.Seconds:0.0} s");
+        }
+
         return 0;
     }
 

@@ -63,7 +63,8 @@ internal sealed class CorruptionRules(SimulatedWorld world)
         }
     }
 
-    public void OnRestored(Replica replica, Chain state) => HasSpread |= state.CorruptedOn is { } origin && origin != replica.Name;
+    public void OnRestored(Replica replica, Chain state) =>
+        HasSpread |= state.CorruptedOn is { } origin && origin != replica.Name;
 
     public void OnServed(Replica replica, string what)
     {
@@ -80,7 +81,8 @@ internal sealed class CorruptionRules(SimulatedWorld world)
         for (var index = Math.Max(_inspectedTo, node.Log.BaseIndex) + 1; index <= node.CommitIndex; index++)
         {
             _inspectedTo = index;
-            if (IntegrityFormat.IsCheckEntry(node.Log[index]) && IntegrityFormat.Decode(node.Log[index]) is ConsistencyCheck check)
+            var entry = node.Log[index];
+            if (IntegrityFormat.IsCheckEntry(entry) && IntegrityFormat.Decode(entry) is ConsistencyCheck check)
             {
                 Count($"check: {check.Outcome}{(check.Source.IsNone ? string.Empty : " by a source")}");
                 Inspect(check, node.Configuration.QuorumSize);

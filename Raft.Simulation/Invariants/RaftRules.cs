@@ -75,7 +75,8 @@ internal sealed partial class RaftRules(SimulatedWorld world, List<SimulatedServ
             return;
         }
 
-        if (now.Integrity.Problem is { } problem)
+        if (now.Integrity.Problem is { } problem
+            && !(server.Disk.Snapshots.WasDamaged && problem.StartsWith("the snapshot of entry", StringComparison.Ordinal)))
         {
             Report($"false alarm on {server.Id}: {problem}");
             return;

@@ -159,7 +159,7 @@ internal sealed class RegisterMachine(
     public IStateMachineSnapshot TakeSnapshot() =>
         WithDigest(new Snapshot(_lastIndex, _restored, [.. _registers], Locks?.TakeSnapshot() ?? []));
 
-    /// <summary>Makes a snapshot of the present state canonical. Only the poison fault makes replicas differ on purpose.</summary>
+    /// <summary>Makes a snapshot of the present state canonical. The poison fault makes replicas differ on purpose.</summary>
     public IStateMachineSnapshot WithDigest(IStateMachineSnapshot snapshot) => IsCanonical
         ? new DigestSnapshot(snapshot, DigestOf(new(_registers.Where(static one => one.Key != PoisonKey).ToDictionary()), Locks))
         : snapshot;

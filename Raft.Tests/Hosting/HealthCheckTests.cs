@@ -41,7 +41,8 @@ public sealed class HealthCheckTests
 
         Assert.Equal(
             [
-                ("raft-disk", HealthStatus.Degraded), ("raft-live", HealthStatus.Healthy), ("raft-ready", HealthStatus.Unhealthy),
+                ("raft-disk", HealthStatus.Degraded), ("raft-integrity", HealthStatus.Healthy),
+                ("raft-live", HealthStatus.Healthy), ("raft-ready", HealthStatus.Unhealthy),
                 ("raft-replication", HealthStatus.Healthy), ("raft-snapshots", HealthStatus.Healthy),
             ],
             alone.Entries.Select(static entry => (entry.Key, entry.Value.Status)).Order());

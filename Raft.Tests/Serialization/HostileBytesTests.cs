@@ -88,6 +88,8 @@ public sealed class HostileBytesTests
             // A message may end before optional fields at its end.
             var earlierEnds = message switch
             {
+                HeartbeatResponse { ReportRevision: not null } => 6,
+                Heartbeat { KnownReport: not null } or RaftStatus { Build: not null } => 3,
                 HeartbeatResponse { MayRest: true } => 5,
                 RaftStatus { IsResting: true } => 2,
                 HeartbeatResponse { State: not null } => 4,

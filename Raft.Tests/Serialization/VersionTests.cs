@@ -46,7 +46,7 @@ public sealed class VersionTests
             var whole = message switch
             {
                 MembershipRequest change => change with { Force = true },
-                RaftStatus status => status with { IsResting = true },
+                RaftStatus status => status with { Integrity = new IntegrityStatus() },
                 _ => message,
             };
             byte[] longer = [.. Serializer.ToBinary(whole), 0, 2, 3];

@@ -70,7 +70,7 @@ internal sealed class ConsistencyChecks(
         intake.Propose(new Proposal(EntryKind.Barrier, IntegrityFormat.Encode(request), default, outbox.Sender), null);
     }
 
-    /// <summary>Concludes the running check, or schedules the next one. The timer also runs while the group is quiescent.</summary>
+    /// <summary>Concludes the running check, or schedules the next one. The timer also runs in a quiescent group.</summary>
     public void OnTick()
     {
         if (!state.Settings.AreChecksOn || !IsReady)
@@ -154,7 +154,8 @@ internal sealed class ConsistencyChecks(
     private long LastCommand()
     {
         var (log, index) = (state.Log, state.Log.LastIndex);
-        while (index > Math.Max(_scannedTo, log.BaseIndex) && log[index].Kind is not (EntryKind.Command or EntryKind.CompleteRestore))
+        while (index > Math.Max(_scannedTo, log.BaseIndex)
+            && log[index].Kind is not (EntryKind.Command or EntryKind.CompleteRestore))
         {
             index--;
         }
@@ -189,7 +190,8 @@ internal sealed class ConsistencyChecks(
         }
 
         var timeout = Max(MinWaitInTimeouts * state.Settings.ElectionTimeout, check.Duration);
-        if (state.Now - Max(endedAt, leadership.BeganAt) < timeout && followers.Present.Any(follower => IsAwaited(follower, check)))
+        if (state.Now - Max(endedAt, leadership.BeganAt) < timeout
+            && followers.Present.Any(follower => IsAwaited(follower, check)))
         {
             return;
         }
@@ -239,7 +241,8 @@ internal sealed class ConsistencyChecks(
         return new CheckedMember(check, state.Configuration.IsVoter(server, journal), report?.IsolatedAt is not null);
     }
 
-    private static bool HasReported(ReplicaReport? report, long index) => report is { IsHashing: false } && report.CheckIndex == index;
+    private static bool HasReported(ReplicaReport? report, long index) =>
+        report is { IsHashing: false } && report.CheckIndex == index;
 
     private static TimeSpan Max(TimeSpan one, TimeSpan other) => one > other ? one : other;
 }

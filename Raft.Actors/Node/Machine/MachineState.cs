@@ -257,7 +257,7 @@ internal sealed class MachineState(
     /// <summary>The state machine applies nothing more in this life.</summary>
     public void StopAt(StateMachineFault fault) => StoppedAt = fault;
 
-    /// <summary>Marks the state as a copy of the leader's. The state machine stores the mark before it takes that state.</summary>
+    /// <summary>Marks the state as a copy of the leader's. The mark is stored before that state is taken over.</summary>
     public void MarkAsCopy()
     {
         var wasCopy = integrity.History.IsCopy;
