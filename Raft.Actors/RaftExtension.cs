@@ -2,7 +2,6 @@ using System.Collections.Concurrent;
 using Akka.Event;
 using Raft.Actors.Dispatch;
 using Raft.Actors.Elections;
-using Raft.Actors.Health;
 using Raft.Actors.Integrity;
 using Raft.Actors.Membership.Discovery;
 using Raft.Actors.Node;
@@ -47,9 +46,6 @@ public sealed class RaftExtension : IExtension
 
     /// <summary>The pace of elections that this system's groups share.</summary>
     internal ElectionPace Elections { get; } = new();
-
-    /// <summary>By group and health check: reports, within a timeout, a problem that the group's own node cannot see.</summary>
-    internal ConcurrentDictionary<(string Group, HealthQuestion Check), FurtherCheck> FurtherChecks { get; } = new();
 
     /// <summary>By group: the evidence that this server was removed without being notified; null if there is none.</summary>
     internal ConcurrentDictionary<string, string?> MissedRemovals { get; } = new();

@@ -22,9 +22,6 @@ internal enum HealthQuestion
     Integrity,
 }
 
-/// <summary>Returns a problem that is found within a timeout, or null.</summary>
-internal delegate Task<string?> FurtherCheck(TimeSpan timeout, CancellationToken cancellation);
-
 /// <summary>From where on something is wrong with a server.</summary>
 /// <param name="FreeBytes">The disk has less room than this.</param>
 /// <param name="Lag">A follower, or the state machine, is more than so many entries behind.</param>

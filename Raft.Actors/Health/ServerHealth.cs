@@ -53,7 +53,7 @@ internal sealed class ServerHealth(ActorSystem system, string group, HealthLimit
 
     /// <summary>Returns a problem that the group's own node cannot see, such as one of a partition's replica, or null.</summary>
     public async Task<string?> WhyElseNotAsync(HealthQuestion question, TimeSpan timeout, CancellationToken cancellation) =>
-        Extension?.FurtherChecks.GetValueOrDefault((group, question)) is { } check ? await check(timeout, cancellation) : null;
+        FurtherChecks.Of(system).All.TryGetValue((group, question), out var check) ? await check(timeout, cancellation) : null;
 
     /// <summary>The room on the disk of the server's data, in bytes; null if they are in a database elsewhere.</summary>
     public (long Free, long Total)? DiskRoom()

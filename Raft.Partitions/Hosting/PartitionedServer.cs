@@ -69,7 +69,7 @@ internal sealed class PartitionedServer
     {
         var (name, codec) = (_settings.Group, RaftSerialization.CodecOf(system));
         var health = new ReplicaHealth(system, _settings);
-        var checks = RaftExtension.Get(system).FurtherChecks;
+        var checks = FurtherChecks.Of(system).All;
         checks[(name, HealthQuestion.Ready)] = health.WhyNotReadyAsync;
         checks[(name, HealthQuestion.Replication)] = health.WhyNotReplicatingAsync;
         checks[(name, HealthQuestion.Integrity)] = health.FindIntegrityProblemAsync;

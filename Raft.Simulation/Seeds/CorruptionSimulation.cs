@@ -70,14 +70,14 @@ internal sealed class CorruptionSimulation
         }
 
         Repeat(TimeSpan.FromSeconds(5), ActAsOperator);
-        Await(2 * options.RecoveryTime, FindFault);
-        var before = _acknowledged;
-        Await(options.RecoveryTime, () => _acknowledged == before ? "no write is acknowledged" : null);
-        _isWriting = false;
-        Await(options.RecoveryTime, () => FindFault() ?? (_group.IsAtRest ? null : "a replica stays behind"));
-        if (!IsBroken && !_rules.HasSpread && !_rules.HasWrongSource && Replicas.First().Machine!.State != _rules.Latest)
+        Await(2 * options.RecoveryTime, () => NeedsBackup() ? null : FindFault());
+        if (NeedsBackup())
         {
-            _rules.Violate("an acknowledged write is lost: all replicas have the same wrong state");
+            _rules.Count("no intact state left");
+        }
+        else
+        {
+            CheckFinalState(options.RecoveryTime);
         }
 
         var leader = _group.Leader?.Observe();
@@ -86,6 +86,26 @@ internal sealed class CorruptionSimulation
             (int)(leader?.Term ?? 0), _group.Servers.Sum(static server => server.Lives - 1), 0, _rules.Counts,
             leader?.CommitIndex ?? 0, _writes, _acknowledged, _world.Trace.Text);
     }
+
+    private void CheckFinalState(TimeSpan bound)
+    {
+        var before = _acknowledged;
+        Await(bound, () => _acknowledged == before ? "no write is acknowledged" : null);
+        _isWriting = false;
+        Await(bound, () => FindFault() ?? (_group.IsAtRest ? null : "a replica stays behind"));
+        if (!IsBroken && !_rules.HasSpread && !_rules.HasWrongSource && Replicas.First().Machine!.State != _rules.Latest)
+        {
+            _rules.Violate("an acknowledged write is lost: all replicas have the same wrong state");
+        }
+    }
+
+    /// <summary>
+    /// Returns whether damage has left no state that the log can bring up to date. That happens if the spared server was away
+    /// for longer than the log reaches, or if the operator has replaced its state by one that was then damaged.
+    /// </summary>
+    private bool NeedsBackup() => _group.Leader?.Observe() is { } leader && Replicas.Any(static one => one.IsDamaged)
+        && Replicas.All(one => one.Server.Observe() is { } node
+            && (one.IsDamaged || node.Integrity.IsIsolated || node.Log.LastIndex < leader.Log.BaseIndex));
 
     private Replica ReplicaOf(SimulatedServer server) =>
         _replicas.TryGetValue(server, out var replica) ? replica : _replicas[server] = new Replica(server);

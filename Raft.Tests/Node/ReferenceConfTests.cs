@@ -111,6 +111,7 @@ public sealed class ReferenceConfTests
         nameof(RaftSettings.RestartMinBackoff) => "restart.min-backoff",
         nameof(RaftSettings.RestartMaxBackoff) => "restart.max-backoff",
         nameof(RaftSettings.StateMachineDispatcher) => "state-machine.dispatcher",
+        nameof(RaftSettings.StateMachineName) => "state-machine.name",
         nameof(RaftSettings.StateMachineMaxBatchSize) => "state-machine.max-batch-size",
         nameof(RaftSettings.StateMachineCommitInterval) => "state-machine.commit-interval",
         _ => string.Concat(property.Select(static (letter, place) =>

@@ -133,11 +133,17 @@ internal sealed class Succession(
         }
     }
 
-    /// <summary>A damaged leader that still serves makes way only for an undamaged voter that needs no snapshot of it.</summary>
-    private ServerId ReplacementOfUntrusted() =>
-        machine.Integrity.IsIsolated ? Best()
-        : state.Now < _nextAttemptAt ? default
-        : BestOf(followers.Present.Where(static one => IsUndamaged(one) && one.Progress?.State == ProgressState.Replicate));
+    /// <summary>
+    /// Chooses among the voters that need no snapshot, which this leader could not send. While it still serves, it makes way only
+    /// for an undamaged one.
+    /// </summary>
+    private ServerId ReplacementOfUntrusted()
+    {
+        var replicating = followers.Present.Where(static follower => follower.Progress?.State == ProgressState.Replicate);
+        return machine.Integrity.IsIsolated ? BestOf(replicating)
+            : state.Now < _nextAttemptAt ? default
+            : BestOf(replicating.Where(IsUndamaged));
+    }
 
     private void Tell(Server successor)
     {
