@@ -1,4 +1,5 @@
 using System.Security.Cryptography;
+using Raft.Actors.StateMachine;
 using Raft.Actors.Storage.Files;
 using Raft.Partitions.Model;
 using Raft.Partitions.State;
@@ -13,7 +14,7 @@ internal sealed class BackupFile : IDisposable
 {
     private readonly SqliteRows _rows;
 
-    /// <summary>Opens it, and checks the structure of all its pages.</summary>
+    /// <summary>Opens it, and verifies all its pages. A backup of release 0.1.0 has only its structure to check.</summary>
     public BackupFile(string path)
     {
         var database = new Database(path, isReadOnly: true);
@@ -22,11 +23,11 @@ internal sealed class BackupFile : IDisposable
         {
             database["BEGIN"].Run();
             Schema.Check(database);
-            using (var verdict = database["PRAGMA quick_check(1)"])
+            using (var verdict = database[database.HasChecksums ? "PRAGMA quick_check(1)" : "PRAGMA integrity_check(1)"])
             {
                 if (verdict.Next() && verdict.Text(0) is not "ok" and var damage)
                 {
-                    throw new InvalidDataException($"{path} is damaged; take another backup. SQLite says: {damage}");
+                    throw database.Damage(damage);
                 }
             }
 
@@ -39,6 +40,12 @@ internal sealed class BackupFile : IDisposable
             // The bookmark names the group and the place in its log.
             var bookmark = StateRow.ReadBookmark(database);
             (Id, Partition) = (new Guid(SHA256.HashData(bookmark).AsSpan(0, 16)), FixedPartitionMachine.PartitionOf(bookmark));
+        }
+        catch (StateDamagedException damage)
+        {
+            // No server's state is damaged.
+            _rows.Dispose();
+            throw new InvalidDataException($"{damage.Message} Take another backup.", damage);
         }
         catch
         {
@@ -54,7 +61,10 @@ internal sealed class BackupFile : IDisposable
 
     public Totals Totals => _rows.Totals;
 
-    /// <summary>Copies the last commit of a database. The file gets its name only when all of it is on the disk.</summary>
+    /// <summary>
+    /// Copies the last commit of a database, whose pages are verified as they are read. The file has checksums, and gets its name
+    /// only when all of it is on the disk.
+    /// </summary>
     public static Totals Write(Database source, string path)
     {
         // A name of its own: of two backups at once, neither may finish with the other's half.

@@ -32,6 +32,7 @@ public static class EntityBackup
     /// replica's, such as <c>data/entities-16.p3/a/state</c>, and the backup has that partition.</param>
     /// <param name="file">The backup's path. Its directory must exist, and the file must not.</param>
     /// <param name="cancellation">Interrupts it. No file is left.</param>
+    /// <exception cref="Actors.StateMachine.StateDamagedException">The server's state is damaged; use another server.</exception>
     /// <exception cref="IOException">A file cannot be read or written.</exception>
     /// <exception cref="RaftPersistenceException">The group does not answer, or the state does not match it.</exception>
     public static async Task<BackupReport> WriteAsync(

@@ -43,9 +43,9 @@ internal static class EventRules
             head = store.Append(head, write.Writer, data);
         }
 
-        if (head.HasWritten)
+        if (before is { HasWritten: true })
         {
-            store.Advance(head);
+            store.Advance(before, head);
         }
         else
         {

@@ -57,7 +57,8 @@ internal static class RestoreRules
         foreach (var stored in items.Events)
         {
             store.Totals = store.Totals with { LastPosition = stored.Position - 1 };
-            store.Advance(store.Append(store.Rows.HeadOf(stored.Entity)!, stored.Writer, stored.Data));
+            var before = store.Rows.HeadOf(stored.Entity)!;
+            store.Advance(before, store.Append(before, stored.Writer, stored.Data));
         }
 
         foreach (var part in items.Parts)

@@ -34,6 +34,12 @@ internal interface IEventRows
 
     /// <summary>The parts above a stamp, rising.</summary>
     IEnumerable<PartRow> Parts(long after);
+
+    /// <summary>
+    /// Numbers that add up to the sum of the <see cref="RowHash"/> of all heads, snapshots, parts and events that are not deleted.
+    /// The terms differ between servers, and each takes one row's work at most.
+    /// </summary>
+    IEnumerable<ulong> HashTerms();
 }
 
 /// <summary>The rows of one commit, which later commits do not change.</summary>
@@ -66,6 +72,9 @@ internal interface IEventStore : IDisposable
 
     void Sync();
 
+    /// <inheritdoc cref="Actors.StateMachine.IDurableStateMachine.Scrub" />
+    IEnumerable<long> Scrub();
+
     /// <summary>Removes all rows, in a time that does not depend on their number.</summary>
     void Clear();
 
@@ -73,7 +82,7 @@ internal interface IEventStore : IDisposable
     void Put(EntityHead? before, EntityHead head);
 
     /// <summary>Stores a head of which only new events have changed anything. That is much cheaper.</summary>
-    void Advance(EntityHead head);
+    void Advance(EntityHead before, EntityHead head);
 
     void Add(EventRow row);
 

@@ -4,13 +4,33 @@ using Raft.Persistence.Store;
 
 namespace Raft.Persistence.Transfer;
 
-/// <summary>What a state with a mark lacks of a view, as blocks.</summary>
-internal sealed class OutgoingState(EventView view, StateMark from) : IStateMachineSnapshot
+/// <summary>What a state with a mark lacks of a view, as blocks. Its canonical bytes are the view's totals and hash.</summary>
+internal sealed class OutgoingState(EventView view, StateMark from) : ICanonicalSnapshot
 {
     private const int BlockBytes = 60 * 1024;
 
     // A block ends after so many rows even if none of them is sent, so that no call takes long.
     private const int RowsPerBlock = 20_000;
+
+    private const int HashTermsPerBlock = 256;
+
+    public string Format => RowHash.Format;
+
+    public IEnumerable<ReadOnlyMemory<byte>> CanonicalBlocks()
+    {
+        var (hash, terms) = (0UL, 0L);
+        foreach (var term in view.Rows.HashTerms())
+        {
+            hash += term;
+            if (++terms % HashTermsPerBlock == 0)
+            {
+                // An empty block adds nothing, and lets the caller pause or give up.
+                yield return ReadOnlyMemory<byte>.Empty;
+            }
+        }
+
+        yield return Canonical(view.Rows.Totals, hash);
+    }
 
     public IEnumerable<ReadOnlyMemory<byte>> Blocks()
     {
@@ -22,6 +42,14 @@ internal sealed class OutgoingState(EventView view, StateMark from) : IStateMach
     }
 
     public void Dispose() => view.Dispose();
+
+    private static byte[] Canonical(Totals totals, ulong hash)
+    {
+        var writer = new WireWriter(0);
+        TransferFormat.Write(ref writer, new TransferBegin(default, totals));
+        writer.Hash(hash);
+        return writer.ToArray();
+    }
 
     private static byte[] NextBlock(IEnumerator<object?> items)
     {

@@ -43,6 +43,12 @@ internal sealed record MemoryRows(
         AllParts.Single(row => row.Snapshot == snapshot && row.Part == part).Bytes;
 
     public IEnumerable<PartRow> Parts(long after) => AllParts.Where(row => row.Stamp > after);
+
+    public IEnumerable<ulong> HashTerms() =>
+    [
+        .. AllHeads.Select(RowHash.Of), .. AllEvents.Where(row => !IsDeleted(row)).Select(RowHash.Of),
+        .. AllSnapshots.Select(RowHash.Of), .. AllParts.Select(RowHash.Of),
+    ];
 }
 
 /// <summary>Stands for SQLite. Its owner gives each commit to a simulated disk, and takes one from there to open it.</summary>
@@ -80,6 +86,8 @@ internal sealed class MemoryEventStore : IEventStore
         // The owner syncs the disk.
     }
 
+    public IEnumerable<long> Scrub() => [];
+
     public void Clear() => _rows = MemoryRows.Empty;
 
     public void Put(EntityHead? before, EntityHead head) => _rows = _rows with
@@ -87,7 +95,7 @@ internal sealed class MemoryEventStore : IEventStore
         AllHeads = before is null ? _rows.AllHeads.Add(head) : _rows.AllHeads.SetItem((int)head.Id - 1, head),
     };
 
-    public void Advance(EntityHead head) => Put(head, head);
+    public void Advance(EntityHead before, EntityHead head) => Put(before, head);
 
     public void Add(EventRow row) => _rows = _rows with
     {

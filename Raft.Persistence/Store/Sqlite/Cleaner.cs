@@ -42,14 +42,13 @@ internal sealed class Cleaner(SqliteRows rows)
 
         var head = rows.HeadOf(_entity = entity);
         var (weight, isAllDeleted) = ((long)RowWeight, true);
-        var end = rows.EndOfStretch(head, 0);
-        for (var position = end; Find(position) is var (previous, number, length, tags); position = previous)
+        foreach (var row in rows.Chain(rows.EndOfStretch(head, 0), above: 0))
         {
-            weight += Math.Max(RowWeight, length);
-            isAllDeleted &= number <= head.DeletedTo;
-            if (number <= head.DeletedTo)
+            weight += Math.Max(RowWeight, row.Data.Payload.Length);
+            isAllDeleted &= row.Data.Number <= head.DeletedTo;
+            if (row.Data.Number <= head.DeletedTo)
             {
-                Remove(position, tags);
+                Remove(row);
             }
         }
 
@@ -71,18 +70,13 @@ internal sealed class Cleaner(SqliteRows rows)
     private long? GarbageAfter(long entity) =>
         _database["SELECT entity FROM garbage WHERE entity > ? ORDER BY entity LIMIT 1"].With(entity).Number();
 
-    private (long Previous, long Number, long Length, List<long> Tags)? Find(long position)
+    private void Remove(EventRow row)
     {
-        using var row = _database["SELECT previous, number, length(payload), tags FROM event WHERE position = ?"].With(position);
-        return row.Next() ? (row[0], row[1], row[2], Words.Unpack(row.Bytes(3))) : null;
-    }
-
-    private void Remove(long position, List<long> tags)
-    {
-        _database["DELETE FROM event WHERE position = ?"].With(position).Run();
-        foreach (var tag in tags)
+        _database["DELETE FROM event WHERE position = ?"].With(row.Position).Run();
+        rows.ChangeHash(removed: RowHash.Of(row));
+        foreach (var tag in row.Data.Tags)
         {
-            _database["DELETE FROM tagged WHERE tag = ? AND position = ?"].With(tag).With(position).Run();
+            _database["DELETE FROM tagged WHERE tag = ? AND position = ?"].With(rows.IdOf(tag)).With(row.Position).Run();
         }
     }
 

@@ -1,20 +1,30 @@
+using Raft.Actors.StateMachine;
+using Raft.Persistence.Store.Sqlite.Checksums;
 using SQLitePCL;
 
 namespace Raft.Persistence.Store.Sqlite;
 
-/// <summary>A connection to SQLite with its prepared statements, for one thread at a time. Errors are IOExceptions.</summary>
+/// <summary>
+/// A connection to SQLite with its prepared statements, for one thread at a time. Errors are IOExceptions; damage is a
+/// <see cref="StateDamagedException"/>.
+/// </summary>
 internal sealed class Database : IDisposable
 {
     private readonly Dictionary<string, Statement> _statements = new(ReferenceEqualityComparer.Instance);
     private readonly sqlite3 _handle;
 
-    static Database() => Batteries_V2.Init();
+    static Database()
+    {
+        Batteries_V2.Init();
+        ChecksumVfs.Register();
+    }
 
     public Database(string path, bool isReadOnly)
     {
         Path = path;
         var access = isReadOnly ? raw.SQLITE_OPEN_READONLY : raw.SQLITE_OPEN_READWRITE | raw.SQLITE_OPEN_CREATE;
-        if (raw.sqlite3_open_v2(path, out _handle, access | raw.SQLITE_OPEN_NOMUTEX, null) != raw.SQLITE_OK)
+        if (raw.sqlite3_open_v2(path, out _handle, access | raw.SQLITE_OPEN_NOMUTEX, ChecksumVfs.Name) != raw.SQLITE_OK
+            || ChecksumVfs.ReserveTrailers(_handle) != raw.SQLITE_OK)
         {
             using (_handle)
             {
@@ -34,6 +44,18 @@ internal sealed class Database : IDisposable
 
     public long LastRowId => raw.sqlite3_last_insert_rowid(_handle);
 
+    public bool HasChecksums => ChecksumVfs.HasChecksums(_handle);
+
+    /// <summary>The number of pages that this connection has read from its files.</summary>
+    public long PagesRead
+    {
+        get
+        {
+            Check(raw.sqlite3_db_status(_handle, raw.SQLITE_DBSTATUS_CACHE_MISS, out var pages, out _, 0));
+            return pages;
+        }
+    }
+
     /// <summary>The statement of a text, which must be a constant: it is found again by reference.</summary>
     public Statement this[string sql]
     {
@@ -48,6 +70,9 @@ internal sealed class Database : IDisposable
             return statement;
         }
     }
+
+    /// <summary>Whether a statement has failed because its key exists.</summary>
+    public static bool IsDuplicate(Exception error) => error is IOException { HResult: raw.SQLITE_CONSTRAINT };
 
     public void WaitForLocks(TimeSpan patience) => Check(raw.sqlite3_busy_timeout(_handle, (int)patience.TotalMilliseconds));
 
@@ -66,8 +91,26 @@ internal sealed class Database : IDisposable
         }
     }
 
-    public IOException Failure() =>
-        new($"{Path}: {raw.sqlite3_errmsg(_handle).utf8_to_string()} (SQLite error {raw.sqlite3_extended_errcode(_handle)})");
+    /// <summary>Verifies that recovery has found enough of the WAL. Call it before the first write.</summary>
+    public void VerifyWal()
+    {
+        if (ChecksumVfs.FindWalDamage(_handle) is { } damage)
+        {
+            throw Damage(damage);
+        }
+    }
+
+    public StateDamagedException Damage(string description) => new($"{Path} is damaged: {description}.");
+
+    public IOException Failure()
+    {
+        var (code, detail) = (raw.sqlite3_extended_errcode(_handle), ChecksumVfs.TakeLastError());
+        var primary = code & 0xFF;
+        var reason = primary == raw.SQLITE_IOERR && detail is not null ? detail : raw.sqlite3_errmsg(_handle).utf8_to_string();
+        return code == ChecksumVfs.DataError || primary is raw.SQLITE_CORRUPT or raw.SQLITE_NOTADB
+            ? Damage($"{reason} (SQLite error {code})")
+            : new IOException($"{Path}: {reason} (SQLite error {code})", primary);
+    }
 
     /// <summary>Drops an open transaction.</summary>
     public void Dispose()

@@ -1,16 +1,19 @@
+using Raft.Actors.StateMachine;
+using Raft.Persistence.Store.Sqlite.Checksums;
+
 namespace Raft.Persistence.Store.Sqlite;
 
 /// <summary>The tables, and the version of their format.</summary>
 internal static class Schema
 {
     public const string FileName = "entities.db";
-    public const int PageBytes = 8192;
+    public const int PageBytes = PageTrailer.PageBytes;
+
+    /// <summary>Format 1 is release 0.1.0's. Format 2 adds page checksums and the state's hash.</summary>
+    public const int Format = 2;
 
     /// <summary>With these settings a checkpoint syncs both files, and a commit syncs none.</summary>
     public const string Syncing = "PRAGMA synchronous = NORMAL; PRAGMA checkpoint_fullfsync = ON;";
-
-    private const int Format = 1;
-    private const int ApplicationId = 0x52616674; // "Raft"
 
     // "garbage" names the entities whose deleted events may still have rows. Manifests and tags are ids of "word".
     private const string RowTables = """
@@ -26,54 +29,75 @@ internal static class Schema
         CREATE TABLE garbage (entity INTEGER PRIMARY KEY, deleted_to);
         """;
 
-    private static readonly (string Name, string Key)[] Keys =
+    public static readonly (string Name, string Key)[] Keys =
     [
         ("event", "position"), ("entity", "id"), ("milestone", "entity, number"), ("tagged", "tag, position"),
         ("snapshot", "entity, number"), ("part", "stamp"), ("garbage", "entity"),
     ];
 
-    /// <summary>Makes the tables in an empty database, and checks any other.</summary>
+    public static bool IsEmpty(Database database) => database["SELECT count(*) FROM sqlite_schema"].Number() == 0;
+
+    /// <summary>Runs before SQLite opens the file, because SQLite takes an empty file for a new one and deletes its WAL.</summary>
+    /// <exception cref="StateDamagedException">The file was truncated to nothing.</exception>
+    public static void RefuseTruncated(string path)
+    {
+        // SQLite treats a file of one byte as empty. A checkpoint implies a database that was synced before.
+        if (new FileInfo(path) is { Exists: true, Length: <= 1 } && File.Exists(path + CheckpointMark.Suffix))
+        {
+            throw new StateDamagedException($"{path} is damaged: it is empty, although a checkpoint has written to it.");
+        }
+    }
+
+    /// <summary>Creates the tables in an empty database, and checks any other.</summary>
     public static void Prepare(Database database)
     {
-        if (database["SELECT count(*) FROM sqlite_schema"].Number() == 0)
+        if (IsEmpty(database))
         {
+            // The WAL comes later, so that the file's own header names the format from the start.
             database.Execute($"""
                 PRAGMA page_size = {PageBytes};
-                PRAGMA journal_mode = WAL;
                 BEGIN;
-                PRAGMA application_id = {ApplicationId};
+                PRAGMA application_id = {ChecksumVfs.ApplicationId};
                 PRAGMA user_version = {Format};
                 {RowTables}
                 CREATE TABLE word (id INTEGER PRIMARY KEY, text TEXT UNIQUE);
                 CREATE TABLE retired (name TEXT, key TEXT);
                 CREATE TABLE state (entities, last_position, changes, backup, restored_items, is_restoring, generation, heads_to,
-                    backlog, bookmark);
-                INSERT INTO state VALUES (0, 0, 0, x'', 0, 0, 0, 0, 0, x'');
+                    backlog, bookmark, hash);
+                INSERT INTO state VALUES (0, 0, 0, x'', 0, 0, 0, 0, 0, x'', 0);
                 COMMIT;
                 """);
         }
 
-        Check(database);
+        if (Check(database) != Format)
+        {
+            throw new InvalidDataException($"{database.Path} is a backup, not a server's state. Use EntityBackup.RestoreAsync.");
+        }
+
         using var mode = database["PRAGMA journal_mode = WAL"];
-        if (!mode.Next() || mode.Text(0) != "wal")
+        if (!mode.Next() || mode.Text(0) != "wal" || mode.Next())
         {
             throw new IOException($"{database.Path} cannot have a write-ahead log. Put it on a local file system.");
         }
     }
 
+    /// <returns>The file's format. All formats can be read; only the current one is written.</returns>
     /// <exception cref="InvalidDataException">This software cannot read the file.</exception>
-    public static void Check(Database database)
+    public static long Check(Database database)
     {
-        if (database["PRAGMA application_id"].Number() != ApplicationId)
+        if (database["PRAGMA application_id"].Number() != ChecksumVfs.ApplicationId)
         {
             throw new InvalidDataException($"{database.Path} is no database of Raft.Persistence. Check the path.");
         }
 
-        if (database["PRAGMA user_version"].Number() is not Format and var format)
+        var format = database["PRAGMA user_version"].Number() ?? 0;
+        if (format is < 1 or > Format)
         {
             throw new InvalidDataException(
-                $"{database.Path} has format {format}, and this software reads {Format}. Run the version that wrote it.");
+                $"{database.Path} has format {format}, and this software reads 1 to {Format}. Run the version that wrote it.");
         }
+
+        return format == 1 || database.HasChecksums ? format : throw database.Damage($"it has format {format}, but no checksums");
     }
 
     /// <summary>Puts empty tables in the place of all. Dropping a table reads all its pages, so the cleaner does that.</summary>

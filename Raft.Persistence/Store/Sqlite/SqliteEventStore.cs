@@ -15,7 +15,14 @@ internal sealed class SqliteEventStore(StoreLimits limits) : IEventStore
     private bool _isWriting;
     private long _addedWeight;
 
-    public IEventRows Rows => _rows;
+    public IEventRows Rows
+    {
+        get
+        {
+            _log.ThrowIfDamaged();
+            return _rows;
+        }
+    }
 
     public Totals Totals
     {
@@ -25,17 +32,25 @@ internal sealed class SqliteEventStore(StoreLimits limits) : IEventStore
 
     public ReadOnlyMemory<byte> Open(string directory)
     {
-        var database = new Database(Path.GetFullPath(Path.Combine(directory, Schema.FileName)), isReadOnly: false);
+        directory = Path.GetFullPath(directory);
+        var path = Path.Combine(directory, Schema.FileName);
+        Schema.RefuseTruncated(path);
+        new FormatUpgrade(directory, limits).Run();
+        var database = new Database(path, isReadOnly: false);
         _rows = new SqliteRows(database);
         database.Execute($"{Schema.Syncing} PRAGMA cache_size = -32768; PRAGMA temp_store = MEMORY");
         Schema.Prepare(database);
+
+        // The first read recovers the WAL. Rows from a WAL that is too short must not be interpreted.
+        var bookmark = StateRow.ReadBookmark(database);
+        database.VerifyWal();
         _rows.Load();
         _log = new WriteAheadLog(database, limits.WriteAheadLog);
         (_readers, _cleaner) = (new ReaderPool(database.Path), new Cleaner(_rows));
 
         // The log's file may be new, and a sync of it does not cover its name.
         DurableDirectory.Sync(directory);
-        return StateRow.ReadBookmark(database);
+        return bookmark;
     }
 
     public void Commit(ReadOnlyMemory<byte> bookmark)
@@ -70,6 +85,8 @@ internal sealed class SqliteEventStore(StoreLimits limits) : IEventStore
 
     public void Sync() => _log.Sync();
 
+    public IEnumerable<long> Scrub() => Scrubber.Scrub(_rows.Database.Path);
+
     public void Clear()
     {
         if (Totals.Entities > 0)
@@ -77,7 +94,7 @@ internal sealed class SqliteEventStore(StoreLimits limits) : IEventStore
             Schema.Retire(Writing(), _rows.State.Generation);
         }
 
-        (_rows.State, _rows.Recent) = (new StateRow(default, _rows.State.Generation + 1, 0, 0), new RecentHeads());
+        (_rows.State, _rows.Recent) = (new StateRow(default, _rows.State.Generation + 1, 0, 0, 0), new RecentHeads());
     }
 
     public void Put(EntityHead? before, EntityHead head)
@@ -93,13 +110,18 @@ internal sealed class SqliteEventStore(StoreLimits limits) : IEventStore
             .With(head.Changed).With(head.Revision).With(head.LastChange).With(head.Unfinished).With(head.NextPart)
             .With(head.ImportedTo).With(head.HasWritten).Run();
         _rows.Recent.Remove(head.Name);
+        _rows.ChangeHash(RowHash.Of(head), before is null ? 0 : RowHash.Of(before));
         if (before is not null && head.DeletedTo > before.DeletedTo)
         {
             _cleaner.Note(before, head);
         }
     }
 
-    public void Advance(EntityHead head) => _rows.Recent.Put(head);
+    public void Advance(EntityHead before, EntityHead head)
+    {
+        _rows.Recent.Put(head);
+        _rows.ChangeHash(RowHash.Of(head), RowHash.Of(before));
+    }
 
     public void Add(EventRow row)
     {
@@ -121,6 +143,7 @@ internal sealed class SqliteEventStore(StoreLimits limits) : IEventStore
         }
 
         _addedWeight += EventRow.WeightOf(data);
+        _rows.ChangeHash(added: RowHash.Of(row));
     }
 
     public void Add(SnapshotRow row)
@@ -128,22 +151,41 @@ internal sealed class SqliteEventStore(StoreLimits limits) : IEventStore
         using var insert = Writing()["INSERT INTO snapshot VALUES (?, ?, ?, ?, ?, ?, ?)"];
         insert.With(row.Entity).With(row.Header.Number).With(row.Stamp).With(row.Header.Timestamp).With(row.Header.Serializer)
             .With(_rows.Words.FindOrAdd(row.Header.Manifest)).With(row.Header.Parts).Next();
+        _rows.ChangeHash(added: RowHash.Of(row));
     }
 
-    public void Add(PartRow row) => Writing()["INSERT INTO part VALUES (?, ?, ?, ?)"]
-        .With(row.Stamp).With(row.Snapshot).With(row.Part).With(row.Bytes.Span).Run();
+    public void Add(PartRow row)
+    {
+        Writing()["INSERT INTO part VALUES (?, ?, ?, ?)"]
+            .With(row.Stamp).With(row.Snapshot).With(row.Part).With(row.Bytes.Span).Run();
+        _rows.ChangeHash(added: RowHash.Of(row));
+    }
 
     public void Remove(SnapshotRow row)
     {
         Writing()["DELETE FROM snapshot WHERE entity = ? AND number = ?"].With(row.Entity).With(row.Header.Number).Run();
+        _rows.ChangeHash(removed: RowHash.Of(row));
         RemoveParts(row.Stamp);
     }
 
-    public void RemoveParts(long snapshot) => Writing()["DELETE FROM part WHERE snapshot = ?"].With(snapshot).Run();
+    public void RemoveParts(long snapshot)
+    {
+        var database = Writing();
+        foreach (var part in _rows.PartsOf(snapshot))
+        {
+            _rows.ChangeHash(removed: RowHash.Of(part));
+        }
 
-    public EventView TakeView() => _isWriting
-        ? throw new InvalidOperationException("The entities have changed since their last commit. Commit before a view.")
-        : _readers.TakeLong(_rows.Recent.Copy());
+        database["DELETE FROM part WHERE snapshot = ?"].With(snapshot).Run();
+    }
+
+    public EventView TakeView()
+    {
+        _log.ThrowIfDamaged();
+        return _isWriting
+            ? throw new InvalidOperationException("The entities have changed since their last commit. Commit before a view.")
+            : _readers.TakeLong(_rows.Recent.Copy());
+    }
 
     public Func<EventView> PrepareView(string? entity)
     {
@@ -170,6 +212,7 @@ internal sealed class SqliteEventStore(StoreLimits limits) : IEventStore
 
     private Database Writing()
     {
+        _log.ThrowIfDamaged();
         if (!_isWriting)
         {
             _rows.Database["BEGIN IMMEDIATE"].Run();

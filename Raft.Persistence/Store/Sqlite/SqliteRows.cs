@@ -152,13 +152,65 @@ internal sealed class SqliteRows(Database database) : IEventRows, IDisposable
         using var row = database["SELECT * FROM part WHERE stamp > ? ORDER BY stamp"].With(after);
         while (row.Next())
         {
-            yield return new(row[0], row[1], (int)row[2], row.Bytes(3).ToArray());
+            yield return PartIn(row);
+        }
+    }
+
+    public IEnumerable<PartRow> PartsOf(long snapshot)
+    {
+        using var row = database["SELECT * FROM part WHERE snapshot = ?"].With(snapshot);
+        while (row.Next())
+        {
+            yield return PartIn(row);
+        }
+    }
+
+    /// <summary>Reads the events from a position backwards, while they have rows and are above another position.</summary>
+    public IEnumerable<EventRow> Chain(long from, long above)
+    {
+        for (var position = from; position > above && EventAt(position) is { } row; position = row.Previous)
+        {
+            yield return row;
+        }
+    }
+
+    public long IdOf(string tag) => Words.Find(tag) ?? -1;
+
+    public void ChangeHash(ulong added = 0, ulong removed = 0) => State = State with { Hash = State.Hash + added - removed };
+
+    /// <summary>The stored sum, less the deleted events that the <see cref="Cleaner"/> has yet to remove.</summary>
+    public IEnumerable<ulong> HashTerms()
+    {
+        yield return State.Hash;
+        using var garbage = database["SELECT entity FROM garbage"];
+        while (garbage.Next())
+        {
+            var head = HeadOf(garbage[0]);
+            var (above, isAllDeleted) = (0L, true);
+            using var milestone = database["SELECT position FROM milestone WHERE entity = ? ORDER BY number"].With(head.Id);
+            while (isAllDeleted && above < head.Last)
+            {
+                var end = milestone.Next() ? Math.Min(milestone[0], head.Last) : head.Last;
+                foreach (var row in Chain(end, above))
+                {
+                    isAllDeleted &= row.Data.Number <= head.DeletedTo;
+                    yield return row.Data.Number <= head.DeletedTo ? 0 - RowHash.Of(row) : 0;
+                }
+
+                above = end;
+            }
         }
     }
 
     public void Dispose() => database.Dispose();
 
-    private long IdOf(string tag) => Words.Find(tag) ?? -1;
+    private static PartRow PartIn(Statement row) => new(row[0], row[1], (int)row[2], row.Bytes(3).ToArray());
+
+    private EventRow? EventAt(long position)
+    {
+        using var row = database["SELECT * FROM event WHERE position = ?"].With(position);
+        return row.Next() ? EventIn(row) : null;
+    }
 
     private EntityHead HeadIn(Statement row, string name) => Recent.Find(name) ?? new(row[0], name)
     {

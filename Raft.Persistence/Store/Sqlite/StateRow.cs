@@ -5,16 +5,18 @@ namespace Raft.Persistence.Store.Sqlite;
 /// <param name="Generation">How often this server's whole state was replaced.</param>
 /// <param name="HeadsTo">The table of entities knows of all events up to this position.</param>
 /// <param name="Backlog">The weight of the events above it, which a start must read.</param>
-internal readonly record struct StateRow(Totals Totals, long Generation, long HeadsTo, long Backlog)
+/// <param name="Hash">The sum of the <see cref="RowHash"/> of all rows, including deleted events that await cleaning. Recent heads
+/// count instead of their rows. Format 1 has none, and reads as 0.</param>
+internal readonly record struct StateRow(Totals Totals, long Generation, long HeadsTo, long Backlog, ulong Hash)
 {
+    private const int HashColumn = 10;
+
     public static StateRow Read(Database database)
     {
-        using var row = database["""
-            SELECT entities, last_position, changes, backup, restored_items, is_restoring, generation, heads_to, backlog
-            FROM state
-            """];
+        using var row = database["SELECT * FROM state"];
         row.Expect("its state");
-        return new(new Totals(row[0], row[1], row[2], row.Id(3), row[4], row[5] != 0), row[6], row[7], row[8]);
+        var hash = row.Columns > HashColumn ? (ulong)row[HashColumn] : 0;
+        return new(new Totals(row[0], row[1], row[2], row.Id(3), row[4], row[5] != 0), row[6], row[7], row[8], hash);
     }
 
     public static byte[] ReadBookmark(Database database)
@@ -27,8 +29,8 @@ internal readonly record struct StateRow(Totals Totals, long Generation, long He
     public void Write(Database database, ReadOnlySpan<byte> bookmark) =>
         database["""
             UPDATE state SET entities = ?, last_position = ?, changes = ?, backup = ?, restored_items = ?, is_restoring = ?,
-                generation = ?, heads_to = ?, backlog = ?, bookmark = ?
+                generation = ?, heads_to = ?, backlog = ?, bookmark = ?, hash = ?
             """]
             .With(Totals.Entities).With(Totals.LastPosition).With(Totals.Changes).With(Totals.Backup).With(Totals.RestoredItems)
-            .With(Totals.IsRestoring).With(Generation).With(HeadsTo).With(Backlog).With(bookmark).Run();
+            .With(Totals.IsRestoring).With(Generation).With(HeadsTo).With(Backlog).With(bookmark).With((long)Hash).Run();
 }

@@ -11,6 +11,8 @@ internal sealed class Statement(Database database, sqlite3_stmt handle) : IDispo
     /// <summary>A number of the present row.</summary>
     public long this[int column] => raw.sqlite3_column_int64(handle, column);
 
+    public int Columns => raw.sqlite3_column_count(handle);
+
     public Statement With(long value) => Bound(raw.sqlite3_bind_int64(handle, ++_bound, value));
 
     public Statement With(bool value) => With(value ? 1 : 0);
@@ -38,7 +40,7 @@ internal sealed class Statement(Database database, sqlite3_stmt handle) : IDispo
     {
         if (!Next())
         {
-            throw new InvalidDataException($"{database.Path} is damaged: it lacks {what}.");
+            throw database.Damage($"it lacks {what}");
         }
     }
 

@@ -1,4 +1,5 @@
 using Microsoft.Win32.SafeHandles;
+using Raft.Actors.StateMachine;
 using Raft.Actors.Storage.Files;
 
 namespace Raft.Persistence.Store.Sqlite;
@@ -41,7 +42,20 @@ internal sealed class WriteAheadLog : IDisposable
     /// Makes all commits so far durable, from any thread. Each is in this file, or in the database, which SQLite syncs before
     /// it begins the log anew. A checkpoint would not do: behind an old reader it may copy and sync nothing.
     /// </summary>
-    public void Sync() => DurableFile.Sync(_file, _path);
+    public void Sync()
+    {
+        ThrowIfDamaged();
+        DurableFile.Sync(_file, _path);
+    }
+
+    /// <summary>Throws the damage that the background checkpoint has found, on any thread.</summary>
+    public void ThrowIfDamaged()
+    {
+        if (Volatile.Read(ref _copying)?.Exception?.InnerException is StateDamagedException damage)
+        {
+            throw new StateDamagedException(damage.Message, damage);
+        }
+    }
 
     /// <summary>
     /// Call it between two transactions. Another thread copies a long log into the database. The log begins anew only when all of

@@ -122,7 +122,7 @@ public sealed class EntityStoreTests
     }
 
     [Theory]
-    [InlineData("user_version = 2", "has format 2")]
+    [InlineData("user_version = 3", "has format 3")]
     [InlineData("application_id = 0", "is no database of Raft.Persistence")]
     public void A_file_of_a_newer_version_or_of_another_program_is_refused(string pragma, string message)
     {

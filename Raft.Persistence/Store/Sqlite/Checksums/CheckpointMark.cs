@@ -1,0 +1,62 @@
+using System.Buffers.Binary;
+using Raft.Actors.Serialization;
+using Raft.Actors.Storage.Files;
+
+namespace Raft.Persistence.Store.Sqlite.Checksums;
+
+/// <summary>
+/// A small file that records how much of the WAL a checkpoint has begun to copy into the database. SQLite's recovery silently
+/// ends the WAL at a damaged frame. If later frames were copied already, it would mix pages of two commits, and each of them
+/// would have a valid checksum.
+/// </summary>
+/// <param name="Salt">Identifies the WAL; it changes when the WAL restarts.</param>
+/// <param name="Frames">The checkpoint copies frames up to this one. SQLite has synced them.</param>
+/// <param name="IsComplete">The database holds the whole WAL and is synced, so the WAL may restart or be deleted.</param>
+internal readonly record struct CheckpointMark(ulong Salt, uint Frames, bool IsComplete)
+{
+    public const string Suffix = "-checkpoint";
+
+    private const int ContentBytes = 13;
+    private const int FileBytes = ContentBytes + sizeof(uint);
+
+    /// <summary>Compares a WAL with the database's mark. A missing or torn mark demands nothing.</summary>
+    /// <returns>A description of the damage, or null.</returns>
+    public static string? FindDamage(string database, ulong salt, uint frames)
+    {
+        if (Read(database + Suffix) is not { } mark)
+        {
+            return null;
+        }
+
+        var found = salt == mark.Salt ? frames : 0;
+        return found >= mark.Frames || (found == 0 && mark.IsComplete)
+            ? null
+            : $"its WAL has {found} valid frames, but a checkpoint has copied from {mark.Frames}";
+    }
+
+    public void Write(string database)
+    {
+        Span<byte> bytes = stackalloc byte[FileBytes];
+        BinaryPrimitives.WriteUInt64LittleEndian(bytes, Salt);
+        BinaryPrimitives.WriteUInt32LittleEndian(bytes[8..], Frames);
+        bytes[12] = IsComplete ? (byte)1 : (byte)0;
+        BinaryPrimitives.WriteUInt32LittleEndian(bytes[ContentBytes..], Crc32C.Of(bytes[..ContentBytes]));
+        using var file = File.OpenHandle(database + Suffix, FileMode.OpenOrCreate, FileAccess.Write, FileShare.ReadWrite);
+        RandomAccess.Write(file, bytes, 0);
+
+        // After a power failure, an outdated incomplete mark would demand a WAL that is rightly gone.
+        if (IsComplete)
+        {
+            DurableFile.Sync(file, database + Suffix);
+        }
+    }
+
+    private static CheckpointMark? Read(string path) =>
+        File.Exists(path)
+        && File.ReadAllBytes(path) is { Length: FileBytes } bytes
+        && BinaryPrimitives.ReadUInt32LittleEndian(bytes.AsSpan(ContentBytes)) == Crc32C.Of(bytes.AsSpan(0, ContentBytes))
+            ? new CheckpointMark(
+                BinaryPrimitives.ReadUInt64LittleEndian(bytes), BinaryPrimitives.ReadUInt32LittleEndian(bytes.AsSpan(8)),
+                bytes[12] != 0)
+            : null;
+}

@@ -1,0 +1,289 @@
+using System.Buffers.Binary;
+using System.Runtime.CompilerServices;
+using System.Runtime.InteropServices;
+using SQLitePCL;
+using static Raft.Persistence.Store.Sqlite.Checksums.NativeSqlite;
+using static Raft.Persistence.Store.Sqlite.Checksums.PageTrailer;
+
+namespace Raft.Persistence.Store.Sqlite.Checksums;
+
+/// <summary>
+/// A shim over the platform's VFS. It writes a <see cref="PageTrailer"/> into each page of a database and its WAL, verifies it
+/// at each read, and keeps the <see cref="CheckpointMark"/>. Files of format 1 pass through unverified.
+/// </summary>
+internal static unsafe class ChecksumVfs
+{
+    public const string Name = "raft-checksums";
+
+    /// <summary><c>SQLITE_IOERR_DATA</c>: the result of a read that has found damage.</summary>
+    public const int DataError = 8202;
+
+    /// <summary>"Raft", in the database's header.</summary>
+    public const int ApplicationId = 0x52616674;
+
+    private const int ShortRead = 522, WriteError = 778;
+    private const int FilePointer = 7, ReserveBytes = 38, CheckpointStart = 39;
+    private const int SubpageRead = 0x8000;
+
+    // Offsets and sizes from sqlite.org/fileformat2.html and sqlite.org/walformat.html.
+    private const int HeaderBytes = 100, ReservedAt = 20, UserVersionAt = 60, ApplicationIdAt = 68;
+    private const int WalHeaderBytes = 32, FrameHeaderBytes = 24;
+    private const int WalIndexBytes = 32768, FramesAt = 16, SaltAt = 32, BackfillAttemptedAt = 128;
+
+    private static readonly Vfs* Platform = sqlite3_vfs_find(null);
+    private static readonly int ShimOffset = (Platform->FileBytes + 7) & ~7;
+
+    // SQLite passes on only a result code, and calls the VFS on its caller's thread.
+    [ThreadStatic]
+    private static string? _lastError;
+
+    /// <summary>Registers the VFS under its name, once per process. Other users of SQLite keep the default VFS.</summary>
+    public static void Register()
+    {
+        var vfs = (Vfs*)NativeMemory.Alloc((nuint)sizeof(Vfs));
+        *vfs = *Platform;
+        vfs->Version = Math.Min(vfs->Version, 3);
+        vfs->FileBytes = ShimOffset + sizeof(Shim);
+        vfs->Name = Marshal.StringToCoTaskMemUTF8(Name);
+        vfs->Open = &Open;
+        if (sqlite3_vfs_register(vfs, makeDefault: 0) is not raw.SQLITE_OK and var code)
+        {
+            throw new IOException($"Failed to register the VFS {Name} (SQLite error {code}).");
+        }
+    }
+
+    /// <summary>Returns and forgets the reason for this thread's last failure in the VFS; null if there was none.</summary>
+    public static string? TakeLastError() => Interlocked.Exchange(ref _lastError, null);
+
+    /// <summary>Reserves room for trailers in the files that a connection creates, also by <c>VACUUM INTO</c>.</summary>
+    public static int ReserveTrailers(sqlite3 connection)
+    {
+        var bytes = Bytes;
+        return sqlite3_file_control(connection, null, ReserveBytes, &bytes);
+    }
+
+    public static bool HasChecksums(sqlite3 connection) => ShimOf(FileOf(connection))->HasChecksums;
+
+    /// <summary>Checks a recovered WAL against the mark. The connection must have read in WAL mode.</summary>
+    /// <returns>A description of the damage, or null.</returns>
+    public static string? FindWalDamage(sqlite3 connection) => FindWalDamage(FileOf(connection));
+
+    private static VfsFile* FileOf(sqlite3 connection)
+    {
+        VfsFile* file = null;
+        return sqlite3_file_control(connection, null, FilePointer, &file) is not raw.SQLITE_OK and var code
+            ? throw new IOException($"Failed to get a connection's file (SQLite error {code}).")
+            : file;
+    }
+
+    private static Shim* ShimOf(VfsFile* file) => (Shim*)((byte*)file + ShimOffset);
+
+    private static string PathOf(VfsFile* file) => Marshal.PtrToStringUTF8((nint)ShimOf(file)->Path)!;
+
+    private static byte* WalIndexOf(VfsFile* file)
+    {
+        byte* index = null;
+        return file->Methods->ShmMap(file, 0, WalIndexBytes, 0, &index) == raw.SQLITE_OK && index is not null
+            ? index
+            : throw new IOException($"Failed to map the WAL index of {PathOf(file)}.");
+    }
+
+    private static string? FindWalDamage(VfsFile* file)
+    {
+        var index = WalIndexOf(file);
+        return CheckpointMark.FindDamage(PathOf(file), *(ulong*)(index + SaltAt), *(uint*)(index + FramesAt));
+    }
+
+    private static int Fail(int code, string reason)
+    {
+        _lastError = reason;
+        return code;
+    }
+
+    [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
+    private static int Open(Vfs* vfs, byte* path, VfsFile* file, int flags, int* outFlags)
+    {
+        var shim = ShimOf(file);
+        *shim = new Shim { Path = path, IsWal = (flags & raw.SQLITE_OPEN_WAL) != 0 };
+        var code = Platform->Open(Platform, path, file, flags, outFlags);
+        if (code != raw.SQLITE_OK || (flags & (raw.SQLITE_OPEN_MAIN_DB | raw.SQLITE_OPEN_WAL)) == 0)
+        {
+            return code;
+        }
+
+        if (shim->IsWal)
+        {
+            shim->HasChecksums = ShimOf(sqlite3_database_file_object(path))->HasChecksums;
+        }
+        else
+        {
+            var header = stackalloc byte[HeaderBytes];
+            code = file->Methods->Read(file, header, HeaderBytes, 0);
+            if (code is not (raw.SQLITE_OK or ShortRead))
+            {
+                // SQLite closes a file that has methods, even if its opening fails.
+                return code;
+            }
+
+            shim->HasChecksums = code == ShortRead || DeclaresChecksums(new ReadOnlySpan<byte>(header, HeaderBytes));
+        }
+
+        if (shim->HasChecksums)
+        {
+            shim->Inner = file->Methods;
+            shim->Methods = *file->Methods with
+            {
+                Version = 2,
+                Read = &Read,
+                Write = &Write,
+                Sync = &Sync,
+                FileControl = &FileControl,
+                DeviceCharacteristics = &DeviceCharacteristics,
+            };
+            file->Methods = &shim->Methods;
+        }
+
+        return raw.SQLITE_OK;
+    }
+
+    /// <summary>Either sign is enough, so that one flipped bit cannot turn the verification off.</summary>
+    private static bool DeclaresChecksums(ReadOnlySpan<byte> header) =>
+        header[ReservedAt] == Bytes
+        || (BinaryPrimitives.ReadInt32BigEndian(header[ApplicationIdAt..]) == ApplicationId
+            && BinaryPrimitives.ReadInt32BigEndian(header[UserVersionAt..]) > 1);
+
+    [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
+    private static int Read(VfsFile* file, byte* buffer, int count, long offset)
+    {
+        var shim = ShimOf(file);
+        var code = shim->Inner->Read(file, buffer, count, offset);
+
+        // SQLite verifies the WAL's headers and whole frames itself, and reads the database's header again as a part of page 1.
+        if (code is not (raw.SQLITE_OK or ShortRead) || (shim->IsWal ? count != PageBytes : offset + count <= HeaderBytes))
+        {
+            return code;
+        }
+
+        if (count != PageBytes)
+        {
+            return Fail(DataError, $"its header names a page size of {count} instead of {PageBytes}");
+        }
+
+        var number = code == ShortRead ? 0 : VerifyAndClear(new Span<byte>(buffer, PageBytes));
+        return (shim->IsWal ? number != 0 : number == (offset / PageBytes) + 1)
+            ? raw.SQLITE_OK
+            : Fail(
+                DataError,
+                $"the page at offset {offset}{(shim->IsWal ? " of its WAL" : string.Empty)} "
+                + (code == ShortRead ? "is truncated" : number == 0 ? "fails its checksum" : $"is a copy of page {number}"));
+    }
+
+    [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
+    private static int Write(VfsFile* file, byte* buffer, int count, long offset)
+    {
+        var bytes = new Span<byte>(buffer, count);
+        var code = ShimOf(file)->IsWal ? PrepareWalWrite(file, bytes, offset) : PrepareDatabaseWrite(file, bytes, offset);
+        return code == raw.SQLITE_OK ? ShimOf(file)->Inner->Write(file, buffer, count, offset) : code;
+    }
+
+    private static int PrepareWalWrite(VfsFile* file, Span<byte> bytes, long offset)
+    {
+        var shim = ShimOf(file);
+        switch (bytes.Length)
+        {
+            case WalHeaderBytes:
+                return raw.SQLITE_OK;
+            case FrameHeaderBytes:
+                (shim->NextPageOffset, shim->NextPage) = (offset + FrameHeaderBytes, BinaryPrimitives.ReadUInt32BigEndian(bytes));
+                return raw.SQLITE_OK;
+            case PageBytes when offset == shim->NextPageOffset:
+                PageTrailer.Write(bytes, shim->NextPage);
+                return raw.SQLITE_OK;
+            case PageBytes:
+                // A large transaction overwrites a page that it has spilled before, and leaves the frame's header.
+                var number = stackalloc byte[sizeof(uint)];
+                var code = shim->Inner->Read(file, number, sizeof(uint), offset - FrameHeaderBytes);
+                PageTrailer.Write(bytes, BinaryPrimitives.ReadUInt32BigEndian(new ReadOnlySpan<byte>(number, sizeof(uint))));
+                return code;
+            default:
+                return Fail(WriteError, $"a write of {bytes.Length} bytes to its WAL cannot get a checksum");
+        }
+    }
+
+    private static int PrepareDatabaseWrite(VfsFile* file, Span<byte> page, long offset)
+    {
+        if (page.Length != PageBytes || (offset == 0 && page[ReservedAt] != Bytes))
+        {
+            return Fail(WriteError, $"its pages must have {PageBytes} bytes, of which {Bytes} are reserved for a checksum");
+        }
+
+        PageTrailer.Write(page, (uint)(offset / PageBytes) + 1);
+        return ShimOf(file)->Checkpoint == CheckpointPhase.Starting ? WriteMark(file, isComplete: false) : raw.SQLITE_OK;
+    }
+
+    [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
+    private static int FileControl(VfsFile* file, int operation, void* argument)
+    {
+        // SQLite ignores the result of this notification, so the first write stores the mark.
+        if (operation == CheckpointStart)
+        {
+            ShimOf(file)->Checkpoint = CheckpointPhase.Starting;
+        }
+
+        return ShimOf(file)->Inner->FileControl(file, operation, argument);
+    }
+
+    /// <summary>A checkpoint syncs the database only if it has copied the whole WAL.</summary>
+    [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
+    private static int Sync(VfsFile* file, int flags)
+    {
+        var code = ShimOf(file)->Inner->Sync(file, flags);
+        return code == raw.SQLITE_OK && ShimOf(file)->Checkpoint != CheckpointPhase.None ? WriteMark(file, isComplete: true) : code;
+    }
+
+    /// <summary>With that capability SQLite would read overflow pages without their trailers.</summary>
+    [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
+    private static int DeviceCharacteristics(VfsFile* file) => ShimOf(file)->Inner->DeviceCharacteristics(file) & ~SubpageRead;
+
+    private static int WriteMark(VfsFile* file, bool isComplete)
+    {
+        try
+        {
+            // Closing a damaged database runs a checkpoint too, which must not replace the evidence.
+            if (FindWalDamage(file) is { } damage)
+            {
+                return Fail(DataError, damage);
+            }
+
+            var index = WalIndexOf(file);
+            new CheckpointMark(*(ulong*)(index + SaltAt), *(uint*)(index + BackfillAttemptedAt), isComplete).Write(PathOf(file));
+            ShimOf(file)->Checkpoint = isComplete ? CheckpointPhase.None : CheckpointPhase.Copying;
+            return raw.SQLITE_OK;
+        }
+        catch (Exception error) when (error is IOException or UnauthorizedAccessException)
+        {
+            // An exception must not unwind through SQLite.
+            return Fail(WriteError, error.Message);
+        }
+    }
+
+    private enum CheckpointPhase
+    {
+        None,
+        Starting,
+        Copying,
+    }
+
+    /// <summary>Our state of an open file. It follows the platform's in the memory that SQLite allocates.</summary>
+    private struct Shim
+    {
+        public IoMethods Methods;
+        public IoMethods* Inner;
+        public byte* Path;
+        public bool IsWal;
+        public bool HasChecksums;
+        public CheckpointPhase Checkpoint;
+        public long NextPageOffset;
+        public uint NextPage;
+    }
+}

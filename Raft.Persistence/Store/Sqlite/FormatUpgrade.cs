@@ -1,0 +1,239 @@
+using Raft.Actors.Serialization;
+using Raft.Actors.StateMachine;
+using Raft.Actors.Storage.Files;
+
+namespace Raft.Persistence.Store.Sqlite;
+
+/// <summary>
+/// Upgrades a database of format 1, whose pages have no room for checksums. It copies the live rows into a new file, which
+/// rebuilds the indexes and computes the state's hash, and then renames that file. Until then the old file stays valid.
+/// </summary>
+/// <param name="directory">The state's directory.</param>
+/// <param name="limits">The new store's limits.</param>
+internal sealed class FormatUpgrade(string directory, StoreLimits limits)
+{
+    public const string Folder = "upgrade";
+
+    private const int RowWeight = 512;
+
+    private readonly string _path = Path.Combine(directory, Schema.FileName);
+    private readonly string _folder = Path.Combine(directory, Folder);
+
+    /// <summary>The weight of the rows between two commits, in bytes.</summary>
+    public long BatchWeight { get; init; } = 16 << 20;
+
+    public Func<long> FreeBytes { get; init; } = () => new DriveInfo(directory).AvailableFreeSpace;
+
+    private string NewPath => Path.Combine(_folder, Schema.FileName);
+
+    /// <summary>Runs all <see cref="Steps"/>.</summary>
+    public void Run() => _ = Steps().LastOrDefault();
+
+    /// <summary>Upgrades the file if it needs that. Each step ends with a commit, from which a later run resumes.</summary>
+    /// <returns>The new file's totals after each step.</returns>
+    /// <exception cref="StateDamagedException">The old file's rows contradict one another.</exception>
+    /// <exception cref="IOException">The disk lacks room for the new file.</exception>
+    public IEnumerable<Totals> Steps()
+    {
+        if (IsNeeded())
+        {
+            using (var old = new SqliteRows(new Database(_path, isReadOnly: false)))
+            {
+                old.Database["BEGIN"].Run();
+                using var steps = Copy(old).GetEnumerator();
+                while (MoveNext(steps))
+                {
+                    yield return steps.Current;
+                }
+            }
+
+            Replace();
+        }
+
+        DeleteFolder();
+    }
+
+    /// <summary>Moves the WAL into the database, and deletes it. That fails while another process has the database open.</summary>
+    private static void RemoveWal(string path)
+    {
+        using var database = new Database(path, isReadOnly: false);
+        database.Execute($"{Schema.Syncing} PRAGMA journal_mode = DELETE");
+    }
+
+    private bool IsNeeded()
+    {
+        if (!File.Exists(_path))
+        {
+            return false;
+        }
+
+        using (var database = new Database(_path, isReadOnly: false))
+        {
+            if (database.HasChecksums)
+            {
+                return false;
+            }
+
+            if (!Schema.IsEmpty(database))
+            {
+                return Schema.Check(database) < Schema.Format;
+            }
+        }
+
+        // The previous version crashed before it created its tables.
+        File.Delete(_path);
+        return false;
+    }
+
+    private bool MoveNext(IEnumerator<Totals> steps)
+    {
+        try
+        {
+            return steps.MoveNext();
+        }
+        catch (Exception error) when (error is MalformedMessageException or ArgumentException || Database.IsDuplicate(error))
+        {
+            // Format 1 has no checksums, so damage shows as a value that cannot be decoded, or as a repeated key.
+            throw new StateDamagedException($"{_path} is damaged: it has an invalid row ({error.Message})", error);
+        }
+    }
+
+    private IEnumerable<Totals> Copy(SqliteRows old)
+    {
+        old.Load();
+        var bookmark = StateRow.ReadBookmark(old.Database);
+        using var target = OpenTarget(bookmark);
+        var needed = old.Bytes - (old.Database["PRAGMA freelist_count"].Number() * Schema.PageBytes) - target.Rows.Bytes;
+        if (FreeBytes() is var free && free < needed)
+        {
+            throw new IOException(
+                $"The upgrade of {_path} to format {Schema.Format} needs {needed} more bytes for a copy, and the disk has {free}. "
+                + "Free some space and start again, or run the previous version: the file is unchanged.");
+        }
+
+        var weight = 0L;
+        foreach (var copied in CopyHeads(old, target).Concat(CopyParts(old, target)).Concat(CopyEvents(old, target)))
+        {
+            if ((weight += copied) >= BatchWeight)
+            {
+                weight = 0;
+                target.Commit(bookmark);
+                yield return target.Totals;
+            }
+        }
+
+        target.Totals = old.Totals;
+        target.Commit(bookmark);
+        yield return target.Totals;
+    }
+
+    /// <summary>Opens the new file. Its totals name the last head, part and event that were copied.</summary>
+    private SqliteEventStore OpenTarget(byte[] bookmark)
+    {
+        Directory.CreateDirectory(_folder);
+        var target = new SqliteEventStore(limits);
+        try
+        {
+            if (target.Open(_folder) is var copied && (copied.IsEmpty || copied.Span.SequenceEqual(bookmark)))
+            {
+                return target;
+            }
+        }
+        catch
+        {
+            target.Dispose();
+            throw;
+        }
+
+        // The previous version has run since the interruption, so the copy is outdated.
+        target.Dispose();
+        DeleteFolder();
+        return OpenTarget(bookmark);
+    }
+
+    private IEnumerable<long> CopyHeads(SqliteRows old, SqliteEventStore target)
+    {
+        foreach (var head in old.Heads(target.Totals.Entities))
+        {
+            Require(head.Id == target.Totals.Entities + 1 && head.Last <= old.Totals.LastPosition, "entity", head.Id);
+            target.Put(null, head);
+            foreach (var snapshot in old.Snapshots(head.Id, 0, long.MaxValue))
+            {
+                target.Add(snapshot);
+            }
+
+            target.Totals = target.Totals with { Entities = head.Id };
+            yield return RowWeight;
+        }
+
+        Require(target.Totals.Entities == old.Totals.Entities, "entity", old.Totals.Entities);
+    }
+
+    private IEnumerable<long> CopyParts(SqliteRows old, SqliteEventStore target)
+    {
+        foreach (var part in old.Parts(target.Totals.Changes))
+        {
+            Require(part.Stamp > target.Totals.Changes && part.Stamp <= old.Totals.Changes, "snapshot part", part.Stamp);
+            target.Add(part);
+            target.Totals = target.Totals with { Changes = part.Stamp };
+            yield return RowWeight + part.Bytes.Length;
+        }
+    }
+
+    private IEnumerable<long> CopyEvents(SqliteRows old, SqliteEventStore target)
+    {
+        // Each entity's last event in this run. The links to deleted events and to those of an earlier run are not checked.
+        var newest = new (long Position, long Number)[old.Totals.Entities + 1];
+        foreach (var row in old.Events(null, target.Totals.LastPosition).Select(static found => found.Row).OfType<EventRow>())
+        {
+            Require(
+                row.Position > target.Totals.LastPosition && row.Position <= old.Totals.LastPosition && row.Previous < row.Position
+                && row.Entity > 0 && row.Entity < newest.Length && newest[row.Entity] is var before
+                && (before == default || (row.Previous == before.Position && row.Data.Number > before.Number)),
+                "event", row.Position);
+            newest[row.Entity] = (row.Position, row.Data.Number);
+            target.Add(row);
+            target.Totals = target.Totals with { LastPosition = row.Position };
+            yield return EventRow.WeightOf(row.Data);
+        }
+
+        foreach (var head in old.Heads(0))
+        {
+            var last = newest[head.Id];
+            Require(last == default || (last.Position == head.Last && last.Number <= head.Highest), "entity", head.Id);
+        }
+    }
+
+    private void Require(bool isConsistent, string row, long key)
+    {
+        if (!isConsistent)
+        {
+            throw new StateDamagedException($"{_path} is damaged: {row} {key} contradicts the other rows.");
+        }
+    }
+
+    private void Replace()
+    {
+        RemoveWal(NewPath);
+        RemoveWal(_path);
+        using (var file = File.OpenHandle(NewPath, FileMode.Open, FileAccess.ReadWrite))
+        {
+            DurableFile.Sync(file, NewPath);
+        }
+
+        // No power failure may bring the old WAL back beside the new file.
+        DurableDirectory.Sync(directory);
+        File.Move(NewPath, _path, overwrite: true);
+        DurableDirectory.Sync(directory);
+    }
+
+    private void DeleteFolder()
+    {
+        if (Directory.Exists(_folder))
+        {
+            // The database goes first: without it, its WAL and its mark are ignored.
+            File.Delete(NewPath);
+            Directory.Delete(_folder, recursive: true);
+        }
+    }
+}

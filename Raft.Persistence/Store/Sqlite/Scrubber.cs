@@ -1,0 +1,63 @@
+namespace Raft.Persistence.Store.Sqlite;
+
+/// <summary>
+/// Reads every table and index in key ranges, so that the VFS verifies their pages. Reading the file itself would race with
+/// checkpoints, and would miss the pages whose current version is in the WAL.
+/// </summary>
+internal static class Scrubber
+{
+    private const int PagesPerStep = 32;
+
+    /// <summary>Tables by their primary keys; then the other indexes, which SQLite uses for a query of only their columns.</summary>
+    private static readonly IEnumerable<(string Table, string Key, string Columns)> Trees =
+    [
+        .. Schema.Keys.Select(static table => (table.Name, table.Key, "*")),
+        ("word", "id", "*"), ("state", "rowid", "*"), ("retired", "rowid", "*"),
+        ("entity", "name", "1"), ("word", "text", "1"), ("part", "snapshot, part", "1"),
+    ];
+
+    /// <returns>The bytes that each step has read. Each step has its own connection, so it reads nothing from a cache.</returns>
+    public static IEnumerable<long> Scrub(string path)
+    {
+        foreach (var (table, key, columns) in Trees)
+        {
+            var width = key.Split(',').Length;
+            var (select, marks) = ($"SELECT {key}, {columns} FROM {table}", string.Join(", ", Enumerable.Repeat("?", width)));
+
+            // The pass stops at the present last key, or it might never catch up with the writer.
+            var descending = key.Replace(",", " DESC,", StringComparison.Ordinal) + " DESC";
+            var (last, bytes) = Step(path, $"{select} ORDER BY {descending} LIMIT 1", [], width);
+            yield return bytes;
+            for (object[]? after = []; last is not null && after is not null;)
+            {
+                var lowerBound = after is [] ? string.Empty : $"AND ({key}) > ({marks})";
+                object[] bounds = [.. last, .. after];
+                (after, bytes) = Step(path, $"{select} WHERE ({key}) <= ({marks}) {lowerBound} ORDER BY {key}", bounds, width);
+                yield return bytes;
+            }
+        }
+    }
+
+    /// <returns>The key of the last row that was read, or null if there was none.</returns>
+    private static (object[]? Key, long Bytes) Step(string path, string sql, object[] bounds, int width)
+    {
+        using var database = new Database(path, isReadOnly: true);
+        using var row = database[sql];
+        foreach (var bound in bounds)
+        {
+            _ = bound is string text ? row.With(text) : row.With((long)bound);
+        }
+
+        object[]? key = null;
+        while ((key is null || database.PagesRead < PagesPerStep) && row.Next())
+        {
+            key ??= new object[width];
+            for (var column = 0; column < width; column++)
+            {
+                key[column] = row.IsText(column) ? row.Text(column) : row[column];
+            }
+        }
+
+        return (key, database.PagesRead * Schema.PageBytes);
+    }
+}
