@@ -32,6 +32,8 @@ internal sealed class Database : IDisposable
             }
         }
 
+        // Without this, VACUUM reports a failed checksum as a plain I/O error, even through sqlite3_extended_errcode.
+        Check(raw.sqlite3_extended_result_codes(_handle, 1));
         WaitForLocks(TimeSpan.FromMinutes(1));
     }
 
@@ -121,5 +123,8 @@ internal sealed class Database : IDisposable
         }
 
         _handle.Dispose();
+
+        // Closing runs a checkpoint. SQLite keeps the WAL if that fails, and its reason must not explain a later error.
+        _ = ChecksumVfs.TakeLastError();
     }
 }

@@ -184,13 +184,12 @@ internal sealed class FormatUpgrade(string directory, StoreLimits limits)
     {
         // Each entity's last event in this run. The links to deleted events and to those of an earlier run are not checked.
         var newest = new (long Position, long Number)[old.Totals.Entities + 1];
-        foreach (var row in old.Events(null, target.Totals.LastPosition).Select(static found => found.Row).OfType<EventRow>())
+        var resumedAt = target.Totals.LastPosition;
+        foreach (var row in old.Events(null, resumedAt).Select(static found => found.Row).OfType<EventRow>())
         {
-            Require(
-                row.Position > target.Totals.LastPosition && row.Position <= old.Totals.LastPosition && row.Previous < row.Position
-                && row.Entity > 0 && row.Entity < newest.Length && newest[row.Entity] is var before
-                && (before == default || (row.Previous == before.Position && row.Data.Number > before.Number)),
-                "event", row.Position);
+            var isInRange = row.Position > Math.Max(target.Totals.LastPosition, row.Previous)
+                && row.Position <= old.Totals.LastPosition && row.Entity > 0 && row.Entity < newest.Length;
+            Require(isInRange && Follows(row, newest[row.Entity]), "event", row.Position);
             newest[row.Entity] = (row.Position, row.Data.Number);
             target.Add(row);
             target.Totals = target.Totals with { LastPosition = row.Position };
@@ -202,6 +201,10 @@ internal sealed class FormatUpgrade(string directory, StoreLimits limits)
             var last = newest[head.Id];
             Require(last == default || (last.Position == head.Last && last.Number <= head.Highest), "entity", head.Id);
         }
+
+        bool Follows(EventRow row, (long Position, long Number) before) => before == default
+            ? row.Previous <= resumedAt || old.HeadOf(row.Entity).DeletedTo > 0
+            : row.Previous == before.Position && row.Data.Number > before.Number;
     }
 
     private void Require(bool isConsistent, string row, long key)

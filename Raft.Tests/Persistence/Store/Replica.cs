@@ -11,10 +11,21 @@ internal sealed class Replica : IDisposable
 {
     private readonly StoreLimits _limits;
 
-    public Replica(StoreLimits? limits = null)
+    /// <param name="limits">The store's limits; null for the defaults.</param>
+    /// <param name="prepare">Fills the directory before the first opening.</param>
+    public Replica(StoreLimits? limits = null, Action<string>? prepare = null)
     {
         _limits = limits ?? new StoreLimits();
-        Reopen();
+        try
+        {
+            prepare?.Invoke(Directory.Path);
+            Reopen();
+        }
+        catch
+        {
+            Dispose();
+            throw;
+        }
     }
 
     public TemporaryDirectory Directory { get; } = new();
@@ -69,6 +80,19 @@ internal sealed class Replica : IDisposable
         return [.. view.Blocks().Select(static block => block.ToArray())];
     }
 
+    /// <summary>Commits, and returns the bytes that replicas compare, in hexadecimal.</summary>
+    public string Canonical()
+    {
+        Commit();
+        return CanonicalOf(Log);
+    }
+
+    public static string CanonicalOf(EntityLog log)
+    {
+        using var view = Assert.IsAssignableFrom<ICanonicalSnapshot>(log.TakeSnapshot());
+        return string.Concat(view.CanonicalBlocks().Select(static block => Convert.ToHexString(block.Span)));
+    }
+
     /// <summary>Takes the blocks of a state after so many commands; null: it breaks off before the completion.</summary>
     public void Restore(IEnumerable<byte[]> blocks, int? applied)
     {
@@ -94,7 +118,7 @@ internal sealed class Replica : IDisposable
 
     public void Dispose()
     {
-        Log.Dispose();
+        Log?.Dispose();
         Directory.Dispose();
     }
 }

@@ -1,0 +1,269 @@
+using System.Security.Cryptography;
+using Raft.Actors.Maintenance;
+using Raft.Actors.Serialization;
+using Raft.Actors.Settings;
+using Raft.Actors.Snapshots;
+using Raft.Actors.StateMachine;
+using Raft.Actors.Storage;
+using Raft.Actors.Storage.Chunks;
+using Raft.Persistence;
+using Raft.Persistence.Messages;
+using Raft.Persistence.Migration;
+using Raft.Persistence.Store.Sqlite;
+using Raft.TestKit.World;
+using Raft.Tests.Infrastructure;
+using Raft.Tests.Persistence.Store;
+using Raft.Tests.Processes;
+
+namespace Raft.Tests.Fuzz;
+
+/// <summary>Single-bit flips, zeroed pages and truncations in each kind of stored file: none may give a wrong result.</summary>
+public sealed class RandomDamageTests(ITestOutputHelper output)
+{
+    private const int Damages = 2000;
+
+    private static readonly string[] Entities = [.. Enumerable.Range(0, 12).Select(static number => $"entity-{number}")];
+
+    private enum Outcome
+    {
+        Harmless,
+
+        /// <summary>The state is exactly that of an earlier commit and has its bookmark, so the log replays the remainder.</summary>
+        Earlier,
+        Detected,
+        Wrong,
+    }
+
+    [Fact]
+    public async Task Damage_to_any_stored_file_is_harmless_or_detected()
+    {
+        List<Subject> subjects = [.. EntitySubjects(), .. await ServerSubjectsAsync()];
+
+        // Files without data that a result depends on need fewer tries.
+        var targets = subjects
+            .SelectMany(static subject => subject.Files
+                .Where(static file => file.Value.Length > 0)
+                .Select(file => (Subject: subject, File: file.Key)))
+            .OrderBy(static target => $"{target.Subject.Name} {target.File}", StringComparer.Ordinal)
+            .SelectMany(static target => Enumerable.Repeat(target, target.File.Contains(".db") && !target.File.Contains("-shm")
+                && !target.File.Contains("-checkpoint") ? 4 : 1))
+            .ToList();
+        var results = new List<(string Kind, Outcome Outcome, string Damage)>();
+        for (var seed = 0; seed < Damages; seed++)
+        {
+            var (subject, file) = targets[seed % targets.Count];
+            var (bytes, damage) = Damage(SeededRandom.Stream((ulong)seed, "damage"), subject.Files[file]);
+            using var directory = new TemporaryDirectory();
+            StateFiles.Write(directory.Path, new Dictionary<string, byte[]>(subject.Files) { [file] = bytes });
+            var kind = Path.GetExtension(file) is ".seg" or ".chunk" ? $"*{Path.GetExtension(file)}" : Path.GetFileName(file);
+            results.Add((kind, await subject.Judge(directory.Path), $"seed {seed}: {subject.Name}, {file}, {damage}"));
+        }
+
+        foreach (var kind in results.GroupBy(static result => result.Kind))
+        {
+            output.WriteLine($"{kind.Key}: {string.Join(", ", kind.CountBy(static result => result.Outcome))}");
+        }
+
+        Assert.Empty(results.Where(static result => result.Outcome == Outcome.Wrong).Select(static result => result.Damage).ToList());
+    }
+
+    private static (byte[] Bytes, string Description) Damage(SeededRandom random, byte[] whole)
+    {
+        // Segments end in preallocated zeros, where damage tests little.
+        var used = whole.AsSpan().LastIndexOfAnyExcept((byte)0) + 1;
+        var (bytes, offset) = (whole.ToArray(), random.Next(used > 0 && random.Chance(0.9) ? used : whole.Length));
+        switch (random.Next(5))
+        {
+            case 0:
+                var size = random.Pick(512, 4096, 8192);
+                var start = offset / size * size;
+                bytes.AsSpan(start, Math.Min(size, bytes.Length - start)).Clear();
+                return (bytes, $"{size} zeros at {start}");
+            case 1:
+                var length = random.Pick(0, offset, offset, offset / 8192 * 8192);
+                return (bytes[..length], $"truncated to {length}");
+            default:
+                bytes[offset] ^= (byte)(1 << random.Next(8));
+                return (bytes, $"a flipped bit at {offset}");
+        }
+    }
+
+    /// <summary>A state after crashes before, within and after a checkpoint, after a graceful stop, and as a backup.</summary>
+    private static IEnumerable<Subject> EntitySubjects()
+    {
+        using var replica = new Replica(new StoreLimits(Backlog: 20_000, Cleaning: 1, CleaningFactor: 0));
+        var expected = new Dictionary<int, string?[]>();
+        using (var checkpointer = new Database(replica.File, isReadOnly: false))
+        {
+            Write(0, 12);
+            checkpointer["PRAGMA wal_checkpoint(TRUNCATE)"].Run();
+            Write(12, 4);
+            yield return State("entities, crashed");
+            using (replica.Log.TakeSnapshot())
+            {
+                Write(16, 2);
+                checkpointer["PRAGMA wal_checkpoint(PASSIVE)"].Run();
+            }
+
+            yield return State("entities, crashed within a checkpoint");
+            checkpointer["PRAGMA wal_checkpoint(PASSIVE)"].Run();
+            yield return State("entities, crashed after a checkpoint");
+        }
+
+        replica.Log.Dispose();
+        yield return State("entities, stopped");
+
+        using var backups = new TemporaryDirectory();
+        using (var source = new Database(replica.File, isReadOnly: true))
+        {
+            BackupFile.Write(source, backups["backup.db"]);
+        }
+
+        yield return Exact("entities' backup", backups.Path, static directory =>
+        {
+            using var backup = new BackupFile(Path.Combine(directory, "backup.db"));
+            return Task.FromResult(Digest(backup.Commands(0, 50_000).Select(static command => EntityCodec.Encode(command))));
+        });
+
+        void Write(int from, int rounds)
+        {
+            for (var round = from; round < from + rounds; round++)
+            {
+                var name = Entities[round * 5 % Entities.Length];
+                var head = replica.Ask<EntityState>(new ReadEntity(name));
+                replica.Apply(Replica.Append(name, head.Highest, round % 4 == 0 ? 150 : 3, round % 4 == 1 ? 9000 : 40));
+                replica.Apply(new SaveSnapshotPart(name, default, head.Revision, new(round, 0, 0, "m", 1), 0, new byte[round * 600]));
+                replica.Apply(new DeleteEvents(name, round % 3));
+                replica.Commit();
+                expected[replica.Applied] = ReadEverything(replica.Log);
+            }
+        }
+
+        Subject State(string name)
+        {
+            var last = replica.Applied;
+            return new(name, StateFiles.Read(replica.Directory.Path), path => Task.FromResult(JudgeState(path, last, expected)));
+        }
+    }
+
+    private static Outcome JudgeState(string directory, int last, Dictionary<int, string?[]> expected)
+    {
+        using var log = new EntityLog();
+        var applied = 0;
+        if (UnlessDamaged(() => $"{applied = BitConverter.ToInt32(log.Open(directory).Span)}") is null)
+        {
+            return Outcome.Detected;
+        }
+
+        // Each read goes on after another has failed, so that no detection hides a wrong result.
+        var results = ReadEverything(log);
+        return results.Where((result, at) => result is not null && result != expected[applied][at]).Any() ? Outcome.Wrong
+            : results.Contains(null) ? Outcome.Detected
+            : applied < last ? Outcome.Earlier
+            : Outcome.Harmless;
+    }
+
+    /// <returns>A digest of each result; null where damage was reported.</returns>
+    private static string?[] ReadEverything(EntityLog log)
+    {
+        EntityQuery[] queries =
+        [
+            new ReadEntities(0, 1 << 20), new ReadEvents("t", 0, long.MaxValue, 1 << 20), new FindStart("t", 200, long.MaxValue),
+            .. Entities.Select(static name => new ReadHistory(name, 1, long.MaxValue, long.MaxValue, 1 << 20)),
+            .. Entities.Select(static name => new FindSnapshot(name, SnapshotRange.All)),
+        ];
+        return
+        [
+            .. queries.Select(query => UnlessDamaged(() => Digest([(byte[])log.Query(EntityCodec.Encode(query))!]))),
+            UnlessDamaged(() => Replica.CanonicalOf(log)),
+            UnlessDamaged(() =>
+            {
+                using var view = log.TakeSnapshot();
+                return Digest(view.Blocks().Select(static block => block.ToArray()));
+            }),
+        ];
+    }
+
+    private static string? UnlessDamaged(Func<string> read)
+    {
+        try
+        {
+            return read();
+        }
+        catch (StateDamagedException)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>Journals of both kinds with sealed segments, a host's directory with real snapshots, and an export.</summary>
+    private static async Task<List<Subject>> ServerSubjectsAsync()
+    {
+        var subjects = new List<Subject>();
+        foreach (var kind in (JournalKind[])[JournalKind.Segments, JournalKind.Sql])
+        {
+            using var directory = new TemporaryDirectory();
+            StoredFiles.LayOut(directory.Path, (await StoredFiles.MakeAsync(kind, isStopped: true, writes: 15)).Files);
+            subjects.Add(Exact($"{kind} journal", directory.Path, ReadServerAsync));
+        }
+
+        using TemporaryDirectory servers = new(), export = new();
+        var release = Path.Combine(RecordedRelease.Root, RecordedRelease.Versions[^1]);
+        await DataArchive.UnpackAsync(Path.Combine(release, "servers.tar.gz"), servers.Path);
+        Directory.Delete(servers["n1", "data", "locks"], recursive: true);
+        subjects.Add(Exact("host", servers["n1", "data"], ReadServerAsync));
+
+        File.Copy(Path.Combine(release, "exported.raftsnap"), export["exported.raftsnap"]);
+        subjects.Add(Exact("export", export.Path, static async directory =>
+        {
+            var bytes = await File.ReadAllBytesAsync(Path.Combine(directory, "exported.raftsnap"));
+            await SnapshotFile.VerifyAsync(new MemoryStream(bytes));
+            return Digest([bytes]);
+        }));
+        return subjects;
+    }
+
+    private static Task<string> ReadServerAsync(string root)
+    {
+        var settings = new RaftStorageSettings { Directory = root };
+        using (var server = StoppedServer.OpenReadOnly(settings, StoredFiles.Server, StoredFiles.Group))
+        {
+            if (server.Read() is var report && (!report.Problems.IsEmpty || !report.Refusals.IsEmpty))
+            {
+                throw new InvalidDataException("A server would refuse this journal.");
+            }
+        }
+
+        using var storage = RaftStorage.OpenExisting(settings, StoredFiles.Server, StoredFiles.Group, isReadOnly: true, out var journal);
+        var folder = Path.Combine(StoredFiles.Folder(root), "snapshots");
+        var chunks = new ChunkFolder(folder);
+        return Task.FromResult(Digest(
+        [
+            .. journal.ReadJournal().Select(static row => (byte[])[.. BitConverter.GetBytes(row.SequenceNr), .. row.Bytes.Span]),
+            .. (Directory.Exists(folder) ? chunks.SequenceNrs() : []).Order().Select(number => chunks.Read(number).Bytes.ToArray()),
+        ]));
+    }
+
+    /// <summary>Files that must give the same result as before their damage, or be refused.</summary>
+    private static Subject Exact(string name, string directory, Func<string, Task<string>> read)
+    {
+        var files = StateFiles.Read(directory);
+        var expected = read(directory).GetAwaiter().GetResult();
+        return new(name, files, async damaged =>
+        {
+            try
+            {
+                return await read(damaged) == expected ? Outcome.Harmless : Outcome.Wrong;
+            }
+            catch (Exception error) when (error is InvalidDataException or MalformedMessageException or RaftConfigurationException)
+            {
+                return Outcome.Detected;
+            }
+        });
+    }
+
+    private static string Digest(IEnumerable<byte[]> parts) =>
+        string.Concat(parts.Select(static part => Convert.ToHexString(SHA256.HashData(part))));
+
+    private sealed record Subject(string Name, Dictionary<string, byte[]> Files, Func<string, Task<Outcome>> Judge);
+}

@@ -1,0 +1,163 @@
+using Raft.Actors.StateMachine;
+using Raft.Persistence;
+using Raft.Persistence.Messages;
+using Raft.Persistence.Migration;
+using Raft.Persistence.Store.Sqlite;
+using Raft.Simulation.Entities;
+using Raft.TestKit.World;
+using static Raft.Tests.Persistence.Store.Replica;
+
+namespace Raft.Tests.Persistence.Store;
+
+/// <summary>The canonical bytes follow from the logical state, and from nothing else.</summary>
+public sealed class EntityHashTests
+{
+    private static readonly StoreLimits[] Limits =
+    [
+        new(RecentHeads: 400, Backlog: 100_000), new(Cleaning: 1, CleaningFactor: 0), new(Cleaning: 0, CleaningFactor: 0),
+    ];
+
+    public static TheoryData<int> Seeds => [.. Enumerable.Range(1, 8)];
+
+    [Theory]
+    [MemberData(nameof(Seeds))]
+    public void The_hash_equals_one_from_scratch_after_restarts_transfers_cleaning_and_upgrades(int seed)
+    {
+        var random = SeededRandom.Stream((ulong)seed, "hash");
+        var (log, expected) = History(random, isRestored: seed % 2 == 0);
+        var replicas = Limits.Select(static limits => new Replica(limits)).ToArray();
+        try
+        {
+            while (replicas.Any(replica => replica.Applied < log.Count))
+            {
+                var number = random.Next(replicas.Length);
+                var (replica, leader) = (replicas[number], replicas[random.Next(replicas.Length)]);
+                switch (random.Next(12))
+                {
+                    case 0:
+                        Apply(replica, log, 3);
+                        replica.Reopen();
+                        break;
+                    case 1:
+                        using (var old = replica)
+                        {
+                            replicas[number] = replica = new(Limits[number], directory => StateFiles.WriteFormat1(old, directory));
+                        }
+
+                        break;
+                    case < 6 when leader.Applied > replica.Applied:
+                        var blocks = leader.Blocks(random.Chance(0.8) ? replica.Log.Mark() : default);
+                        Apply(replica, log, Math.Min(random.Pick(0, 3), leader.Applied - replica.Applied));
+                        replica.Restore(blocks, random.Chance(0.8) ? leader.Applied : null);
+                        break;
+                    default:
+                        Apply(replica, log, random.Next(30));
+                        break;
+                }
+
+                Assert.Equal(expected[replica.Applied], replica.Canonical());
+            }
+        }
+        finally
+        {
+            Array.ForEach(replicas, static replica => replica.Dispose());
+        }
+    }
+
+    [Theory]
+    [InlineData("UPDATE event SET payload = x'01' WHERE position = 3")]
+    [InlineData("UPDATE event SET number = 4 WHERE position = 3")]
+    [InlineData("UPDATE event SET time = 8 WHERE position = 3")]
+    [InlineData("UPDATE event SET writer = 'x' WHERE position = 3")]
+    [InlineData("UPDATE event SET previous = 0 WHERE position = 2")]
+    [InlineData("UPDATE event SET tags = x'' WHERE position = 3")]
+    [InlineData("DELETE FROM event WHERE position = 2")]
+    [InlineData("UPDATE word SET text = 'u' WHERE text = 't'")]
+    [InlineData("UPDATE entity SET name = 'b'")]
+    [InlineData("UPDATE entity SET highest = 7")]
+    [InlineData("UPDATE entity SET deleted_to = 0")]
+    [InlineData("UPDATE entity SET revision = 3")]
+    [InlineData("UPDATE snapshot SET number = 2")]
+    [InlineData("UPDATE part SET bytes = x'01'")]
+    [InlineData("UPDATE state SET last_position = 7")]
+    public void Damage_from_before_the_upgrade_changes_the_hash(string damage)
+    {
+        using var replica = Sample();
+        using var upgraded = new Replica(prepare: directory => StateFiles.WriteFormat1(replica, directory, damage));
+
+        Assert.NotEqual(replica.Canonical(), upgraded.Canonical());
+    }
+
+    /// <summary>Files store the sum, so a release that hashed a row differently would outvote its older peers.</summary>
+    [Fact]
+    public void The_canonical_bytes_of_a_sample_never_change()
+    {
+        using var replica = Sample();
+
+        Assert.Equal("010000010304000000F45E65B0D1524E8F", replica.Canonical());
+    }
+
+    [Fact]
+    public void Empty_strings_and_bytes_hash_equally_when_written_and_when_read_back()
+    {
+        using Replica replica = new(), other = new();
+        var empty = new EventData(1, 0, 0, string.Empty, string.Empty, default, [string.Empty]);
+        replica.Apply(new AppendEvents([new("a", string.Empty, 0, [empty]), new("b", Guid.Empty.ToString(), 0, [empty])]));
+        replica.Apply(new SaveSnapshotPart("a", default, 0, new SnapshotHeader(0, 0, 0, string.Empty, 1), 0, default));
+
+        other.Restore(replica.Blocks(), 2);
+
+        Assert.Equal(2, replica.Store.Totals.LastPosition);
+        Assert.Equal(replica.Canonical(), other.Canonical());
+    }
+
+    private static Replica Sample()
+    {
+        var replica = new Replica();
+        replica.Apply(new AppendEvents([new("a", "w", 0, [Event(1), Event(2), Event(5)])]));
+        replica.Apply(new SaveSnapshotPart("a", default, 0, new SnapshotHeader(3, 0, 0, "m", 1), 0, new byte[1]));
+        replica.Apply(new DeleteEvents("a", 1));
+        replica.Commit();
+        return replica;
+    }
+
+    private static void Apply(Replica replica, List<EntityCommand> log, int count) =>
+        log.Skip(replica.Applied).Take(count).ToList().ForEach(command => replica.Apply(command));
+
+    /// <summary>Draws a log, and computes the canonical bytes at each index from scratch, in a store in memory.</summary>
+    private static (List<EntityCommand> Log, List<string> Canonical) History(SeededRandom random, bool isRestored)
+    {
+        var entities = new RandomEntities(random);
+        var log = new List<EntityCommand> { new ImportEvents("imported", 0, [new(1, "imported", "w", Event(2))], 9) };
+        Draw(150);
+        if (isRestored)
+        {
+            using var old = new Replica(Limits[^1]);
+            Apply(old, log, log.Count);
+            old.Commit();
+            using var backup = new BackupFile(old.File);
+            log = [.. backup.Commands(0, 50_000)];
+        }
+
+        Draw(250);
+        using var reference = new EntityLog(new MemoryEventStore());
+        List<string> canonical = [CanonicalOf(reference)];
+        foreach (var command in log)
+        {
+            reference.Apply(new Command(canonical.Count, 1, EntityCodec.Encode(command), null, default, 0));
+            reference.Commit(default);
+            canonical.Add(CanonicalOf(reference));
+        }
+
+        return (log, canonical);
+
+        void Draw(int count)
+        {
+            for (; count > 0; count--)
+            {
+                entities.Draw();
+                log.Add(entities.Log[^1].Command);
+            }
+        }
+    }
+}

@@ -1,0 +1,78 @@
+using Raft.Persistence.Store.Sqlite;
+using SQLitePCL;
+
+namespace Raft.Tests.Persistence.Store;
+
+/// <summary>Copies, damages and converts the files of an entities' state.</summary>
+internal static class StateFiles
+{
+    /// <summary>Reads all files below a directory. Of an open state, that is what a crash would leave.</summary>
+    public static Dictionary<string, byte[]> Read(string directory) => Directory
+        .GetFiles(directory, "*", SearchOption.AllDirectories)
+        .ToDictionary(file => Path.GetRelativePath(directory, file), static path =>
+        {
+            using var file = OpenShared(path);
+            var bytes = new byte[file.Length];
+
+            // Windows refuses to read the bytes that SQLite locks in this file, which SQLite rebuilds anyway.
+            file.ReadExactly(OperatingSystem.IsWindows() && path.EndsWith("-shm", StringComparison.Ordinal) ? [] : bytes);
+            return bytes;
+        });
+
+    public static void Write(string directory, IReadOnlyDictionary<string, byte[]> files)
+    {
+        foreach (var (name, bytes) in files)
+        {
+            var path = Path.Combine(directory, name);
+            Directory.CreateDirectory(Path.GetDirectoryName(path)!);
+            File.WriteAllBytes(path, bytes);
+        }
+    }
+
+    /// <summary>Flips a bit in the last occurrence of some bytes, also in a file that is open.</summary>
+    public static void Flip(string path, ReadOnlySpan<byte> pattern)
+    {
+        using var file = OpenShared(path);
+        var bytes = new byte[file.Length];
+        file.ReadExactly(bytes);
+        file.Position = bytes.AsSpan().LastIndexOf(pattern);
+        file.WriteByte((byte)(pattern[0] ^ 1));
+    }
+
+    /// <summary>Runs SQL without our VFS, as release 0.1.0 and other programs do.</summary>
+    public static void RunPlain(string path, string sql)
+    {
+        Batteries_V2.Init();
+        var code = raw.sqlite3_open(path, out var connection);
+        using (connection)
+        {
+            Assert.True(
+                code == raw.SQLITE_OK && raw.sqlite3_exec(connection, sql) == raw.SQLITE_OK,
+                raw.sqlite3_errmsg(connection).utf8_to_string());
+        }
+    }
+
+    /// <summary>Writes a replica's last commit as release 0.1.0 would have it, with its garbage and its outdated heads.</summary>
+    public static void WriteFormat1(Replica source, string directory, string change = "")
+    {
+        var copy = string.Empty;
+        using (var database = new Database(source.File, isReadOnly: true))
+        {
+            using var table = database["SELECT name, sql FROM sqlite_schema WHERE type = 'table'"];
+            while (table.Next())
+            {
+                copy += $"{table.Text(1)}; INSERT INTO main.{table.Text(0)} SELECT * FROM source.{table.Text(0)};";
+            }
+        }
+
+        RunPlain(Path.Combine(directory, Schema.FileName), $"""
+            PRAGMA page_size = 8192; PRAGMA synchronous = OFF; PRAGMA journal_mode = WAL;
+            PRAGMA application_id = 0x52616674; PRAGMA user_version = 1;
+            ATTACH '{source.File}' AS source; BEGIN; {copy} COMMIT; DETACH source;
+            ALTER TABLE state DROP COLUMN hash; {change}
+            """);
+    }
+
+    private static FileStream OpenShared(string path) =>
+        new(path, FileMode.Open, FileAccess.ReadWrite, FileShare.ReadWrite | FileShare.Delete);
+}
