@@ -30,7 +30,7 @@ public sealed class EntityLog : IDurableStateMachine, IRestoreObserver
 
     /// <inheritdoc />
     /// <exception cref="InvalidDataException">The file is of a newer version, or of another program.</exception>
-    /// <exception cref="StateDamagedException">The file is damaged. Any other member throws it too when it reads damage.</exception>
+    /// <exception cref="StateDamagedException">The file is damaged. Other members throw it too.</exception>
     /// <exception cref="IOException">The file is of release 0.1.0, and the disk lacks room for its upgrade.</exception>
     public ReadOnlyMemory<byte> Open(string directory) => _store.Open(directory);
 

@@ -30,6 +30,8 @@
     href: entities.md
   - name: Disk, backup and migration
     href: entities-operations.md
+  - name: Checksums and file format
+    href: entities-integrity.md
   - name: In partitions
     href: entities-partitions.md
   - name: How it is tested

@@ -36,7 +36,7 @@ internal interface IEventRows
     IEnumerable<PartRow> Parts(long after);
 
     /// <summary>
-    /// Numbers that add up to the sum of the <see cref="RowHash"/> of all heads, snapshots, parts and events that are not deleted.
+    /// Numbers that add up to the sum of the <see cref="RowHash"/> of all heads, snapshots, parts and live events.
     /// The terms differ between servers, and each takes one row's work at most.
     /// </summary>
     IEnumerable<ulong> HashTerms();

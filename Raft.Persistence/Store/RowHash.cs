@@ -1,6 +1,5 @@
 using System.IO.Hashing;
-using Raft.Actors.Serialization;
-using Raft.Persistence.Messages;
+using System.Runtime.InteropServices;
 
 namespace Raft.Persistence.Store;
 
@@ -10,64 +9,42 @@ namespace Raft.Persistence.Store;
 /// </summary>
 internal static class RowHash
 {
-    public const string Format = "entities-1";
+    private const long Head = 1, Progress = 2, Event = 3, Snapshot = 4, Part = 5;
 
-    private const int SizeHint = 256;
+    /// <summary>Numbers and strings are hashed as they lie in memory, because encoding them would slow down each write.</summary>
+    public static string Format => BitConverter.IsLittleEndian ? "entities-1" : "entities-1-big-endian";
 
-    private enum Kind
-    {
-        Head = 1,
-        Event = 2,
-        Snapshot = 3,
-        Part = 4,
-    }
+    public static ulong Of(EntityHead head) => OfProgress(head) + Combine(
+        Head, head.Id, Hash(head.Name), head.DeletedTo, head.Changed, head.Revision, Hash(head.LastChange), head.Unfinished,
+        head.NextPart, head.ImportedTo, head.HasWritten ? 1 : 0);
 
-    public static ulong Of(EntityHead head)
-    {
-        var writer = new WireWriter(SizeHint);
-        writer.Text(head.Name);
-        writer.Id(head.LastChange);
-        writer.Bool(head.HasWritten);
-        return Finish(
-            ref writer, Kind.Head,
-            [
-                head.Id, head.Last, head.Highest, head.Stretch, head.DeletedTo, head.Changed, head.Revision, head.Unfinished,
-                head.NextPart, head.ImportedTo,
-            ]);
-    }
+    /// <summary>Returns the term of a head's hash that new events change.</summary>
+    public static ulong OfProgress(EntityHead head) => Combine(Progress, head.Id, head.Last, head.Highest, head.Stretch);
 
     public static ulong Of(EventRow row)
     {
-        var writer = new WireWriter(SizeHint + row.Data.Payload.Length);
-        writer.Text(row.Writer);
-        writer.Event(row.Data);
-        return Finish(ref writer, Kind.Event, [row.Position, row.Previous, row.Entity, row.Stretch]);
-    }
-
-    public static ulong Of(SnapshotRow row)
-    {
-        var writer = new WireWriter(SizeHint);
-        writer.Header(row.Header);
-        return Finish(ref writer, Kind.Snapshot, [row.Entity, row.Stamp]);
-    }
-
-    public static ulong Of(PartRow row)
-    {
-        var writer = new WireWriter(SizeHint);
-        writer.Hash(XxHash3.HashToUInt64(row.Bytes.Span));
-        return Finish(ref writer, Kind.Part, [row.Stamp, row.Snapshot, row.Part]);
-    }
-
-    private static ulong Finish(ref WireWriter writer, Kind kind, scoped ReadOnlySpan<long> numbers)
-    {
-        foreach (var number in numbers)
+        var (data, tags) = (row.Data, 0L);
+        foreach (var tag in data.Tags)
         {
-            writer.Index(number);
+            tags = (long)Combine(tags, Hash(tag));
         }
 
-        var bytes = writer.ToPooled();
-        var hash = XxHash3.HashToUInt64(bytes.Memory.Span, (long)kind);
-        bytes.Return();
-        return hash;
+        return Combine(
+            Event, row.Position, row.Previous, row.Entity, row.Stretch, Hash(row.Writer), data.Number, data.Timestamp,
+            data.Serializer, Hash(data.SerializerManifest), Hash(data.AdapterManifest), Hash(data.Payload.Span), tags);
     }
+
+    public static ulong Of(SnapshotRow row) => Combine(
+        Snapshot, row.Entity, row.Stamp, row.Header.Number, row.Header.Timestamp, row.Header.Serializer,
+        Hash(row.Header.Manifest), row.Header.Parts);
+
+    public static ulong Of(PartRow row) => Combine(Part, row.Stamp, row.Snapshot, row.Part, Hash(row.Bytes.Span));
+
+    private static ulong Combine(params ReadOnlySpan<long> fields) => XxHash3.HashToUInt64(MemoryMarshal.AsBytes(fields));
+
+    private static long Hash(Guid id) => Hash(MemoryMarshal.AsBytes(new ReadOnlySpan<Guid>(in id)));
+
+    private static long Hash(string text) => Hash(MemoryMarshal.AsBytes(text.AsSpan()));
+
+    private static long Hash(ReadOnlySpan<byte> bytes) => (long)XxHash3.HashToUInt64(bytes);
 }

@@ -1,11 +1,11 @@
 using System.Security.Cryptography;
+using Akka.Configuration;
 using Raft.Actors.Maintenance;
 using Raft.Actors.Serialization;
 using Raft.Actors.Settings;
 using Raft.Actors.Snapshots;
 using Raft.Actors.StateMachine;
 using Raft.Actors.Storage;
-using Raft.Actors.Storage.Chunks;
 using Raft.Persistence;
 using Raft.Persistence.Messages;
 using Raft.Persistence.Migration;
@@ -28,7 +28,7 @@ public sealed class RandomDamageTests(ITestOutputHelper output)
     {
         Harmless,
 
-        /// <summary>The state is exactly that of an earlier commit and has its bookmark, so the log replays the remainder.</summary>
+        /// <summary>The state is exactly that of an earlier commit and has its bookmark, so the log is replayed.</summary>
         Earlier,
         Detected,
         Wrong,
@@ -37,17 +37,12 @@ public sealed class RandomDamageTests(ITestOutputHelper output)
     [Fact]
     public async Task Damage_to_any_stored_file_is_harmless_or_detected()
     {
-        List<Subject> subjects = [.. EntitySubjects(), .. await ServerSubjectsAsync()];
-
-        // Files without data that a result depends on need fewer tries.
-        var targets = subjects
-            .SelectMany(static subject => subject.Files
-                .Where(static file => file.Value.Length > 0)
-                .Select(file => (Subject: subject, File: file.Key)))
-            .OrderBy(static target => $"{target.Subject.Name} {target.File}", StringComparer.Ordinal)
-            .SelectMany(static target => Enumerable.Repeat(target, target.File.Contains(".db") && !target.File.Contains("-shm")
-                && !target.File.Contains("-checkpoint") ? 4 : 1))
-            .ToList();
+        List<Subject> subjects = [.. await EntitySubjectsAsync(), .. await ServerSubjectsAsync()];
+        var targets = (
+            from subject in subjects
+            from file in subject.Files.Keys.Where(subject.IsTarget).Order(StringComparer.Ordinal)
+            from turn in Enumerable.Range(0, WeightOf(file))
+            select (subject, file)).ToList();
         var results = new List<(string Kind, Outcome Outcome, string Damage)>();
         for (var seed = 0; seed < Damages; seed++)
         {
@@ -64,8 +59,12 @@ public sealed class RandomDamageTests(ITestOutputHelper output)
             output.WriteLine($"{kind.Key}: {string.Join(", ", kind.CountBy(static result => result.Outcome))}");
         }
 
-        Assert.Empty(results.Where(static result => result.Outcome == Outcome.Wrong).Select(static result => result.Damage).ToList());
+        Assert.Empty(results.FindAll(static result => result.Outcome == Outcome.Wrong).ConvertAll(static wrong => wrong.Damage));
     }
+
+    /// <summary>Files whose content no result depends on need fewer turns.</summary>
+    private static int WeightOf(string file) =>
+        Path.GetExtension(file) is ".db" or ".db-wal" or ".seg" or ".chunk" or ".raftsnap" ? 4 : 1;
 
     private static (byte[] Bytes, string Description) Damage(SeededRandom random, byte[] whole)
     {
@@ -89,29 +88,29 @@ public sealed class RandomDamageTests(ITestOutputHelper output)
     }
 
     /// <summary>A state after crashes before, within and after a checkpoint, after a graceful stop, and as a backup.</summary>
-    private static IEnumerable<Subject> EntitySubjects()
+    private static async Task<List<Subject>> EntitySubjectsAsync()
     {
         using var replica = new Replica(new StoreLimits(Backlog: 20_000, Cleaning: 1, CleaningFactor: 0));
-        var expected = new Dictionary<int, string?[]>();
+        var (subjects, expected) = (new List<Subject>(), new Dictionary<int, string?[]>());
         using (var checkpointer = new Database(replica.File, isReadOnly: false))
         {
             Write(0, 12);
             checkpointer["PRAGMA wal_checkpoint(TRUNCATE)"].Run();
             Write(12, 4);
-            yield return State("entities, crashed");
+            AddState("entities, crashed");
             using (replica.Log.TakeSnapshot())
             {
                 Write(16, 2);
                 checkpointer["PRAGMA wal_checkpoint(PASSIVE)"].Run();
             }
 
-            yield return State("entities, crashed within a checkpoint");
+            AddState("entities, crashed within a checkpoint");
             checkpointer["PRAGMA wal_checkpoint(PASSIVE)"].Run();
-            yield return State("entities, crashed after a checkpoint");
+            AddState("entities, crashed after a checkpoint");
         }
 
         replica.Log.Dispose();
-        yield return State("entities, stopped");
+        AddState("entities, stopped");
 
         using var backups = new TemporaryDirectory();
         using (var source = new Database(replica.File, isReadOnly: true))
@@ -119,11 +118,12 @@ public sealed class RandomDamageTests(ITestOutputHelper output)
             BackupFile.Write(source, backups["backup.db"]);
         }
 
-        yield return Exact("entities' backup", backups.Path, static directory =>
+        subjects.Add(await ExactAsync("entities' backup", backups.Path, static directory =>
         {
             using var backup = new BackupFile(Path.Combine(directory, "backup.db"));
             return Task.FromResult(Digest(backup.Commands(0, 50_000).Select(static command => EntityCodec.Encode(command))));
-        });
+        }));
+        return subjects;
 
         void Write(int from, int rounds)
         {
@@ -132,17 +132,18 @@ public sealed class RandomDamageTests(ITestOutputHelper output)
                 var name = Entities[round * 5 % Entities.Length];
                 var head = replica.Ask<EntityState>(new ReadEntity(name));
                 replica.Apply(Replica.Append(name, head.Highest, round % 4 == 0 ? 150 : 3, round % 4 == 1 ? 9000 : 40));
-                replica.Apply(new SaveSnapshotPart(name, default, head.Revision, new(round, 0, 0, "m", 1), 0, new byte[round * 600]));
+                var header = new SnapshotHeader(round, 0, 0, "m", 1);
+                replica.Apply(new SaveSnapshotPart(name, default, head.Revision, header, 0, new byte[round * 600]));
                 replica.Apply(new DeleteEvents(name, round % 3));
                 replica.Commit();
                 expected[replica.Applied] = ReadEverything(replica.Log);
             }
         }
 
-        Subject State(string name)
+        void AddState(string name)
         {
-            var last = replica.Applied;
-            return new(name, StateFiles.Read(replica.Directory.Path), path => Task.FromResult(JudgeState(path, last, expected)));
+            var (last, files) = (replica.Applied, StateFiles.Read(replica.Directory.Path));
+            subjects.Add(new(name, files, directory => Task.FromResult(JudgeState(directory, last, expected))));
         }
     }
 
@@ -157,7 +158,8 @@ public sealed class RandomDamageTests(ITestOutputHelper output)
 
         // Each read goes on after another has failed, so that no detection hides a wrong result.
         var results = ReadEverything(log);
-        return results.Where((result, at) => result is not null && result != expected[applied][at]).Any() ? Outcome.Wrong
+        var isWrong = results.Where((result, at) => result is not null && result != expected[applied][at]).Any();
+        return isWrong ? Outcome.Wrong
             : results.Contains(null) ? Outcome.Detected
             : applied < last ? Outcome.Earlier
             : Outcome.Harmless;
@@ -196,7 +198,7 @@ public sealed class RandomDamageTests(ITestOutputHelper output)
         }
     }
 
-    /// <summary>Journals of both kinds with sealed segments, a host's directory with real snapshots, and an export.</summary>
+    /// <summary>Journals of both kinds, the snapshots of real hosts in both stores, and an exported snapshot.</summary>
     private static async Task<List<Subject>> ServerSubjectsAsync()
     {
         var subjects = new List<Subject>();
@@ -204,58 +206,91 @@ public sealed class RandomDamageTests(ITestOutputHelper output)
         {
             using var directory = new TemporaryDirectory();
             StoredFiles.LayOut(directory.Path, (await StoredFiles.MakeAsync(kind, isStopped: true, writes: 15)).Files);
-            subjects.Add(Exact($"{kind} journal", directory.Path, ReadServerAsync));
+            var journal = await ExactAsync($"{kind} journal", directory.Path, static root => Task.FromResult(ReadJournal(root)));
+            subjects.Add(journal with { IsTarget = static file => !IsSnapshot(file) });
         }
 
         using TemporaryDirectory servers = new(), export = new();
         var release = Path.Combine(RecordedRelease.Root, RecordedRelease.Versions[^1]);
         await DataArchive.UnpackAsync(Path.Combine(release, "servers.tar.gz"), servers.Path);
-        Directory.Delete(servers["n1", "data", "locks"], recursive: true);
-        subjects.Add(Exact("host", servers["n1", "data"], ReadServerAsync));
+        foreach (var server in (string[])["n1", "n2"])
+        {
+            Directory.Delete(servers[server, "data", "locks"], recursive: true);
+            var host = await ExactAsync($"host {server}", servers[server, "data"], root => ReadSnapshotAsync(root, new(server)));
+            subjects.Add(host with { IsTarget = IsSnapshot });
+        }
 
         File.Copy(Path.Combine(release, "exported.raftsnap"), export["exported.raftsnap"]);
-        subjects.Add(Exact("export", export.Path, static async directory =>
+        subjects.Add(await ExactAsync("export", export.Path, static async directory =>
         {
             var bytes = await File.ReadAllBytesAsync(Path.Combine(directory, "exported.raftsnap"));
             await SnapshotFile.VerifyAsync(new MemoryStream(bytes));
             return Digest([bytes]);
         }));
         return subjects;
+
+        static bool IsSnapshot(string file) => file.Contains("snapshots", StringComparison.Ordinal);
     }
 
-    private static Task<string> ReadServerAsync(string root)
+    private static JournalReport Audit(string root, ServerId server)
     {
-        var settings = new RaftStorageSettings { Directory = root };
-        using (var server = StoppedServer.OpenReadOnly(settings, StoredFiles.Server, StoredFiles.Group))
-        {
-            if (server.Read() is var report && (!report.Problems.IsEmpty || !report.Refusals.IsEmpty))
-            {
-                throw new InvalidDataException("A server would refuse this journal.");
-            }
-        }
+        using var stopped = StoppedServer.OpenReadOnly(new RaftStorageSettings { Directory = root }, server, StoredFiles.Group);
+        return stopped.Read() is { Problems.IsEmpty: true, Refusals.IsEmpty: true } report
+            ? report
+            : throw new InvalidDataException("A server would refuse this directory.");
+    }
 
-        using var storage = RaftStorage.OpenExisting(settings, StoredFiles.Server, StoredFiles.Group, isReadOnly: true, out var journal);
-        var folder = Path.Combine(StoredFiles.Folder(root), "snapshots");
-        var chunks = new ChunkFolder(folder);
-        return Task.FromResult(Digest(
-        [
-            .. journal.ReadJournal().Select(static row => (byte[])[.. BitConverter.GetBytes(row.SequenceNr), .. row.Bytes.Span]),
-            .. (Directory.Exists(folder) ? chunks.SequenceNrs() : []).Order().Select(number => chunks.Read(number).Bytes.ToArray()),
-        ]));
+    private static string ReadJournal(string root)
+    {
+        Audit(root, StoredFiles.Server);
+        using var storage = RaftStorage.OpenExisting(
+            new() { Directory = root }, StoredFiles.Server, StoredFiles.Group, isReadOnly: true, out var journal);
+        return Digest(
+            journal.ReadJournal().Select(static row => (byte[])[.. BitConverter.GetBytes(row.SequenceNr), .. row.Bytes.Span]));
+    }
+
+    /// <summary>Reads the newest snapshot through its plugin, as a node does.</summary>
+    private static async Task<string> ReadSnapshotAsync(string root, ServerId server)
+    {
+        var snapshot = Audit(root, server).Snapshots[0];
+        using var storage = RaftStorage.Open(new RaftStorageSettings { Directory = root }, server, StoredFiles.Group);
+        var config = ConfigurationFactory.ParseString("akka { loglevel = OFF, stdout-loglevel = OFF }")
+            .WithFallback(RaftSettings.DefaultConfig());
+        var system = ActorSystem.Create("damage", storage.Apply(BootstrapSetup.Create().WithConfig(config)));
+        try
+        {
+            var store = Akka.Persistence.Persistence.Instance.Apply(system)
+                .SnapshotStoreFor(RaftStorage.SnapshotPlugin(StoredFiles.Group));
+            var keys = new SnapshotKeys(SnapshotKeys.PersistenceIdOf($"raft/{StoredFiles.Group}/{server}"));
+            var (reader, chunks) = (new ChunkReader(snapshot), new List<byte[]>());
+            while (!reader.IsAtEnd)
+            {
+                var response = await store.Ask(keys.Load(snapshot.Number, reader.Next), TimeSpan.FromMinutes(1));
+                var loaded = response as Akka.Persistence.LoadSnapshotResult ?? throw new InvalidDataException($"{response}");
+                chunks.Add(reader.Take(loaded).ToArray());
+            }
+
+            return Digest(chunks);
+        }
+        finally
+        {
+            await system.Terminate();
+        }
     }
 
     /// <summary>Files that must give the same result as before their damage, or be refused.</summary>
-    private static Subject Exact(string name, string directory, Func<string, Task<string>> read)
+    private static async Task<Subject> ExactAsync(string name, string directory, Func<string, Task<string>> read)
     {
         var files = StateFiles.Read(directory);
-        var expected = read(directory).GetAwaiter().GetResult();
+        var expected = await read(directory);
         return new(name, files, async damaged =>
         {
             try
             {
                 return await read(damaged) == expected ? Outcome.Harmless : Outcome.Wrong;
             }
-            catch (Exception error) when (error is InvalidDataException or MalformedMessageException or RaftConfigurationException)
+            catch (Exception error)
+                when (error is InvalidDataException or MalformedMessageException or RaftConfigurationException)
             {
                 return Outcome.Detected;
             }
@@ -265,5 +300,8 @@ public sealed class RandomDamageTests(ITestOutputHelper output)
     private static string Digest(IEnumerable<byte[]> parts) =>
         string.Concat(parts.Select(static part => Convert.ToHexString(SHA256.HashData(part))));
 
-    private sealed record Subject(string Name, Dictionary<string, byte[]> Files, Func<string, Task<Outcome>> Judge);
+    private sealed record Subject(string Name, Dictionary<string, byte[]> Files, Func<string, Task<Outcome>> Judge)
+    {
+        public Func<string, bool> IsTarget { get; init; } = static _ => true;
+    }
 }

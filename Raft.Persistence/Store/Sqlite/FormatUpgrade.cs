@@ -53,7 +53,7 @@ internal sealed class FormatUpgrade(string directory, StoreLimits limits)
         DeleteFolder();
     }
 
-    /// <summary>Moves the WAL into the database, and deletes it. That fails while another process has the database open.</summary>
+    /// <summary>Moves the WAL into the database, and deletes it. That fails while another process has them open.</summary>
     private static void RemoveWal(string path)
     {
         using var database = new Database(path, isReadOnly: false);
@@ -107,8 +107,8 @@ internal sealed class FormatUpgrade(string directory, StoreLimits limits)
         if (FreeBytes() is var free && free < needed)
         {
             throw new IOException(
-                $"The upgrade of {_path} to format {Schema.Format} needs {needed} more bytes for a copy, and the disk has {free}. "
-                + "Free some space and start again, or run the previous version: the file is unchanged.");
+                $"The upgrade of {_path} to format {Schema.Format} needs {needed} more bytes for a copy, "
+                + $"and the disk has {free}. Free some space, or run the previous version: the file is unchanged.");
         }
 
         var weight = 0L;
@@ -234,8 +234,6 @@ internal sealed class FormatUpgrade(string directory, StoreLimits limits)
     {
         if (Directory.Exists(_folder))
         {
-            // The database goes first: without it, its WAL and its mark are ignored.
-            File.Delete(NewPath);
             Directory.Delete(_folder, recursive: true);
         }
     }

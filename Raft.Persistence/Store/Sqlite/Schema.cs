@@ -37,7 +37,7 @@ internal static class Schema
 
     public static bool IsEmpty(Database database) => database["SELECT count(*) FROM sqlite_schema"].Number() == 0;
 
-    /// <summary>Runs before SQLite opens the file, because SQLite takes an empty file for a new one and deletes its WAL.</summary>
+    /// <summary>Runs before SQLite opens the file: SQLite would take an empty file for a new one, and delete its WAL.</summary>
     /// <exception cref="StateDamagedException">The file was truncated to nothing.</exception>
     public static void RefuseTruncated(string path)
     {

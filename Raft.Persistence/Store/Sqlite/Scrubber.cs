@@ -8,7 +8,7 @@ internal static class Scrubber
 {
     private const int PagesPerStep = 32;
 
-    /// <summary>Tables by their primary keys; then the other indexes, which SQLite uses for a query of only their columns.</summary>
+    /// <summary>Tables by their primary keys; then the other indexes, which SQLite uses to select only their columns.</summary>
     private static readonly IEnumerable<(string Table, string Key, string Columns)> Trees =
     [
         .. Schema.Keys.Select(static table => (table.Name, table.Key, "*")),

@@ -120,7 +120,7 @@ internal sealed class SqliteEventStore(StoreLimits limits) : IEventStore
     public void Advance(EntityHead before, EntityHead head)
     {
         _rows.Recent.Put(head);
-        _rows.ChangeHash(RowHash.Of(head), RowHash.Of(before));
+        _rows.ChangeHash(RowHash.OfProgress(head), RowHash.OfProgress(before));
     }
 
     public void Add(EventRow row)

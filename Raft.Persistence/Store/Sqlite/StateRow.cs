@@ -5,8 +5,8 @@ namespace Raft.Persistence.Store.Sqlite;
 /// <param name="Generation">How often this server's whole state was replaced.</param>
 /// <param name="HeadsTo">The table of entities knows of all events up to this position.</param>
 /// <param name="Backlog">The weight of the events above it, which a start must read.</param>
-/// <param name="Hash">The sum of the <see cref="RowHash"/> of all rows, including deleted events that await cleaning. Recent heads
-/// count instead of their rows. Format 1 has none, and reads as 0.</param>
+/// <param name="Hash">The sum of the <see cref="RowHash"/> of all rows, including deleted events that await cleaning.
+/// Recent heads count instead of their rows. Format 1 has none, and reads as 0.</param>
 internal readonly record struct StateRow(Totals Totals, long Generation, long HeadsTo, long Backlog, ulong Hash)
 {
     private const int HashColumn = 10;

@@ -77,7 +77,8 @@ public sealed class EntityChecksumTests
         for (var entity = 0; entity < 150; entity++)
         {
             var name = $"{entity}\0".PadRight(200, 'n');
-            replica.Apply(new AppendEvents([new(name, "w", 0, [Event(1, entity % 50 == 0 ? 70_000 : 1) with { Tags = [name] }])]));
+            var data = Event(1, entity % 50 == 0 ? 70_000 : 1) with { Tags = [name] };
+            replica.Apply(new AppendEvents([new(name, "w", 0, [data])]));
             replica.Apply(new SaveSnapshotPart(name, default, 0, new SnapshotHeader(1, 0, 0, "m", 1), 0, new byte[100]));
             replica.Apply(new DeleteEvents(name, entity % 2));
         }

@@ -41,7 +41,7 @@ public sealed class EntityHashTests
                     case 1:
                         using (var old = replica)
                         {
-                            replicas[number] = replica = new(Limits[number], directory => StateFiles.WriteFormat1(old, directory));
+                            replicas[number] = replica = new(Limits[number], path => StateFiles.WriteFormat1(old, path));
                         }
 
                         break;

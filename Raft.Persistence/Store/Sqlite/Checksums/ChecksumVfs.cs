@@ -238,7 +238,8 @@ internal static unsafe class ChecksumVfs
     private static int Sync(VfsFile* file, int flags)
     {
         var code = ShimOf(file)->Inner->Sync(file, flags);
-        return code == raw.SQLITE_OK && ShimOf(file)->Checkpoint != CheckpointPhase.None ? WriteMark(file, isComplete: true) : code;
+        var isCheckpoint = ShimOf(file)->Checkpoint != CheckpointPhase.None;
+        return code == raw.SQLITE_OK && isCheckpoint ? WriteMark(file, isComplete: true) : code;
     }
 
     /// <summary>With that capability SQLite would read overflow pages without their trailers.</summary>
