@@ -62,9 +62,11 @@ public sealed class RandomDamageTests(ITestOutputHelper output)
         Assert.Empty(results.FindAll(static result => result.Outcome == Outcome.Wrong).ConvertAll(static wrong => wrong.Damage));
     }
 
-    /// <summary>Files whose content no result depends on need fewer turns.</summary>
+    /// <summary>Marks need few turns, and each turn of a snapshot store starts an actor system.</summary>
     private static int WeightOf(string file) =>
-        Path.GetExtension(file) is ".db" or ".db-wal" or ".seg" or ".chunk" or ".raftsnap" ? 4 : 1;
+        Path.GetExtension(file) is ".db" or ".db-wal" or ".seg" or ".raftsnap" && !IsSnapshot(file) ? 4 : 1;
+
+    private static bool IsSnapshot(string file) => file.Contains("snapshots", StringComparison.Ordinal);
 
     private static (byte[] Bytes, string Description) Damage(SeededRandom random, byte[] whole)
     {
@@ -228,8 +230,6 @@ public sealed class RandomDamageTests(ITestOutputHelper output)
             return Digest([bytes]);
         }));
         return subjects;
-
-        static bool IsSnapshot(string file) => file.Contains("snapshots", StringComparison.Ordinal);
     }
 
     private static JournalReport Audit(string root, ServerId server)

@@ -75,7 +75,7 @@ public sealed class EntityHashTests
     [InlineData("UPDATE word SET text = 'u' WHERE text = 't'")]
     [InlineData("UPDATE entity SET name = 'b'")]
     [InlineData("UPDATE entity SET highest = 7")]
-    [InlineData("UPDATE entity SET deleted_to = 0")]
+    [InlineData("UPDATE entity SET deleted_to = 2")]
     [InlineData("UPDATE entity SET revision = 3")]
     [InlineData("UPDATE snapshot SET number = 2")]
     [InlineData("UPDATE part SET bytes = x'01'")]
@@ -94,7 +94,7 @@ public sealed class EntityHashTests
     {
         using var replica = Sample();
 
-        Assert.Equal("010000010304000000F45E65B0D1524E8F", replica.Canonical());
+        Assert.Equal("0100000103040000003D0EA07CCD70CF07", replica.Canonical());
     }
 
     [Fact]
