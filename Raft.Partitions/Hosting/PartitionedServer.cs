@@ -1,5 +1,4 @@
 using Akka.Configuration;
-using Raft.Actors;
 using Raft.Actors.Client;
 using Raft.Actors.Health;
 using Raft.Actors.Serialization;

@@ -1,3 +1,5 @@
+using Raft.Actors.Integrity;
+using Raft.Actors.StateMachine;
 using Raft.Partitions.Model;
 using Raft.Partitions.State;
 using Raft.Persistence.Client;
@@ -32,7 +34,7 @@ public static class EntityBackup
     /// replica's, such as <c>data/entities-16.p3/a/state</c>, and the backup has that partition.</param>
     /// <param name="file">The backup's path. Its directory must exist, and the file must not.</param>
     /// <param name="cancellation">Interrupts it. No file is left.</param>
-    /// <exception cref="Actors.StateMachine.StateDamagedException">The server's state is damaged; use another server.</exception>
+    /// <exception cref="StateDamagedException">The server's state is damaged or outvoted.</exception>
     /// <exception cref="IOException">A file cannot be read or written.</exception>
     /// <exception cref="RaftPersistenceException">The group does not answer, or the state does not match it.</exception>
     public static async Task<BackupReport> WriteAsync(
@@ -44,6 +46,7 @@ public static class EntityBackup
             throw new IOException($"{file} exists. A backup replaces no file: choose another name.");
         }
 
+        RefuseIfOutvoted(stateDirectory);
         using var source = new Database(Path.GetFullPath(Path.Combine(stateDirectory, Schema.FileName)), isReadOnly: true);
         Schema.Check(source);
         var owner = await OwnerOfAsync(group.Groups, source, cancellation).ConfigureAwait(false);
@@ -119,6 +122,14 @@ public static class EntityBackup
 
         Task<RestoreProgress[]> AskAllAsync(long after) => Task.WhenAll(groups.All.Select(one =>
             one.ApplyAsync<RestoreProgress>(new RestoreItems(backups[one].Id, after, [], [], [], -1), null, cancellation)));
+    }
+
+    private static void RefuseIfOutvoted(string stateDirectory)
+    {
+        if (new ReplicaFiles(Path.GetFullPath(Path.Combine(stateDirectory, ".."))).ReadMarks().Outvoted is { } outvoted)
+        {
+            throw new StateDamagedException($"{stateDirectory} awaits a repair: {outvoted.Reason}. Back up another server.");
+        }
     }
 
     private static BackupReport ReportOf(EntityGroups groups, EntityClient group, Totals totals) =>

@@ -1,3 +1,5 @@
+using Raft.Actors.Integrity;
+using Raft.Actors.StateMachine;
 using Raft.Persistence.Client;
 using Raft.Persistence.Messages;
 using Raft.Persistence.Migration;
@@ -18,6 +20,18 @@ public sealed class EntityBackupTests
         await Assert.ThrowsAsync<RaftPersistenceException>(() => EntityBackup.WriteAsync(fresh.System, old.StateDirectory, file));
 
         Assert.False(File.Exists(file));
+    }
+
+    [Fact]
+    public async Task Outvoted_state_gives_no_backup()
+    {
+        await using LoneServer server = new();
+        await server.ApplyAsync(Append("a", 0, 1));
+        var outvoted = ReplicaMarks.None with { Outvoted = new StateIsolated("it differed", 3) };
+        new ReplicaFiles(Path.GetDirectoryName(server.StateDirectory)!).WriteMarks(outvoted);
+
+        await Assert.ThrowsAsync<StateDamagedException>(
+            () => EntityBackup.WriteAsync(server.System, server.StateDirectory, server.Directory["backup.db"]));
     }
 
     [Fact]
