@@ -93,7 +93,8 @@ internal sealed partial class StateMachineActor
                 thrown);
         }
 
-        _disk = disk;
+        // An empty state has nothing to keep, and an operator who has emptied it needs no move.
+        (_disk, _mustMoveState) = (disk, _mustMoveState && _lastApplied > 0);
         Context.Parent.Tell(new StateOpened(_lastApplied));
         ScheduleScrub(isFirst: true);
     }

@@ -28,6 +28,7 @@ internal sealed partial class StateMachineActor
     private StateIsolated? _isolation;
     private bool _mustMoveState;
     private ReplicaMarks _marks = ReplicaMarks.None;
+    private bool _areMarksStored = true;
 
     /// <summary>A state machine that keeps its own state may be ahead of the index at which it is asked for a hash.</summary>
     private bool IsAtAppliedIndex => _disk is not null || settings.Snapshots.RestoreOnStart;
@@ -84,15 +85,16 @@ internal sealed partial class StateMachineActor
     {
         try
         {
-            if (marks != _marks)
+            if (marks != _marks || !_areMarksStored)
             {
-                _marks = marks;
+                (_marks, _areMarksStored) = (marks, false);
                 files.WriteMarks(marks);
+                _areMarksStored = true;
             }
         }
         catch (Exception unwritable) when (unwritable is IOException or UnauthorizedAccessException)
         {
-            // A server with its journal in a database may have no writable directory. The marks hold until its next restart.
+            // A server with its journal in a database may have no writable directory. Each check tries again.
             Context.GetLogger().Warning(
                 "{Server} failed to store its integrity marks in raft.storage.directory: {Reason}",
                 settings.PersistenceId, unwritable.Message);
@@ -132,6 +134,11 @@ internal sealed partial class StateMachineActor
                     Mark(_marks with { Outvoted = outvoted });
                     Isolate(outvoted);
                     SaveToQuarantine();
+                }
+                else
+                {
+                    // A state that was rebuilt from the log ends a repair too.
+                    Mark(_marks with { IsQuarantined = false });
                 }
 
                 break;
@@ -356,18 +363,18 @@ internal sealed partial class StateMachineActor
 
     private void MoveStateToQuarantine()
     {
-        if (_marks.IsQuarantined)
+        try
         {
-            // These are the remains of a failed repair. They must not replace the original.
-            files.DeleteState();
-        }
-        else
-        {
-            var target = files.QuarantineState();
+            var target = files.QuarantineState(_marks);
             Mark(_marks with { IsQuarantined = true });
+            _mustMoveState = false;
             Context.GetLogger().Warning("{Server} moved its old state to {Path}", settings.PersistenceId, target);
         }
-
-        _mustMoveState = false;
+        catch (Exception immovable) when (immovable is IOException or UnauthorizedAccessException)
+        {
+            Context.GetLogger().Error(
+                "{Server} failed to move its old state aside: {Reason}. Stop it, empty its state directory, and start it",
+                settings.PersistenceId, immovable.Message);
+        }
     }
 }

@@ -23,12 +23,14 @@ internal interface IReplicaFiles
     /// <summary>Replaces the marks durably.</summary>
     void WriteMarks(ReplicaMarks marks);
 
-    /// <summary>Moves a closed state on disk into the quarantine, in place of an earlier one.</summary>
-    /// <returns>Its new path.</returns>
-    string QuarantineState();
-
-    /// <summary>Deletes a closed state on disk.</summary>
-    void DeleteState();
+    /// <summary>
+    /// Moves a closed state on disk into the quarantine, in place of an earlier one, and stores the marks with
+    /// <see cref="ReplicaMarks.IsQuarantined"/>. If that is set already, the state is the remains of a failed repair, and is
+    /// deleted.
+    /// </summary>
+    /// <returns>The path of the quarantined state.</returns>
+    /// <exception cref="IOException">The state cannot be moved, and is still in its directory.</exception>
+    string QuarantineState(ReplicaMarks marks);
 
     /// <summary>Saves an in-memory state into the quarantine, lazily, and returns the number of bytes of each step.</summary>
     /// <param name="head">The head of the snapshot file, without the content's length and checksum.</param>
@@ -46,13 +48,12 @@ internal sealed class TransientReplicaFiles(Action deleteState) : IReplicaFiles
 
     public void WriteMarks(ReplicaMarks marks) => _marks = marks;
 
-    public string QuarantineState()
+    public string QuarantineState(ReplicaMarks marks)
     {
+        _marks = marks with { IsQuarantined = true };
         deleteState();
         return "nowhere";
     }
-
-    public void DeleteState() => deleteState();
 
     public IEnumerable<long> QuarantineSnapshot(SnapshotFileHead head, IEnumerable<ReadOnlyMemory<byte>> content) =>
         content.Select(static block => (long)block.Length);

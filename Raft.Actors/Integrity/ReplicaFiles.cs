@@ -63,22 +63,34 @@ internal sealed class ReplicaFiles(string directory) : IReplicaFiles
         NewFile.Replace(MarksPath, _ => bytes, isDurable: true);
     }
 
-    public string QuarantineState()
+    public string QuarantineState(ReplicaMarks marks)
     {
-        var quarantine = CreateQuarantine();
+        var (state, quarantine) = (new DirectoryInfo(Path.Combine(directory, StateName)), CreateQuarantine());
         var target = Path.Combine(quarantine, StateName);
+        if (state.LinkTarget is { } linked)
+        {
+            throw new IOException($"{state.FullName} is a link to {linked}, so a new state would be created on another disk");
+        }
+
+        if (marks.IsQuarantined && Directory.Exists(target))
+        {
+            state.Delete(recursive: true);
+            return target;
+        }
+
+        // In this order a crash never lets an empty state replace the original, nor the original count as remains.
         if (Directory.Exists(target))
         {
             Directory.Delete(target, recursive: true);
+            DurableDirectory.Sync(quarantine);
         }
 
-        Directory.Move(Path.Combine(directory, StateName), target);
+        WriteMarks(marks with { IsQuarantined = true });
+        state.MoveTo(target);
         DurableDirectory.Sync(quarantine);
         DurableDirectory.Sync(directory);
         return target;
     }
-
-    public void DeleteState() => Directory.Delete(Path.Combine(directory, StateName), recursive: true);
 
     public IEnumerable<long> QuarantineSnapshot(SnapshotFileHead head, IEnumerable<ReadOnlyMemory<byte>> content)
     {

@@ -22,6 +22,8 @@ public sealed record BackupReport(long Entities, long LastOffset)
 /// <summary>Backups of a group's entities (docs/entities-operations.md). They need none of the application's types.</summary>
 public static class EntityBackup
 {
+    private const int MaxWalAttempts = 10;
+
     // Another process tells nobody of its commits. It makes one each 100 ms.
     private static readonly TimeSpan LookInterval = TimeSpan.FromMilliseconds(25);
 
@@ -49,6 +51,7 @@ public static class EntityBackup
         RefuseIfOutvoted(stateDirectory);
         using var source = new Database(Path.GetFullPath(Path.Combine(stateDirectory, Schema.FileName)), isReadOnly: true);
         Schema.Check(source);
+        VerifyWal(source);
         var owner = await OwnerOfAsync(group.Groups, source, cancellation).ConfigureAwait(false);
         await AwaitAcknowledgedAsync(owner, source, cancellation).ConfigureAwait(false);
         await RefuseIfAheadAsync(owner, source, cancellation).ConfigureAwait(false);
@@ -122,6 +125,24 @@ public static class EntityBackup
 
         Task<RestoreProgress[]> AskAllAsync(long after) => Task.WhenAll(groups.All.Select(one =>
             one.ApplyAsync<RestoreProgress>(new RestoreItems(backups[one].Id, after, [], [], [], -1), null, cancellation)));
+    }
+
+    /// <summary>A running checkpoint may rewrite its mark between the two reads, so only a lasting mismatch is damage.</summary>
+    private static void VerifyWal(Database source)
+    {
+        for (var attempt = 1; source.HasChecksums; attempt++)
+        {
+            try
+            {
+                _ = StateRow.ReadBookmark(source);
+                source.VerifyWal();
+                return;
+            }
+            catch (StateDamagedException) when (attempt < MaxWalAttempts)
+            {
+                // The last attempt throws.
+            }
+        }
     }
 
     private static void RefuseIfOutvoted(string stateDirectory)

@@ -78,6 +78,27 @@ public sealed class DamagedStateTests(ITestOutputHelper output) : IntegrityTest(
         Assert.Equal(100, BitConverter.ToInt64(File.ReadAllBytes(QuarantinedFile(follower))));
     }
 
+    [Fact]
+    public async Task State_that_cannot_be_moved_stays_isolated_and_votes_until_the_operator_empties_it()
+    {
+        var (_, follower) = await StartWithState();
+        File.WriteAllText(PathOf(follower.Id, ReplicaFiles.Quarantine), "a file in the way");
+
+        await Diverge(follower);
+
+        await AwaitStatus(follower, static status => status.Integrity.IsIsolated);
+        for (var step = 0; step < 100; step++)
+        {
+            await Pass(TimeSpan.FromMilliseconds(100));
+            Assert.True((await StatusOf(follower)).Integrity.IsIsolated);
+        }
+
+        await StopAsync(follower);
+        File.Delete(PathOf(follower.Id, "state", DurableTill.FileName));
+        StartServer(follower.Settings);
+        await AwaitWhole(200);
+    }
+
     [Theory]
     [InlineData(1)]
     [InlineData(3)]

@@ -9,6 +9,26 @@ public sealed class ReplicaFilesTests : IDisposable
 
     public void Dispose() => _directory.Dispose();
 
+    [Theory]
+    [InlineData(false, true, "live")]
+    [InlineData(true, false, "live")]
+    [InlineData(true, true, "earlier")]
+    public void Only_the_remains_of_a_repair_are_deleted(bool isMarked, bool hasQuarantine, string kept)
+    {
+        var files = new ReplicaFiles(_directory.Path);
+        Directory.CreateDirectory(_directory["state", "live"]);
+        if (hasQuarantine)
+        {
+            Directory.CreateDirectory(_directory[ReplicaFiles.Quarantine, "state", "earlier"]);
+        }
+
+        files.WriteMarks(ReplicaMarks.None with { IsQuarantined = isMarked });
+        var target = files.QuarantineState(files.ReadMarks());
+
+        Assert.Equal(kept, Path.GetFileName(Assert.Single(Directory.GetDirectories(target))));
+        Assert.Equal((true, false), (files.ReadMarks().IsQuarantined, Directory.Exists(_directory["state"])));
+    }
+
     [Fact]
     public void Marks_are_read_back_and_any_damage_makes_them_those_of_a_copy()
     {

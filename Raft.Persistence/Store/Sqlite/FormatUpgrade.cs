@@ -22,7 +22,7 @@ internal sealed class FormatUpgrade(string directory, StoreLimits limits)
     /// <summary>The weight of the rows between two commits, in bytes.</summary>
     public long BatchWeight { get; init; } = 16 << 20;
 
-    public Func<long> FreeBytes { get; init; } = () => new DriveInfo(directory).AvailableFreeSpace;
+    public Func<long> FreeBytes { get; init; } = () => FreeBytesOf(directory);
 
     private string NewPath => Path.Combine(_folder, Schema.FileName);
 
@@ -52,6 +52,12 @@ internal sealed class FormatUpgrade(string directory, StoreLimits limits)
 
         DeleteFolder();
     }
+
+    /// <summary>Windows has no drive for a UNC or device path. A full disk then shows as an error of SQLite.</summary>
+    private static long FreeBytesOf(string directory) =>
+        OperatingSystem.IsWindows() && directory.StartsWith(@"\\", StringComparison.Ordinal)
+            ? long.MaxValue
+            : new DriveInfo(directory).AvailableFreeSpace;
 
     /// <summary>Moves the WAL into the database, and deletes it. That fails while another process has them open.</summary>
     private static void RemoveWal(string path)
@@ -90,6 +96,13 @@ internal sealed class FormatUpgrade(string directory, StoreLimits limits)
         try
         {
             return steps.MoveNext();
+        }
+        catch (StateDamagedException damage) when (damage.Message.Contains(NewPath, StringComparison.Ordinal))
+        {
+            // The state itself is intact, and must not be isolated for its disposable copy.
+            steps.Dispose();
+            DeleteFolder();
+            throw new IOException($"The upgrade of {_path} starts over at the next attempt: {damage.Message}", damage);
         }
         catch (Exception error) when (error is MalformedMessageException or ArgumentException || Database.IsDuplicate(error))
         {

@@ -58,6 +58,21 @@ public sealed class FormatUpgradeTests : IDisposable
     }
 
     [Fact]
+    public void Damage_to_the_copy_of_an_interrupted_upgrade_is_no_damage_of_the_state()
+    {
+        _source.Apply(Append("a", 0, 100));
+        WriteOld();
+        _ = Upgrade(_old.Path).Steps().First();
+        var copy = _old[FormatUpgrade.Folder, Schema.FileName];
+        File.WriteAllBytes(copy, new byte[new FileInfo(copy).Length]);
+
+        Assert.Throws<IOException>(Upgrade(_old.Path).Run);
+
+        using var upgraded = OpenOld();
+        Assert.Equal(_source.Blocks(), upgraded.Blocks());
+    }
+
+    [Fact]
     public void An_upgrade_without_room_says_so_and_leaves_the_file()
     {
         _source.Apply(Append("a", 0, 100, 1000));

@@ -31,7 +31,8 @@ internal readonly record struct CheckpointMark(ulong Salt, uint Frames, bool IsC
         var found = salt == mark.Salt ? frames : 0;
         return found >= mark.Frames || (found == 0 && mark.IsComplete)
             ? null
-            : $"its WAL has {found} valid frames, but a checkpoint has copied from {mark.Frames}";
+            : $"its WAL has {found} valid frames, but a checkpoint has copied from {mark.Frames} (if another SQLite program "
+                + $"has opened the file since the last crash, it is intact: delete {database}{Suffix})";
     }
 
     public void Write(string database)
