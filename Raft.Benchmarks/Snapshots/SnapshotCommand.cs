@@ -38,9 +38,17 @@ internal static class SnapshotCommand
               }
             }
             """);
-        group.Start(0);
-        group.Start(1);
+
+        // A new group forms only when all its servers are up. One follower then misses the whole state.
+        group.StartAll();
         var leader = await group.LeaderAsync();
+        var absent = (group.IndexOf(leader) + 1) % group.Count;
+        while ((await group[absent].StatusAsync()).LastApplied == 0)
+        {
+            await Task.Delay(20);
+        }
+
+        await group.StopAsync(absent);
         var clock = Stopwatch.StartNew();
         Write($"filled: {await leader.AskAsync($"fill {keys} {value}")} keys of {value} B in {clock.Elapsed.TotalSeconds:0} s");
 
@@ -56,11 +64,11 @@ internal static class SnapshotCommand
                 + $"{without.P99:0.00} ms");
         Write(
             $"{Clients} clients during one:        {during.OperationsPerSecond:0}/s, p50 {during.P50:0.00} ms, p99 "
-                + $"{during.P99:0.00} ms (x{during.P99 / without.P99:0.0}); {answer[1]} in {during.Seconds:0.0} s");
+                + $"{during.P99:0.00} ms (x{during.P99 / without.P99:0.0}); {answer[1]}");
 
         var before = await MemoryAsync(leader);
         clock.Restart();
-        var follower = group.Start(2);
+        var follower = group.Start(absent);
         var target = (await leader.StatusAsync()).CommitIndex;
         var (most, mostOfFollower) = (before, 0.0);
         while ((await follower.StatusAsync()).LastApplied < target)
