@@ -1,5 +1,4 @@
 using System.Reflection;
-using System.Runtime.CompilerServices;
 using System.Text.RegularExpressions;
 
 namespace Raft.Tests.Architecture;
@@ -10,8 +9,6 @@ namespace Raft.Tests.Architecture;
 /// </summary>
 public sealed partial class FolderCycleTests
 {
-    private static readonly string Root = Path.GetFullPath(Path.Combine(Path.GetDirectoryName(ThisFile())!, "..", ".."));
-
     /// <summary>The cycles that still stand, by project. Whoever cuts one takes it off.</summary>
     public static TheoryData<string, string[]> Standing => new()
     {
@@ -68,15 +65,12 @@ public sealed partial class FolderCycleTests
     [InlineData("Raft.Fuzz")]
     public void Namespaces_follow_folders(string project)
     {
-        var files = Directory.GetFiles(Path.Combine(Root, project), "*.cs", SearchOption.AllDirectories)
-            .Select(file => Path.GetRelativePath(Root, file).Replace('\\', '/'))
-            .Where(static file => !file.Split('/').Any(static part => part is "obj" or "bin"))
-            .ToArray();
+        var files = SourceFiles.Of(project);
 
         var strays = files
-            .Where(static file => NamespaceLine().Match(File.ReadAllText(Path.Combine(Root, file))) is { Success: true } match
-                && match.Groups[1].Value != Path.GetDirectoryName(file)!.Replace('/', '.').Replace('\\', '.'))
-            .ToArray();
+            .Where(file => NamespaceLine().Match(string.Join('\n', file.Lines)) is { Success: true } match
+                && match.Groups[1].Value != string.Join('.', [project, .. file.Path.Split('/')[..^1]]))
+            .Select(static file => file.Path);
 
         Assert.NotEmpty(files);
         Assert.Empty(strays);
@@ -143,8 +137,6 @@ public sealed partial class FolderCycleTests
                 $"    {step.Key.From} -> {step.Key.To}: " + string.Join("; ", step.Take(3).Select(static use => use.Because)));
         return string.Join('\n', steps.Prepend(cycle));
     }
-
-    private static string ThisFile([CallerFilePath] string here = "") => here;
 
     [GeneratedRegex(@"^namespace ([\w.]+);", RegexOptions.Multiline)]
     private static partial Regex NamespaceLine();

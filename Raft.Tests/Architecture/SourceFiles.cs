@@ -1,17 +1,14 @@
-using System.Runtime.CompilerServices;
+using Raft.Tests.Documentation;
 
 namespace Raft.Tests.Architecture;
 
 /// <summary>The files that people write.</summary>
 internal static class SourceFiles
 {
-    /// <summary>The repository's own directory.</summary>
-    public static readonly string Root = Path.GetFullPath(Path.Combine(Path.GetDirectoryName(ThisFile())!, "..", ".."));
-
     /// <summary>The C# files of a project, with their paths from its directory on, in order.</summary>
     public static IReadOnlyList<(string Path, string[] Lines)> Of(string project)
     {
-        var directory = Path.Combine(Root, project);
+        var directory = Path.Combine(RepositoryFiles.Root, RepositoryFiles.DirectoryOf(project));
         return
         [
             .. Directory.GetFiles(directory, "*.cs", SearchOption.AllDirectories)
@@ -21,6 +18,4 @@ internal static class SourceFiles
                 .Select(file => (file, File.ReadAllLines(Path.Combine(directory, file)))),
         ];
     }
-
-    private static string ThisFile([CallerFilePath] string here = "") => here;
 }

@@ -32,12 +32,12 @@ public sealed partial class NamedFilesTests
 
     [Theory]
     [InlineData("Raft.Actors")]
-    [InlineData("Remoting.Sockets")]
+    [InlineData("src/Remoting.Sockets")]
     [InlineData("Raft.Host")]
-    [InlineData("Raft.Simulation")]
-    [InlineData("Raft.TestKit")]
-    [InlineData("Raft.Fuzz")]
-    [InlineData("Raft.Benchmarks")]
+    [InlineData("test/Raft.Simulation")]
+    [InlineData("src/Raft.TestKit")]
+    [InlineData("test/Raft.Fuzz")]
+    [InlineData("test/Raft.Benchmarks")]
     public void The_source_map_has_a_line_for_every_folder(string project)
     {
         var named = Markdown.Code(RepositoryFiles.Lines("docs/folders.md")).Select(static code => code.Text).ToHashSet();

@@ -31,9 +31,13 @@ public static class RepositoryFiles
     /// <returns>Its lines.</returns>
     public static string[] Lines(string file) => File.ReadAllLines(Path.Combine(Root, file));
 
+    /// <summary>Returns the directory of a project, from the root and with slashes.</summary>
+    public static string DirectoryOf(string project) =>
+        FoldersOf(All.Single(file => file.EndsWith($"/{project}.csproj", StringComparison.Ordinal))).First();
+
     /// <summary>The folder into which another project was built together with the tests.</summary>
-    public static string OutputOf(string project) =>
-        Path.Combine(Root, project, Path.GetRelativePath(Path.Combine(Root, "Raft.Tests"), AppContext.BaseDirectory));
+    public static string OutputOf(string project) => Path.Combine(
+        Root, DirectoryOf(project), Path.GetRelativePath(Path.Combine(Root, "Raft.Tests"), AppContext.BaseDirectory));
 
     private static IEnumerable<string> Under(string folder) =>
         Directory.EnumerateFiles(folder).Concat(Directory.EnumerateDirectories(folder)

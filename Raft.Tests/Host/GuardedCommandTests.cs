@@ -37,7 +37,7 @@ public sealed class GuardedCommandTests : IAsyncLifetime
     [InlineData("Raft.Host/bin/Release/net10.0/Raft.Host.dll", Signal.Terminate)]
     [InlineData("Raft.Host/bin/Release/net10.0/Raft.Host.dll", Signal.Hangup)]
     [InlineData("Raft.Host/bin/Release/net10.0/Raft.Host.dll", Signal.Quit)]
-    [InlineData("Raft.Tool/bin/Release/net10.0/raftctl.dll", Signal.Terminate)]
+    [InlineData("src/Raft.Tool/bin/Release/net10.0/raftctl.dll", Signal.Terminate)]
     internal async Task The_lock_is_held_until_all_that_the_command_started_has_ended(string program, Signal signal)
     {
         using var guardian = Start(program, $"sh -c \"{Worker}\"; true");
@@ -56,7 +56,7 @@ public sealed class GuardedCommandTests : IAsyncLifetime
 
     [Theory]
     [InlineData("Raft.Host/bin/Release/net10.0/Raft.Host.dll")]
-    [InlineData("Raft.Tool/bin/Release/net10.0/raftctl.dll")]
+    [InlineData("src/Raft.Tool/bin/Release/net10.0/raftctl.dll")]
     public async Task A_killed_guardian_takes_the_command_with_it(string program)
     {
         using var guardian = Start(program, "sh -c 'echo works; sleep 600'; true");

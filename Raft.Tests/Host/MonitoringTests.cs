@@ -8,7 +8,7 @@ using Raft.Tests.Telemetry;
 
 namespace Raft.Tests.Host;
 
-/// <summary>What the host shows at <c>/metrics</c>, and the files in <c>monitoring</c> that ask for it.</summary>
+/// <summary>What the host shows at <c>/metrics</c>, and the files in <c>deploy/monitoring</c> that ask for it.</summary>
 /// <remarks>
 /// It runs alone. When any web application of the process ends, OpenTelemetry 1.21 drops the HTTP metrics of all others
 /// (opentelemetry-dotnet, issue 6412). A host has only one.
@@ -46,7 +46,7 @@ public sealed partial class MonitoringTests
 
         var series = Series().Matches(shown).Select(static match => match.Value).ToHashSet();
         var labels = Labels().Matches(shown).Select(static match => match.Groups[1].Value).Append("instance").ToHashSet();
-        foreach (var file in new[] { "monitoring/alerts.yml", "monitoring/dashboard.json" })
+        foreach (var file in new[] { "deploy/monitoring/alerts.yml", "deploy/monitoring/dashboard.json" })
         {
             var text = string.Join('\n', RepositoryFiles.Lines(file));
             var asked = Series().Matches(text).Select(static match => match.Value).Distinct().ToArray();

@@ -103,7 +103,7 @@ public sealed class RaftControlTests(ITestOutputHelper output) : IDisposable
     {
         var feed = _directory["feed"];
         await RunAsync(
-            "dotnet", "pack", "-c", "Release", "--no-build", Path.Combine(RepositoryFiles.Root, "Raft.Tool"), "-o", feed);
+            "dotnet", "pack", "-c", "Release", "--no-build", Path.Combine(RepositoryFiles.Root, "src/Raft.Tool"), "-o", feed);
         await RunAsync(
             "dotnet", "tool", "install", "Raft.Tool", "--tool-path", _directory["tool"], "--add-source", feed);
 

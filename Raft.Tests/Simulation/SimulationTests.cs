@@ -105,8 +105,8 @@ public sealed class SimulationTests(ITestOutputHelper output)
     {
         foreach (var result in results.Where(static result => result.Violations.Count > 0))
         {
-            output.WriteLine($"dotnet run -c Release --project Raft.Simulation -- replay {result.Seed}");
-            output.WriteLine($"dotnet run -c Release --project Raft.Simulation -- shrink {result.Seed}");
+            output.WriteLine($"dotnet run -c Release --project test/Raft.Simulation -- replay {result.Seed}");
+            output.WriteLine($"dotnet run -c Release --project test/Raft.Simulation -- shrink {result.Seed}");
             Assert.Fail($"seed {result.Seed}: {string.Join(Environment.NewLine, result.Violations)}");
         }
     }

@@ -1,0 +1,57 @@
+# Shows when the alerts fire: promtool test rules deploy/monitoring/alerts.test.yml
+rule_files: [alerts.yml]
+evaluation_interval: 30s
+tests:
+  - name: One of three servers dies, and then the leader.
+    interval: 30s
+    input_series:
+      - { series: 'raft_has_leader{group="kv", server="n1"}', values: '1x19 0x30' }
+      - { series: 'raft_voters_configured{group="kv", server="n2"}', values: '3x19' }
+      - { series: 'raft_voters_reachable{group="kv", server="n2"}', values: '3x9 2x9' }
+    promql_expr_test:
+      - { eval_time: 5m, expr: 'ALERTS{alertstate="firing"}' }
+      - eval_time: 9m
+        expr: count by (alertname, group) (ALERTS{alertstate="firing"})
+        exp_samples: [{ labels: '{alertname="RaftQuorumAtRisk", group="kv"}', value: 1 }]
+      - eval_time: 16m
+        expr: count by (alertname, group) (ALERTS{alertstate="firing"})
+        exp_samples: [{ labels: '{alertname="RaftNoLeader", group="kv"}', value: 1 }]
+
+  - name: A group that goes on, with all that can be wrong with it.
+    interval: 30s
+    input_series:
+      - { series: 'raft_has_leader{group="kv", server="n1"}', values: '1x60' }
+      - { series: 'raft_has_leader{group="kv", server="n2"}', values: '0x60' }
+      - { series: 'raft_leader_changes_total{group="kv", server="n1"}', values: '0+1x60' }
+      - { series: 'raft_proposals_lost_total{group="kv", server="n1"}', values: '0+1x60' }
+      - { series: 'raft_proposals_refused_total{group="kv", server="n1", reason="overloaded"}', values: '0+1x60' }
+      - { series: 'raft_journal_write_duration_seconds_bucket{group="kv", server="n1", le="0.5"}', values: '0+9x60' }
+      - { series: 'raft_journal_write_duration_seconds_bucket{group="kv", server="n1", le="1"}', values: '0+10x60' }
+      - { series: 'raft_journal_write_duration_seconds_bucket{group="kv", server="n1", le="+Inf"}', values: '0+10x60' }
+      - { series: 'raft_replication_rtt_seconds_bucket{group="kv", server="n1", peer="n2", le="0.15"}', values: '0+9x60' }
+      - { series: 'raft_replication_rtt_seconds_bucket{group="kv", server="n1", peer="n2", le="0.25"}', values: '0+10x60' }
+      - { series: 'raft_replication_rtt_seconds_bucket{group="kv", server="n1", peer="n2", le="+Inf"}', values: '0+10x60' }
+      - { series: 'raft_follower_lag{group="kv", server="n1", peer="n2"}', values: '5000x60' }
+      - { series: 'raft_node_restarts_total{group="kv", server="n2"}', values: '0+1x60' }
+      - { series: 'raft_snapshot_failures_total{group="kv", server="n2"}', values: '0+1x60' }
+      - { series: 'raft_integrity_problem{group="kv", server="n1"}', values: '0x60' }
+      - { series: 'raft_integrity_problem{group="kv", server="n2"}', values: '1x60' }
+      - { series: 'raft_integrity_repairs_total{group="kv", server="n2"}', values: '0 1x59' }
+      - { series: 'remoting_certificate_remaining_days{instance="n1:8080"}', values: '13x60' }
+      - { series: 'remoting_certificate_remaining_days{instance="n2:8080"}', values: '80x60' }
+    promql_expr_test:
+      - eval_time: 30m
+        expr: count by (alertname) (ALERTS{alertstate="firing"})
+        exp_samples:
+          - { labels: '{alertname="RaftServerWithoutLeader"}', value: 1 }
+          - { labels: '{alertname="RaftLeaderChangesOften"}', value: 1 }
+          - { labels: '{alertname="RaftOutcomeUnknown"}', value: 1 }
+          - { labels: '{alertname="RaftOverloaded"}', value: 1 }
+          - { labels: '{alertname="RaftSlowJournal"}', value: 1 }
+          - { labels: '{alertname="RaftSlowNetwork"}', value: 1 }
+          - { labels: '{alertname="RaftFollowerBehind"}', value: 1 }
+          - { labels: '{alertname="RaftNodeRestarts"}', value: 1 }
+          - { labels: '{alertname="RaftSnapshotsFail"}', value: 1 }
+          - { labels: '{alertname="RaftIntegrityProblem"}', value: 1 }
+          - { labels: '{alertname="RaftReplicaRepaired"}', value: 1 }
+          - { labels: '{alertname="RaftCertificateEnds"}', value: 1 }

@@ -1,0 +1,70 @@
+using System.CommandLine;
+using System.Globalization;
+using System.Security.Cryptography;
+
+namespace Raft.Fuzz;
+
+/// <summary>The command line.</summary>
+internal sealed record FuzzArguments
+{
+    /// <summary>How the program is used.</summary>
+    public const string Usage =
+        """
+        usage: dotnet run -c Release --project test/Raft.Fuzz -- [TARGET]... [--inputs N] [--seconds S] [--seed SEED]
+
+          Tries N hostile inputs (without --inputs: as many as there is time for) at each target, for at most S seconds (60 if
+          neither is given). SEED is the seed of the first input, and the next inputs have the next numbers. Exits with 1 if an
+          input did what no input may do.
+
+          messages   the reader of all that is sent and stored       payloads   the reader of users' objects
+          door       what is looked at before Akka.Remote            wire       three servers in a process, over their ports
+          http       the same servers, over HTTP                     transport  streams of frames, below Akka.Remote
+        """;
+
+    /// <summary>Which targets; all if none is named.</summary>
+    public IReadOnlyList<string> Targets { get; init; } = [];
+
+    /// <summary>How many inputs for each.</summary>
+    public long Inputs { get; init; } = long.MaxValue;
+
+    /// <summary>How long for each; null where nothing was said.</summary>
+    public TimeSpan? Seconds { get; init; }
+
+    /// <summary>How long for each at most.</summary>
+    public TimeSpan Time => Seconds ?? (Inputs == long.MaxValue ? TimeSpan.FromSeconds(60) : TimeSpan.MaxValue);
+
+    /// <summary>The seed of the first input.</summary>
+    public ulong Seed { get; init; } = (ulong)RandomNumberGenerator.GetInt32(1, int.MaxValue);
+
+    /// <summary>Takes them apart.</summary>
+    /// <exception cref="FormatException">They make no sense; the message says why.</exception>
+    public static FuzzArguments Parse(IReadOnlyList<string> typed)
+    {
+        var targets = new Argument<string[]>("targets");
+        Option<string> inputs = new("--inputs"), seconds = new("--seconds"), seed = new("--seed");
+        var parsed = new Command("Raft.Fuzz") { targets, inputs, seconds, seed }.Parse(typed);
+        if (parsed.Errors is [var wrong, ..])
+        {
+            throw new FormatException(wrong.Message);
+        }
+
+        var arguments = new FuzzArguments { Targets = parsed.GetValue(targets) ?? [] };
+        if (arguments.Targets.FirstOrDefault(static target => target.StartsWith('-')) is { } unknown)
+        {
+            throw new FormatException($"the option '{unknown}' is unknown");
+        }
+
+        return arguments with
+        {
+            Inputs = Number<long>(parsed, inputs) ?? arguments.Inputs,
+            Seconds = Number<double>(parsed, seconds) is { } time ? TimeSpan.FromSeconds(time) : null,
+            Seed = Number<ulong>(parsed, seed) ?? arguments.Seed,
+        };
+    }
+
+    private static T? Number<T>(ParseResult parsed, Option<string> option)
+        where T : struct, IParsable<T> =>
+        parsed.GetValue(option) is not { } text ? null
+        : T.TryParse(text, CultureInfo.InvariantCulture, out var number) ? number
+        : throw new FormatException($"{option.Name} cannot be '{text}'");
+}

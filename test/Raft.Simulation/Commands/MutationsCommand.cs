@@ -1,0 +1,188 @@
+using System.Diagnostics;
+using System.Globalization;
+using System.Text.RegularExpressions;
+using Raft.Simulation.Groups;
+
+namespace Raft.Simulation.Commands;
+
+/// <summary>
+/// Puts one bug after the other into a copy of the library, and counts the seeds until the simulation finds it; if none does, a
+/// scenario file may. A bug that is not found shows what the simulation is blind to.
+/// </summary>
+internal static partial class MutationsCommand
+{
+    private const string Output = "bin/Release/net10.0";
+    private const string Simulation = "test/Raft.Simulation";
+    private const string Program = $"{Simulation}/{Output}/Raft.Simulation.dll";
+    private const int FirstSeeds = 8;
+
+    public static int Run(string[] typed)
+    {
+        var arguments = new Arguments(typed, "--seeds", "--only");
+        var seeds = arguments.Number("--seeds") ?? 2000;
+        var only = (arguments.Text("--only") ?? string.Empty).Split(',');
+        var root = Root();
+        var copy = Directory.CreateTempSubdirectory("raft-mutations-").FullName;
+        var missed = 0;
+        try
+        {
+            Copy(root, copy);
+            Build(copy, "the library as it is", Simulation);
+            Console.WriteLine("| bug | seeds | found as |\n|---|---|---|");
+            foreach (var mutation in Mutation.All.Where(
+                mutation => only.Any(part => mutation.Name.Contains(part, StringComparison.OrdinalIgnoreCase))))
+            {
+                string? verdict;
+                try
+                {
+                    verdict = Try(mutation, copy, seeds);
+                }
+                catch (InvalidOperationException outdated)
+                {
+                    // The others are tried all the same.
+                    Console.WriteLine(outdated.Message);
+                    missed++;
+                    continue;
+                }
+
+                missed += verdict is null ? 1 : 0;
+                Console.WriteLine($"| {mutation.Name} | {verdict ?? $"NOT FOUND in {seeds} |"} |");
+            }
+        }
+        finally
+        {
+            Directory.Delete(copy, recursive: true);
+        }
+
+        Console.WriteLine($"{missed} not found");
+        return missed > 0 ? 1 : 0;
+    }
+
+    private static string? Try(Mutation mutation, string copy, long seeds)
+    {
+        var file = Path.Combine(copy, mutation.Project, mutation.File);
+        var assembly = $"{Path.GetFileName(mutation.Project)}.dll";
+        var library = Path.Combine(copy, Simulation, Output, assembly);
+        var rightLibrary = File.ReadAllBytes(library);
+        var right = File.ReadAllText(file);
+        if (right.Split(mutation.Right).Length != 2)
+        {
+            throw new InvalidOperationException(
+                $"'{mutation.Name}': the text does not stand exactly once in {mutation.File}; bring the mutation up to date");
+        }
+
+        File.WriteAllText(file, right.Replace(mutation.Right, mutation.Wrong, StringComparison.Ordinal));
+        try
+        {
+            // The simulation itself stays as it is, so that the library alone is compiled.
+            Build(copy, $"'{mutation.Name}'", mutation.Project, "--no-restore", "--no-dependencies");
+            File.Copy(Path.Combine(copy, mutation.Project, Output, assembly), library, overwrite: true);
+
+            // The cheapest first. A situation that chance seldom brings about may have a scenario.
+            var first = Math.Min(seeds, FirstSeeds);
+            var from = 1 + (long)mutation.FirstSeed;
+            return BySeeds(copy, from, first)
+                ?? (mutation.FirstSeed < Seeds.PartitionSimulation.FirstSeed ? ByScenario(copy) : null)
+                ?? BySeeds(copy, from + first, seeds - first);
+        }
+        finally
+        {
+            File.WriteAllText(file, right);
+            File.WriteAllBytes(library, rightLibrary);
+        }
+    }
+
+    private static string? BySeeds(string copy, long from, long seeds)
+    {
+        var found = seeds == 0
+            ? Match.Empty
+            : FirstViolation().Match(
+                Dotnet(copy, Program, "run", "--until-violation", "--from", $"{from}", "--seeds", $"{seeds}").Output);
+        return found.Success
+            ? $"{ulong.Parse(found.Groups["seed"].Value, CultureInfo.InvariantCulture) % Swarm.FirstDurableSeed} | "
+                + Shorten(found.Groups["violation"].Value)
+            : null;
+    }
+
+    private static string? ByScenario(string copy)
+    {
+        var found = FailedScenario().Match(Dotnet(copy, Program, "scenario").Output);
+        return found.Success ? $"{found.Groups["file"].Value} | {Shorten(found.Groups["what"].Value)}" : null;
+    }
+
+    private static void Build(string copy, string what, string project, params string[] options)
+    {
+        var build = Dotnet(
+            copy,
+            [
+                "build", "-c", "Release", "-v", "q", "-p:RunAnalyzers=false", "-p:EnforceCodeStyleInBuild=false",
+                "-p:TreatWarningsAsErrors=false", "-p:GenerateDocumentationFile=false", .. options, project,
+            ]);
+        if (build.Code != 0)
+        {
+            throw new InvalidOperationException($"{what} does not compile: {build.Output}");
+        }
+    }
+
+    private static string Shorten(string violation) => violation.Length > 110 ? violation[..110] + "…" : violation;
+
+    private static (int Code, string Output) Dotnet(string directory, params string[] arguments)
+    {
+        var start = new ProcessStartInfo("dotnet", arguments)
+        {
+            WorkingDirectory = directory,
+            RedirectStandardOutput = true,
+            RedirectStandardError = true,
+        };
+        start.Environment["MSBUILDDISABLENODEREUSE"] = "1";
+        start.Environment["DOTNET_CLI_USE_MSBUILD_SERVER"] = "0";
+        using var process = Process.Start(start)!;
+        process.ErrorDataReceived += static (_, _) => { };
+        process.BeginErrorReadLine();
+        var output = process.StandardOutput.ReadToEnd();
+        process.WaitForExit();
+        return (process.ExitCode, output);
+    }
+
+    private static string Root()
+    {
+        for (var directory = new DirectoryInfo(Environment.CurrentDirectory); directory is not null; directory = directory.Parent)
+        {
+            if (File.Exists(Path.Combine(directory.FullName, "RaftAkka.sln")))
+            {
+                return directory.FullName;
+            }
+        }
+
+        throw new InvalidOperationException("run it from within the repository: it needs the library's source");
+    }
+
+    private static void Copy(string root, string copy)
+    {
+        foreach (var file in Directory.EnumerateFiles(root, "*"))
+        {
+            File.Copy(file, Path.Combine(copy, Path.GetFileName(file)));
+        }
+
+        foreach (var project in new[] { "Raft.Actors", "src", Simulation })
+        {
+            foreach (var file in Directory.EnumerateFiles(Path.Combine(root, project), "*", SearchOption.AllDirectories))
+            {
+                var relative = Path.GetRelativePath(root, file);
+                if (relative.Split(Path.DirectorySeparatorChar).Any(static part => part is "bin" or "obj"))
+                {
+                    continue;
+                }
+
+                Directory.CreateDirectory(Path.Combine(copy, Path.GetDirectoryName(relative)!));
+                File.Copy(file, Path.Combine(copy, relative));
+            }
+        }
+    }
+
+    [GeneratedRegex(@"seed (?<seed>\d+) breaks a rule:\s+(at [\d.]+ s: )?(?<violation>[^\n]*)")]
+    private static partial Regex FirstViolation();
+
+    [GeneratedRegex(@"FAILED (?<file>[\w-]+)\.scenario:\d+: (?<what>[^\n]*)")]
+    private static partial Regex FailedScenario();
+}
