@@ -35,8 +35,9 @@ public sealed class HttpAccessTests
         await using var fixture = await HttpFrontFixture.StartAsync(
             request =>
             {
-                Interlocked.Increment(ref asked);
-                return new Unavailable("not in this test");
+                // After POST /verify the gateway's client probes the status in the background.
+                Interlocked.Add(ref asked, request is GetStatus ? 0 : 1);
+                return request is VerifyReplicas ? new InvalidRequest("not in this test") : new Unavailable("not in this test");
             },
             static settings => settings with { Users = UserList.Create(Config(Users)) },
             others: static system =>

@@ -50,7 +50,7 @@ internal sealed class StorageRepair(
                 outbox.Tell(_scrubber ??= StartScrubber(), new BeginScrub(kept.All));
                 return true;
             case ScrubEnded:
-                outbox.Logger.Debug("{0} scrubbed its snapshots and its journal", state.Name);
+                outbox.Logger.Debug("{Server} scrubbed its snapshots and its journal", state.Name);
                 Schedule(state.Settings.Integrity.ScrubInterval);
                 return true;
             case SnapshotUnreadable unreadable:
@@ -129,7 +129,7 @@ internal sealed class StorageRepair(
         Findings++;
         Damage ??= damage;
         outbox.Logger.Error(
-            "{0} found that {1}. {2}. Check the disk",
+            "{Server} found that {Damage}. {Remedy}. Check the disk",
             state.Name,
             damage,
             state.Settings.Snapshots.AreOn
@@ -153,7 +153,8 @@ internal sealed class StorageRepair(
     private void OnRepaired(StoredSnapshot newest)
     {
         outbox.Logger.Info(
-            "{0} repaired its storage: the snapshot of entry {1} replaced {2} damaged snapshots and {3} damaged journal segments",
+            "{Server} repaired its storage: the snapshot of entry {Index} replaced {Snapshots} damaged snapshots "
+                + "and {Segments} damaged journal segments",
             state.Name, newest.Index, _damagedSnapshots.Count, _damagedSegments.Count);
         _damagedSnapshots.ForEach(damaged => outbox.Tell(_scrubber!, new DeleteDamagedSnapshot(damaged)));
         _damagedSnapshots.Clear();

@@ -85,7 +85,8 @@ internal sealed class StorageScrubber(RaftSettings settings, IActorRef store, Sn
                 break;
             case DeleteSnapshotFailure failed:
                 _logger.Warning(
-                    "{0} failed to delete a chunk of a damaged snapshot: {1}", settings.PersistenceId, failed.Cause.Message);
+                    "{Server} failed to delete a chunk of a damaged snapshot: {Reason}",
+                    settings.PersistenceId, failed.Cause.Message);
                 break;
             default:
                 Unhandled(message);
@@ -214,7 +215,7 @@ internal sealed class StorageScrubber(RaftSettings settings, IActorRef store, Sn
     }
 
     private void LogSkipped(string what, Exception error) => _logger.Warning(
-        "{0} failed to scrub {1}: {2}. The next pass tries again", settings.PersistenceId, what, error.Message);
+        "{Server} failed to scrub {File}: {Reason}. The next pass tries again", settings.PersistenceId, what, error.Message);
 
     private sealed record NextStep
     {
