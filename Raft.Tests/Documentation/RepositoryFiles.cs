@@ -22,9 +22,9 @@ public static class RepositoryFiles
     public static IReadOnlyList<string> Code { get; } =
         [.. All.Where(static file => file.EndsWith(".cs", StringComparison.Ordinal))];
 
-    /// <summary>The Markdown files that people read: README, SECURITY and everything in docs.</summary>
+    /// <summary>The Markdown files that people read: README, CONTRIBUTING, SECURITY and everything in docs.</summary>
     public static IReadOnlyList<string> Documents { get; } = [.. All.Where(static file =>
-        file is "README.md" or "SECURITY.md"
+        file is "README.md" or "CONTRIBUTING.md" or "SECURITY.md"
         || (file.StartsWith("docs/", StringComparison.Ordinal) && file.EndsWith(".md", StringComparison.Ordinal)))];
 
     /// <summary>Reads a file by its path from the root.</summary>
