@@ -6,7 +6,7 @@ using Raft.Tests.Processes;
 namespace Raft.Tests.Fuzz;
 
 /// <summary>
-/// Some hostile inputs for each target of Raft.Fuzz (docs/testing.md, Hostile inputs); <c>.ci/run</c> tries many more. A failure
+/// Some hostile inputs for each target of Raft.Fuzz (docs/testing.md, Hostile inputs); <c>.ci/full</c> tries many more. A failure
 /// says its seed, and Raft.Fuzz tries that again.
 /// </summary>
 [Collection(ProcessGroup.Name)]

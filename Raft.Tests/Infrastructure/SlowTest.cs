@@ -2,7 +2,7 @@ namespace Raft.Tests.Infrastructure;
 
 /// <summary>
 /// Tests that wait or compute for long by their nature, but start no processes. <c>dotnet test</c> leaves them out, and
-/// <c>.ci/run</c> runs them in a step of their own.
+/// <c>.ci/full</c> runs them in a step of their own.
 /// </summary>
 internal static class SlowTest
 {

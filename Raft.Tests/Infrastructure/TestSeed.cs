@@ -4,7 +4,7 @@ namespace Raft.Tests.Infrastructure;
 
 /// <summary>
 /// The one seed that random inputs of tests are drawn from. It is the same in every run of <c>dotnet test</c>, so that a test
-/// which passes goes on passing; <c>.ci/run</c> sets the variable to a fresh one, which it prints before the tests begin.
+/// which passes goes on passing; <c>.ci/full</c> sets the variable to a fresh one, which it prints before the tests begin.
 /// </summary>
 internal static class TestSeed
 {

@@ -72,6 +72,7 @@ public sealed class PartitionOperatorTests(ITestOutputHelper output) : IAsyncLif
     }
 
     [Fact]
+    [Trait("Category", ProcessGroup.Smoke)]
     public async Task A_server_that_starts_is_not_ready_until_its_replicas_have_caught_up()
     {
         var client = _application.Services.GetRequiredService<PartitionClient>();

@@ -68,6 +68,7 @@ public sealed class BankTests : IDisposable
     }
 
     [Fact]
+    [Trait("Category", ProcessGroup.Smoke)]
     public async Task No_money_is_lost_or_made_by_kills_damaged_files_a_lost_disk_and_a_full_stop()
     {
         var kills = int.TryParse(Environment.GetEnvironmentVariable("RAFT_TEST_BANK_KILLS"), out var wanted) ? wanted : 2;

@@ -11,6 +11,7 @@ public sealed class KillTests(ITestOutputHelper output)
     [Theory]
     [InlineData("sql", 8)]
     [InlineData("segments", 20)]
+    [Trait("Category", ProcessGroup.Smoke)]
     public async Task Kills_under_load_lose_nothing_and_repeat_nothing(string journal, int rounds)
     {
         var random = new Random(TestSeed.Value);

@@ -10,6 +10,7 @@ public sealed class LockTests(ITestOutputHelper output)
     private const int TimeToLive = 10_000;
 
     [Fact]
+    [Trait("Category", ProcessGroup.Smoke)]
     public async Task It_outlives_its_leader_and_a_group_that_is_gone_for_longer_than_its_time()
     {
         using var group = NewGroup();

@@ -8,6 +8,7 @@ namespace Raft.Tests.Processes;
 public sealed class LostDiskTests(ITestOutputHelper output)
 {
     [Fact]
+    [Trait("Category", ProcessGroup.Smoke)]
     public async Task A_host_that_lost_its_disk_is_filled_up_while_clients_write_and_then_another_may_die()
     {
         using var group = new HostGroup(output);

@@ -90,6 +90,7 @@ public sealed class MembershipTests(ITestOutputHelper output)
     }
 
     [Fact]
+    [Trait("Category", ProcessGroup.Smoke)]
     public async Task A_group_of_three_grows_to_five_and_shrinks_to_three_others_while_clients_write_and_loses_nothing()
     {
         using var group = new HostGroup(output, size: 6, members: 3);

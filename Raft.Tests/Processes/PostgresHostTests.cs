@@ -13,6 +13,7 @@ namespace Raft.Tests.Processes;
 public sealed class PostgresHostTests(ITestOutputHelper output)
 {
     [PostgresFact]
+    [Trait("Category", ProcessGroup.Smoke)]
     public async Task A_group_in_PostgreSQL_outlives_a_kill_and_heals_when_the_database_hung_or_was_stopped()
     {
         // A server of the test's own, for it is stopped.

@@ -19,6 +19,9 @@ public sealed class ProcessGroup
     /// <summary>The lane of tests that mostly do an operator's work.</summary>
     public const string OperatingLane = "processes that are operated";
 
-    /// <summary>The trait <c>Category</c> of these tests. <c>dotnet test</c> leaves them out; <c>.ci/run</c> runs them.</summary>
+    /// <summary>The trait <c>Category</c> of these tests. <c>dotnet test</c> skips them; <c>.ci/full</c> runs them.</summary>
     public const string Category = "Process";
+
+    /// <summary>A second <c>Category</c> of one test for each main path. <c>.ci/run</c> runs these.</summary>
+    public const string Smoke = "Smoke";
 }

@@ -17,6 +17,7 @@ public sealed class RaftControlTests(ITestOutputHelper output) : IDisposable
     public void Dispose() => _directory.Dispose();
 
     [Fact]
+    [Trait("Category", ProcessGroup.Smoke)]
     public async Task Each_command_does_what_it_says_also_with_a_dead_server()
     {
         await InstallAsync();

@@ -9,6 +9,7 @@ public sealed class RecordedReleaseTests(ITestOutputHelper output)
 {
     /// <summary>This build is recorded afresh each time, so that recording still works on the day of a release.</summary>
     [Fact]
+    [Trait("Category", ProcessGroup.Smoke)]
     public async Task The_data_of_every_release_and_of_this_build_are_read()
     {
         using var fresh = new TemporaryDirectory();

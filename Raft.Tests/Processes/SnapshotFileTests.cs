@@ -6,6 +6,7 @@ namespace Raft.Tests.Processes;
 public sealed class SnapshotFileTests(ITestOutputHelper output)
 {
     [Fact]
+    [Trait("Category", ProcessGroup.Smoke)]
     public async Task A_group_that_is_lost_comes_back_from_its_file_through_a_follower_of_a_new_one_whose_leader_is_killed_then()
     {
         using var old = new HostGroup(output);

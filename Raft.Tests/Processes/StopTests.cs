@@ -44,6 +44,7 @@ public sealed class StopTests(ITestOutputHelper output)
     }
 
     [Fact]
+    [Trait("Category", ProcessGroup.Smoke)]
     public async Task A_host_stops_cleanly_on_SIGTERM_and_has_its_data_when_it_starts_again()
     {
         using var group = new HostGroup(output);

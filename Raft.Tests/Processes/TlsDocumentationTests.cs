@@ -10,6 +10,7 @@ namespace Raft.Tests.Processes;
 public sealed class TlsDocumentationTests(ITestOutputHelper output)
 {
     [Fact]
+    [Trait("Category", ProcessGroup.Smoke)]
     public async Task Certificates_made_by_one_command_carry_a_group_and_are_renewed_while_it_runs()
     {
         using var directory = new TemporaryDirectory();

@@ -10,7 +10,7 @@ namespace Raft.Tests.Simulation;
 
 /// <summary>
 /// The real actors in simulated worlds, from a fixed range of seeds. A seed that fails is printed with the commands that replay
-/// and shrink it. <c>.ci/run</c> also runs seeds that nobody has run before.
+/// and shrink it. <c>.ci/full</c> also runs seeds that nobody has run before.
 /// </summary>
 [Trait("Category", "Simulation")]
 public sealed class SimulationTests(ITestOutputHelper output)
