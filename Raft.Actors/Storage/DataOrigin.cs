@@ -12,12 +12,18 @@ namespace Raft.Actors.Storage;
 /// </summary>
 /// <remarks>
 /// Not noticed: a file that was overwritten in place (cp onto it), a disk that was set back as a whole (a volume's snapshot),
-/// and file systems that do not know when a file was made.
+/// file systems that do not know when a file was made, and copies that preserve creation times (possible on Windows and macOS).
 /// </remarks>
 internal sealed class DataOrigin(string directory, string journalFile)
 {
     private const string FileName = "origin";
     private const string Unknown = "unknown";
+
+    /// <summary>Reads a file's creation time. Tests replace it to simulate another file system.</summary>
+    public Func<string, string?> CreationTimeOf { get; init; } = FileBirth.Of;
+
+    /// <summary>Whether a renamed file may inherit the creation time of an earlier file with its new name, as on NTFS.</summary>
+    public bool HasTunnelling { get; init; } = OperatingSystem.IsWindows();
 
     private string Path => System.IO.Path.Combine(directory, FileName);
 
@@ -35,7 +41,7 @@ internal sealed class DataOrigin(string directory, string journalFile)
         {
             var words = line.Split(' ');
             if (words.Length == 2
-                && FileBirth.Of(System.IO.Path.Combine(directory, words[0])) is { } birth
+                && CreationTimeOf(System.IO.Path.Combine(directory, words[0])) is { } birth
                 && words[1] != Unknown
                 && birth != words[1])
             {
@@ -50,13 +56,44 @@ internal sealed class DataOrigin(string directory, string journalFile)
     }
 
     /// <summary>Says of what is there now that it is the original.</summary>
-    public void Record() => Record(FileBirth.Of(JournalPath));
+    public void Record() => Record(CreationTimeOf(JournalPath));
 
     /// <summary>The same, but whatever file the journal will be is the original too.</summary>
     public void RecordWithoutJournal() => Record(null);
 
-    private void Record(string? journal) => NewFile.Replace(
-        Path,
-        made => Encoding.UTF8.GetBytes($"{FileName} {FileBirth.Of(made) ?? Unknown}\n{journalFile} {journal ?? Unknown}\n"),
-        isDurable: true);
+    private void Record(string? journal)
+    {
+        if (HasTunnelling)
+        {
+            RecordAfterRename(journal);
+        }
+        else
+        {
+            NewFile.Replace(Path, made => Encoding.UTF8.GetBytes(Content(FileName, made, journal)), isDurable: true);
+        }
+    }
+
+    /// <summary>
+    /// Records the creation time that the file has under its final name. Until that is known, the file records the lock file's
+    /// creation time instead, so that after a crash at any step the original is accepted and a copy is refused.
+    /// </summary>
+    private void RecordAfterRename(string? journal)
+    {
+        // The padding is empty lines. With it, the write in place below stays within the file and within one sector.
+        var provisional = Content(DirectoryLock.FileName, System.IO.Path.Combine(directory, DirectoryLock.FileName), journal)
+            + new string('\n', FileName.Length);
+        NewFile.Replace(Path, _ => Encoding.UTF8.GetBytes(provisional), isDurable: true);
+
+        // An inherited time would also match the `origin` of an older backup that is restored into this directory.
+        File.SetCreationTimeUtc(Path, File.GetLastWriteTimeUtc(Path));
+        var content = Content(FileName, Path, journal);
+        using var file = File.OpenHandle(Path, FileMode.Open, FileAccess.Write);
+        DurableFile.Sync(file, Path);
+        RandomAccess.Write(file, Encoding.UTF8.GetBytes(content.PadRight(provisional.Length, '\n')), 0);
+        DurableFile.Sync(file, Path);
+        RandomAccess.SetLength(file, content.Length);
+    }
+
+    private string Content(string name, string path, string? journal) =>
+        $"{name} {CreationTimeOf(path) ?? Unknown}\n{journalFile} {journal ?? Unknown}\n";
 }

@@ -13,6 +13,8 @@ namespace Raft.Actors.Storage;
 /// </summary>
 internal sealed class DirectoryLock : IDisposable
 {
+    public const string FileName = "lock";
+
     // The errors of opening a file that somebody has locked: EWOULDBLOCK on Linux and on macOS, and a sharing violation.
     private static readonly int[] Locked = [11, 35, unchecked((int)0x80070020)];
 
@@ -24,7 +26,7 @@ internal sealed class DirectoryLock : IDisposable
     /// <exception cref="RaftConfigurationException">The directory cannot be locked.</exception>
     public static DirectoryLock Acquire(string directory, string group, ServerId server)
     {
-        var path = Path.Combine(directory, "lock");
+        var path = Path.Combine(directory, FileName);
         NewFile.RefuseLink(path);
         if (!TryLock(path, out var file))
         {
@@ -60,7 +62,7 @@ internal sealed class DirectoryLock : IDisposable
     /// <exception cref="JournalInUseException">The server runs.</exception>
     public static DirectoryLock? Share(string directory, string group, ServerId server, out string? note)
     {
-        var path = Path.Combine(directory, "lock");
+        var path = Path.Combine(directory, FileName);
         try
         {
             note = null;

@@ -12,6 +12,19 @@ internal static class DirectoryCopy
             Directory.CreateDirectory(Path.GetDirectoryName(copy)!);
             File.Copy(file, copy, overwrite: true);
             File.SetLastWriteTimeUtc(copy, File.GetLastWriteTimeUtc(file));
+            if (OperatingSystem.IsMacOS())
+            {
+                ResetCreationTime(copy);
+            }
+        }
+    }
+
+    /// <summary>Gives a copy its own creation time. An APFS clone and NTFS tunnelling preserve the original's.</summary>
+    public static void ResetCreationTime(string copy)
+    {
+        if (!OperatingSystem.IsLinux())
+        {
+            File.SetCreationTimeUtc(copy, TimeProvider.System.GetUtcNow().UtcDateTime);
         }
     }
 }

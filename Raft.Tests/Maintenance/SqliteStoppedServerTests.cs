@@ -90,6 +90,7 @@ public sealed class SqliteStoppedServerTests : IDisposable
         await SeedAsync(Settings, "kv");
         File.Copy(Journal, Journal + ".backup");
         File.Move(Journal + ".backup", Journal, overwrite: true);
+        DirectoryCopy.ResetCreationTime(Journal);
         Assert.Throws<RaftConfigurationException>(() => RaftStorage.Open(Settings, new ServerId("n1"), "kv"));
 
         var (code, _, error) = await RunAsync(Settings, "kv", "recover", "--servers", "n1@127.0.0.1:4053", "--yes");

@@ -46,6 +46,7 @@ public sealed class DataOriginTests : IDisposable
         File.Copy(journal, journal + ".backup");
         Start("data", JournalKind.Sql);
         File.Move(journal + ".backup", journal, overwrite: true);
+        DirectoryCopy.ResetCreationTime(journal);
         var refusal = Assert.Throws<RaftConfigurationException>(() => Start("data", JournalKind.Sql));
         Assert.Contains("is a copy: journal.db was made ", refusal.Message, StringComparison.Ordinal);
     }
@@ -92,6 +93,44 @@ public sealed class DataOriginTests : IDisposable
         Assert.Equal(birth, FileBirth.Of(path));
         Assert.Null(FileBirth.Of(path + ".missing"));
     }
+
+    [Theory]
+    [InlineData(JournalKind.Sql, true)]
+    [InlineData(JournalKind.Sql, false)]
+    [InlineData(JournalKind.Segments, true)]
+    public void With_tunnelling_the_original_is_accepted_and_a_copy_is_refused(JournalKind journal, bool recordsJournal)
+    {
+        Start("data", journal);
+        var origin = Tunnelled("data", static () => "2001-02-03T04:05:06.0000000Z");
+        Action record = recordsJournal ? origin.Record : origin.RecordWithoutJournal;
+
+        record();
+
+        origin.Check();
+        Assert.Matches(@"\Aorigin \S+\njournal\.db \S+\n\z", File.ReadAllText(_directory["data", "kv", "n1", "origin"]));
+        DirectoryCopy.Make(_directory["data"], _directory["copy"]);
+        Assert.Throws<RaftConfigurationException>(() => Start("copy", journal));
+    }
+
+    [Fact]
+    public void With_tunnelling_a_crash_after_the_rename_leaves_the_original_accepted_and_a_copy_refused()
+    {
+        Start("data", JournalKind.Segments);
+
+        Assert.Throws<IOException>(Tunnelled("data", static () => throw new IOException("crash")).Record);
+
+        Tunnelled("data", static () => "2001-02-03T04:05:06.0000000Z").Check();
+        DirectoryCopy.Make(_directory["data"], _directory["copy"]);
+        Assert.Throws<RaftConfigurationException>(() => Start("copy", JournalKind.Segments));
+        Start("data", JournalKind.Segments);
+    }
+
+    /// <summary>Simulates a file system on which any file named <c>origin</c> has an inherited creation time.</summary>
+    private DataOrigin Tunnelled(string name, Func<string> inherited) => new(_directory[name, "kv", "n1"], KeptJournal.Database)
+    {
+        HasTunnelling = true,
+        CreationTimeOf = path => Path.GetFileName(path) == "origin" ? inherited() : FileBirth.Of(path),
+    };
 
     private void Start(string name, JournalKind journal) =>
         RaftStorage.Open(new RaftStorageSettings { Directory = _directory[name], Journal = journal }, N1, "kv").Dispose();
