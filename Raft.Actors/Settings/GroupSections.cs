@@ -47,7 +47,7 @@ internal static partial class GroupSections
         RaftSettings.Check(
             ServerId.IsValid(group), "raft.group", group, $"use 1 to {ServerId.MaxLength} characters out of A-Z a-z 0-9 . _ -");
         var sections = Sections(config);
-        var own = ConfigurationFactory.ParseString($"raft.group = \"{group}\"");
+        var own = ConfigurationFactory.ParseString($"raft.group = {HoconText.Quote(group)}");
         return sections.IsEmpty ? own.WithFallback(config)
             : sections.TryGetValue(group, out var section) ? own.WithFallback(Under("raft", section)).WithFallback(config)
             : throw new RaftConfigurationException(
@@ -101,7 +101,7 @@ internal static partial class GroupSections
     }
 
     /// <summary>A name as it stands in a path.</summary>
-    public static string Quoted(string name) => name.Contains('.', StringComparison.Ordinal) ? $"\"{name}\"" : name;
+    public static string Quoted(string name) => name.Contains('.', StringComparison.Ordinal) ? HoconText.Quote(name) : name;
 
     /// <summary>A configuration that has one section.</summary>
     public static Config Under(string name, HoconValue section)

@@ -33,7 +33,7 @@ internal abstract class GroupStorage(string group, ServerId server) : IDisposabl
     {
         var (journal, snapshots) = (RaftStorage.JournalPlugin(group), RaftStorage.SnapshotPlugin(group));
         return $$"""
-            {{RaftStorage.PluginId(group, StateRootKey)}} = "{{PluginText.Quoted(StateRoot)}}"
+            {{RaftStorage.PluginId(group, StateRootKey)}} = {{HoconText.Quote(StateRoot)}}
             {{journal}} {
             {{SetUpJournal(journal, sharesThreads)}}
             }

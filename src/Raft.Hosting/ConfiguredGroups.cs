@@ -178,9 +178,9 @@ internal sealed class ConfiguredGroups
         var types = config.GetStringList("raft.types", []).Concat(_types.Select(static type => type.AssemblyQualifiedName!));
 
         // One text for all groups: each reading of a section merges every fallback anew.
-        var sections = string.Join('\n', _groups.Keys.Select(static group => $"{RaftOptions.Quoted(group)} {{}}"));
+        var sections = string.Join('\n', _groups.Keys.Select(static group => $"{HoconText.Quote(group)} {{}}"));
         return LastingActorSystem.Settings
-            .WithFallback($"raft.types = [{string.Join(", ", types.Select(RaftOptions.Quoted))}]")
+            .WithFallback($"raft.types = [{string.Join(", ", types.Select(HoconText.Quote))}]")
             .WithFallback(config)
             .WithFallback(Quiet)
             .WithFallback($"{GroupSections.Path} {{\n{sections}\n}}");

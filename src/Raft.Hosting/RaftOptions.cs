@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text;
 using Akka.Configuration;
 using Raft.Actors.Storage;
+using static Raft.Actors.Settings.HoconText;
 
 namespace Raft.Hosting;
 
@@ -61,11 +62,11 @@ public sealed class RaftOptions
         Add("storage.connection-string", ConnectionString);
         if (Servers is not null)
         {
-            var servers = Servers.Select(static server => $"{{ id = {Quoted(server.Key)}, address = {Quoted(server.Value)} }}");
+            var servers = Servers.Select(static server => $"{{ id = {Quote(server.Key)}, address = {Quote(server.Value)} }}");
             text.Append("servers = [ ").AppendJoin(", ", servers).Append(" ]\n");
         }
 
-        return ConfigurationFactory.ParseString($"raft.groups {{ {Quoted(group)} {{\n{text}}}\n}}");
+        return ConfigurationFactory.ParseString($"raft.groups {{ {Quote(group)} {{\n{text}}}\n}}");
 
         void Add(string setting, object? value)
         {
@@ -73,11 +74,8 @@ public sealed class RaftOptions
             {
                 text.Append(setting).Append(" = ").Append(value is TimeSpan span
                     ? string.Create(CultureInfo.InvariantCulture, $"{span.TotalMilliseconds}ms")
-                    : Quoted((string)value)).Append('\n');
+                    : Quote((string)value)).Append('\n');
             }
         }
     }
-
-    internal static string Quoted(string text) =>
-        $"\"{text.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("\"", "\\\"", StringComparison.Ordinal)}\"";
 }

@@ -6,7 +6,7 @@ using Akka.Configuration.Hocon;
 using Microsoft.Extensions.Configuration;
 using Raft.Actors.Model;
 using Raft.Actors.Settings;
-using static Raft.Hosting.RaftOptions;
+using static Raft.Actors.Settings.HoconText;
 
 namespace Raft.Hosting;
 
@@ -101,7 +101,7 @@ internal sealed partial class SectionReader(IConfigurationSection root, string s
             {{Tcp}} {
               enable-ssl = true
               ssl {
-                certificate { path = {{Quoted(file)}}, password = {{Quoted(Text(tls.GetSection("Password")))}} }
+                certificate { path = {{Quote(file)}}, password = {{Quote(Text(tls.GetSection("Password")))}} }
                 suppress-validation = false
                 require-mutual-authentication = true
                 validate-certificate-hostname = true
@@ -116,7 +116,7 @@ internal sealed partial class SectionReader(IConfigurationSection root, string s
         return $"[{string.Join(", ", elements.Select(element => Word(element, path)))}]";
     }
 
-    private static string Word(string text, string path) => Quoted(Words.Contains(path) ? text.ToLowerInvariant() : text);
+    private static string Word(string text, string path) => Quote(Words.Contains(path) ? text.ToLowerInvariant() : text);
 
     private static string Flag(IConfigurationSection given) => Text(given).ToUpperInvariant() switch
     {
@@ -128,7 +128,7 @@ internal sealed partial class SectionReader(IConfigurationSection root, string s
     /// <summary>A number alone is refused: it means days to .NET, and milliseconds to HOCON.</summary>
     private static string Duration(IConfigurationSection given) => Text(given) switch
     {
-        var text when HoconDuration().IsMatch(text) => Quoted(text),
+        var text when HoconDuration().IsMatch(text) => Quote(text),
         var text when text.Count(':') == 2 && TimeSpan.TryParse(text, CultureInfo.InvariantCulture, out var span) =>
             string.Create(CultureInfo.InvariantCulture, $"{span.TotalMilliseconds:0.####}ms"),
         _ => throw Wrong(given, "use a duration such as 500ms, 5s, 2m or 00:00:05"),
@@ -166,8 +166,8 @@ internal sealed partial class SectionReader(IConfigurationSection root, string s
     {
         "servers" => $"[{string.Join(", ", Servers(given))}]",
         "groups" => Block(Children(given).Select(group =>
-            $"{Quoted(GroupName(group))} {Section(group, Reference, string.Empty, isOfGroup: true)}")),
-        "tls.servers" => Block(Children(given).Select(server => $"{Quoted(server.Key)} = {List(server, path)}")),
+            $"{Quote(GroupName(group))} {Section(group, Reference, string.Empty, isOfGroup: true)}")),
+        "tls.servers" => Block(Children(given).Select(server => $"{Quote(server.Key)} = {List(server, path)}")),
         "tls.authority" when given.GetChildren().Any() => List(given, path),
         _ when reference.IsObject() => Section(given, reference.GetObject(), path + ".", isOfGroup),
         _ when !reference.IsString() => List(given, path),
@@ -202,7 +202,7 @@ internal sealed partial class SectionReader(IConfigurationSection root, string s
             ServerId.IsValid(id), given.Path, id, $"an id has 1 to {ServerId.MaxLength} characters out of A-Z a-z 0-9 . _ -");
         suffrage ??= "voter";
         RaftSettings.Check(suffrage is "voter" or "nonvoter", $"{given.Path}:Suffrage", suffrage, "use Voter or Nonvoter");
-        return $"{{ id = {Quoted(id)}, address = {Quoted(AddressOf(given, address).ToString())}, suffrage = {suffrage} }}";
+        return $"{{ id = {Quote(id)}, address = {Quote(AddressOf(given, address).ToString())}, suffrage = {suffrage} }}";
     }
 
     private Address AddressOf(IConfigurationSection given, string? text)
@@ -234,8 +234,8 @@ internal sealed partial class SectionReader(IConfigurationSection root, string s
                 $"{root.Path}:Servers does not list {root.Path}:ServerId; say in {root.Path}:Address where the others reach it");
         return $$"""
             {{Tcp}} {
-              hostname = {{Quoted(own.Host!)}}, port = {{own.Port}}
-              public-hostname = {{Quoted(known.Host!)}}, public-port = {{known.Port}}
+              hostname = {{Quote(own.Host!)}}, port = {{own.Port}}
+              public-hostname = {{Quote(known.Host!)}}, public-port = {{known.Port}}
             }
             """;
 

@@ -1,3 +1,4 @@
+using Raft.Actors.Settings;
 using Raft.Actors.Snapshots;
 using Raft.Actors.Storage.Files;
 
@@ -19,7 +20,7 @@ internal sealed class ChunkFiles(string directory, string persistenceId) : ISnap
     public string SetUp(string pluginId, bool sharesThreads) => $$"""
         class = "{{PluginText.NameOf(typeof(ChunkStore))}}"
         {{(sharesThreads ? PluginText.SharedThreads("snapshot") : PluginText.OwnThread(pluginId, "chained = off"))}}
-        directory = "{{PluginText.Quoted(_folder)}}"
+        directory = {{HoconText.Quote(_folder)}}
         persistence-id = "{{SnapshotKeys.PersistenceIdOf(persistenceId)}}"
         """;
 

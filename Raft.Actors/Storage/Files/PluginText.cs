@@ -8,10 +8,6 @@ internal static class PluginText
     /// <summary>A class as Akka.NET finds it by name.</summary>
     public static string NameOf(Type type) => $"{type.FullName}, {type.Assembly.GetName().Name}";
 
-    /// <summary>A text as it stands between the quotes of a HOCON string.</summary>
-    public static string Quoted(string text) =>
-        text.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("\"", "\\\"", StringComparison.Ordinal);
-
     /// <summary>Runs a plugin on a thread of its own, with these settings of <c>dedicated-threads</c>.</summary>
     public static string OwnThread(string pluginId, string settings) => $$"""
         plugin-dispatcher = "{{pluginId}}.dispatcher"

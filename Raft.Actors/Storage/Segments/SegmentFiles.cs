@@ -1,3 +1,4 @@
+using Raft.Actors.Settings;
 using Raft.Actors.Storage.Files;
 
 namespace Raft.Actors.Storage.Segments;
@@ -20,7 +21,7 @@ internal sealed class SegmentFiles(string directory, string persistenceId, long 
     public string SetUp(string pluginId, bool sharesThreads) => $$"""
         class = "{{PluginText.NameOf(typeof(SegmentJournal))}}"
         {{(sharesThreads ? PluginText.SharedThreads("journal") : PluginText.OwnThread(pluginId, Chained))}}
-        directory = "{{PluginText.Quoted(directory)}}"
+        directory = {{HoconText.Quote(directory)}}
         persistence-id = "{{persistenceId}}"
         segment-size = {{segmentSize}}B
         """;

@@ -1,4 +1,3 @@
-using System.Text.Json;
 using Akka.Actor;
 using Akka.Configuration;
 using Raft.Actors.Settings;
@@ -29,7 +28,7 @@ internal sealed class EntitySettings
 
         // Servers with different numbers must never form one group: some would acknowledge events that they do not store.
         Group = GroupOf(Name, Partitions);
-        System = ConfigurationFactory.ParseString($"raft.group = {JsonSerializer.Serialize(Group)}").WithFallback(system);
+        System = ConfigurationFactory.ParseString($"raft.group = {HoconText.Quote(Group)}").WithFallback(system);
         Contacts = [.. Read("contacts", key => _section.GetStringList(key))];
         WriteTimeout = Duration("write-timeout");
         ReadTimeout = Duration("read-timeout");

@@ -1,4 +1,3 @@
-using System.Text.Json;
 using Akka.Configuration;
 using Akka.Hosting;
 using Akka.Persistence;
@@ -109,8 +108,8 @@ public static class PersistenceHostingExtensions
         .AddHocon(
             $$"""
             {{EntitySettings.Path}} {
-              contacts = {{JsonSerializer.Serialize(contacts)}}
-              system.akka.remote.dot-netty.tcp { hostname = {{JsonSerializer.Serialize(hostname)}}, port = {{port}} }
+              contacts = [{{string.Join(", ", contacts.Select(HoconText.Quote))}}]
+              system.akka.remote.dot-netty.tcp { hostname = {{HoconText.Quote(hostname)}}, port = {{port}} }
             }
             """,
             HoconAddMode.Prepend)

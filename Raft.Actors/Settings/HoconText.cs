@@ -1,0 +1,26 @@
+using System.Globalization;
+using System.Text;
+
+namespace Raft.Actors.Settings;
+
+/// <summary>Formats values for HOCON.</summary>
+internal static class HoconText
+{
+    /// <summary>Returns a quoted HOCON string that parses to the given value, such as a Windows path.</summary>
+    /// <remarks>However it is quoted, Akka.NET trims white space at both ends, and reads <c>"null"</c> as null.</remarks>
+    public static string Quote(string value)
+    {
+        var quoted = new StringBuilder("\"");
+        foreach (var character in value)
+        {
+            _ = character switch
+            {
+                '\\' or '"' => quoted.Append('\\').Append(character),
+                < ' ' => quoted.Append(CultureInfo.InvariantCulture, $"\\u{(int)character:x4}"),
+                _ => quoted.Append(character),
+            };
+        }
+
+        return quoted.Append('"').ToString();
+    }
+}
