@@ -56,7 +56,7 @@ public sealed class PaymentsExample
         var directory = temporary.Path;
 
         // docs/testing-applications.md: process
-        var hocon = $$"""
+        var hocon = $$""""
             raft {
               group = counter
               server-id = n1
@@ -64,11 +64,11 @@ public sealed class PaymentsExample
               heartbeat-timeout = 100ms
               election-timeout = 100ms
               leader-lease-timeout = 50ms
-              storage.directory = "{{directory}}"
+              storage.directory = """{{directory}}"""
             }
             akka.actor.provider = remote
             akka.remote.dot-netty.tcp { hostname = "127.0.0.1", port = 0 }
-            """;
+            """";
         foreach (var expected in new[] { "7", "14" })
         {
             await using var app = HostedCounterExample.Build(hocon, "http://127.0.0.1:0");

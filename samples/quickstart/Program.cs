@@ -80,16 +80,18 @@ internal static class Server
     public static async Task RunAsync(string id, string directory)
     {
         var servers = Addresses.Select(server => $$"""{ id = {{server.Key}}, address = "{{server.Value}}" }""");
-        var config = ConfigurationFactory.ParseString($$"""
+
+        // HOCON has no escapes between triple quotes, so a Windows path keeps its backslashes.
+        var config = ConfigurationFactory.ParseString($$""""
             raft {
               group = sum
               server-id = {{id}}
               servers = [ {{string.Join(", ", servers)}} ]
-              storage.directory = "{{directory}}"
+              storage.directory = """{{directory}}"""
             }
             akka { loglevel = ERROR, actor.provider = remote }
             akka.remote.dot-netty.tcp { hostname = "127.0.0.1", port = {{new Uri(Addresses[id]).Port}} }
-            """).WithFallback(RaftRemoting.Defaults);
+            """").WithFallback(RaftRemoting.Defaults);
 
         var storage = RaftStorage.Open(config);
         var system = ActorSystem.Create("raft", storage.Apply(BootstrapSetup.Create().WithConfig(config)));
