@@ -50,7 +50,7 @@ public sealed class VisitsExample
             _database = new SqliteConnection($"{file};Pooling=False");
             _database.Open();
             Run("""
-                PRAGMA journal_mode = wal; PRAGMA synchronous = full; PRAGMA wal_checkpoint;
+                PRAGMA journal_mode = wal; PRAGMA synchronous = full; PRAGMA fullfsync = on; PRAGMA wal_checkpoint;
                 CREATE TABLE IF NOT EXISTS visit (page TEXT PRIMARY KEY, count INTEGER);
                 CREATE TABLE IF NOT EXISTS bookmark (id INTEGER PRIMARY KEY, bytes BLOB);
                 BEGIN;

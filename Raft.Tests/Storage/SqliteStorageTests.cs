@@ -76,6 +76,8 @@ public sealed class SqliteStorageTests : IDisposable
                 {
                     Assert.Equal("wal", connection.Execute<string>("PRAGMA journal_mode"));
                     Assert.Equal(2, connection.Execute<int>("PRAGMA synchronous"));
+                    Assert.Equal(1, connection.Execute<int>("PRAGMA fullfsync"));
+                    Assert.Equal(1, connection.Execute<int>("PRAGMA checkpoint_fullfsync"));
                     Assert.Equal(5000, connection.Execute<int>("PRAGMA busy_timeout"));
                 }
 

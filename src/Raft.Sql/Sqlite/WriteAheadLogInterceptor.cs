@@ -81,9 +81,12 @@ internal sealed class WriteAheadLogInterceptor(string? schema) : ConnectionInter
     internal static void Prepare(DbConnection connection)
     {
         using var command = connection.CreateCommand();
+
+        // On macOS, fsync stops at the drive's cache, and only F_FULLFSYNC flushes it. Other platforms ignore the two pragmas.
         command.CommandText = string.Create(
             CultureInfo.InvariantCulture,
-            $"PRAGMA busy_timeout={BusyTimeout}; PRAGMA synchronous=FULL; PRAGMA journal_mode=WAL; PRAGMA synchronous;");
+            $"PRAGMA busy_timeout={BusyTimeout}; PRAGMA fullfsync=ON; PRAGMA checkpoint_fullfsync=ON; "
+            + $"PRAGMA synchronous=FULL; PRAGMA journal_mode=WAL; PRAGMA synchronous;");
         using var reader = command.ExecuteReader();
         reader.NextResult();
         var mode = reader.Read() ? reader.GetString(0) : string.Empty;
