@@ -9,6 +9,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using Raft.Actors.Client;
+using Raft.Actors.Settings;
 using Raft.Coordination;
 using Raft.Coordination.Client;
 using Raft.Coordination.Hosting;
@@ -46,7 +47,7 @@ public sealed class ClusterLeaseTests : IAsyncLifetime, IDisposable
                   group = locks
                   server-id = n1
                   servers = [ { id = n1, address = "{{server}}" } ]
-                  storage.directory = "{{_directory["data"]}}"
+                  storage.directory = {{HoconText.Quote(_directory["data"])}}
                 }
                 akka.remote.dot-netty.tcp { hostname = "127.0.0.1", port = {{Address.Parse(server).Port}} }
                 """),

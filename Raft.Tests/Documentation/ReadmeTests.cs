@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using Microsoft.Extensions.DependencyInjection;
+using Raft.Actors.Settings;
 using Raft.Coordination.Client;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Processes;
@@ -74,7 +75,7 @@ public sealed class ReadmeTests
               election-timeout = 100ms
               leader-lease-timeout = 50ms
               intake.enqueue-timeout = 5s
-              storage.directory = "{{directory.Path}}"
+              storage.directory = {{HoconText.Quote(directory.Path)}}
             }
             akka.actor.provider = remote
             akka.remote.dot-netty.tcp { hostname = "127.0.0.1", port = 0 }
@@ -92,7 +93,7 @@ public sealed class ReadmeTests
               server-id = n1
               servers = [ { id = n1, address = "akka.tcp://raft@127.0.0.1:4053" } ]
               intake.max-command-bytes = 2b
-              storage.directory = "{{directory.Path}}"
+              storage.directory = {{HoconText.Quote(directory.Path)}}
             }
             akka.actor.provider = remote
             akka.remote.dot-netty.tcp { hostname = "127.0.0.1", port = 0 }
@@ -161,7 +162,7 @@ public sealed class ReadmeTests
           heartbeat-timeout = 100ms
           election-timeout = 100ms
           leader-lease-timeout = 50ms
-          storage.directory = "{{directory.Path}}"
+          storage.directory = {{HoconText.Quote(directory.Path)}}
         }
         akka.actor.provider = remote
         akka.remote.dot-netty.tcp { hostname = "127.0.0.1", port = {{port}} }

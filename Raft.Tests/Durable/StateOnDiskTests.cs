@@ -23,7 +23,7 @@ public sealed class StateOnDiskTests : IDisposable
     private Config Config => ConfigurationFactory.ParseString($$"""
         raft {
           group = g, server-id = n1, servers = [ { id = n1, address = "akka.tcp://raft@127.0.0.1:4053" } ]
-          storage.directory = "{{_directory["data"]}}"
+          storage.directory = {{HoconText.Quote(_directory["data"])}}
           snapshots.trailing-entries = 0
         }
         akka { loglevel = OFF, stdout-loglevel = OFF }

@@ -103,8 +103,8 @@ public sealed class HttpAccessTests
         Assert.Equal(ExitCode.Success, code);
         var authority = Path.Combine(directory.Path, "authority.pem");
         var config = Config($$"""
-            akka.remote.dot-netty.tcp.ssl.certificate.path = "{{Path.Combine(directory.Path, "n1", "n1.pfx")}}"
-            raft.tls.authority = "{{authority}}"
+            akka.remote.dot-netty.tcp.ssl.certificate.path = {{HoconText.Quote(Path.Combine(directory.Path, "n1", "n1.pfx"))}}
+            raft.tls.authority = {{HoconText.Quote(authority)}}
             host.http.users { anna { role = read } }
             """);
         await using var fixture = await HttpFrontFixture.StartAsync(

@@ -3,6 +3,7 @@ using Akka.Hosting;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Raft.Actors.Node;
+using Raft.Actors.Settings;
 using Raft.Hosting;
 using Raft.Tests.Documentation;
 using Raft.Tests.Infrastructure;
@@ -27,7 +28,7 @@ public sealed class HealthCheckTests
                       servers = [
                         { id = n1, address = "akka.tcp://raft@127.0.0.1:1" }, { id = n2, address = "akka.tcp://raft@127.0.0.1:2" }
                       ]
-                      storage.directory = "{{directory.Path}}"
+                      storage.directory = {{HoconText.Quote(directory.Path)}}
                     }
                     akka { actor.provider = remote, loglevel = OFF, remote.dot-netty.tcp { hostname = "127.0.0.1", port = 0 } }
                     """),

@@ -3,6 +3,7 @@ using Akka.Hosting;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Raft.Actors.Client;
+using Raft.Actors.Settings;
 using Raft.Hosting;
 using Raft.Tests.Documentation;
 using Raft.Tests.Infrastructure;
@@ -28,7 +29,7 @@ public sealed class HostedClientTests
                   group = counter
                   server-id = n1
                   servers = [ { id = n1, address = "akka.tcp://raft@127.0.0.1:1" } ]
-                  storage.directory = "{{directory.Path}}"
+                  storage.directory = {{HoconText.Quote(directory.Path)}}
                 }
                 """ + Remoting),
             static () => new CounterExample.Counter()));

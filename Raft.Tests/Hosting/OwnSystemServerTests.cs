@@ -36,7 +36,7 @@ public sealed class OwnSystemServerTests
                       group = g
                       server-id = n1
                       servers = [ { id = n1, address = "akka.tcp://raft@127.0.0.1:{{port}}" } ]
-                      storage.directory = "{{directory["data"]}}"
+                      storage.directory = {{HoconText.Quote(directory["data"])}}
                     }
                     akka.remote.dot-netty.tcp { hostname = "127.0.0.1", port = {{port}} }
                     """),
@@ -58,7 +58,7 @@ public sealed class OwnSystemServerTests
               group = g
               server-id = n1
               servers = [ { id = n1, address = "{{address}}" } ]
-              storage.directory = "{{directory["data"]}}"
+              storage.directory = {{HoconText.Quote(directory["data"])}}
             }
             akka { loglevel = OFF, actor.provider = remote }
             """);

@@ -5,6 +5,7 @@ using Akka.Hosting;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Raft.Actors.Client;
+using Raft.Actors.Settings;
 using Raft.Hosting;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Processes;
@@ -41,7 +42,7 @@ public sealed class OwnSystemTests
                     port = 0
                     enable-ssl = true
                     ssl.certificate {
-                    path = "{{authority.WriteServer(directory["own.pfx"])}}"
+                    path = {{HoconText.Quote(authority.WriteServer(directory["own.pfx"]))}}
                     password = "{{Certificates.Password}}"
                   }
                   }
@@ -60,7 +61,7 @@ public sealed class OwnSystemTests
                             { id = n1, address = "akka.ssl.tcp://raft@127.0.0.1:1" }
                             { id = n2, address = "akka.ssl.tcp://raft@{{peer.LocalEndpoint}}" }
                           ]
-                          storage.directory = "{{directory["data"]}}"
+                          storage.directory = {{HoconText.Quote(directory["data"])}}
                         }
                         """),
                     static () => new RecordingStateMachine([]));

@@ -133,7 +133,7 @@ public sealed class RaftExtensionTests : IAsyncLifetime, IDisposable
         var types = string.Join(", ", more.Append(typeof(Deposit)).Select(static type => $"\"{type.AssemblyQualifiedName}\""));
         return ConfigurationFactory.ParseString($$"""
             raft.types = [{{types}}]
-            raft.storage.directory = "{{_directory.Path}}"
+            raft.storage.directory = {{HoconText.Quote(_directory.Path)}}
             akka.actor.provider = remote
             akka.remote.dot-netty.tcp { hostname = "127.0.0.1", port = 0 }
             akka.loglevel = WARNING

@@ -2,6 +2,7 @@ using Akka.Configuration;
 using Akka.Event;
 using Akka.Hosting;
 using Microsoft.Extensions.Configuration;
+using Raft.Actors.Settings;
 using Raft.Hosting;
 using Raft.Persistence;
 using Raft.Persistence.Hosting;
@@ -80,7 +81,7 @@ public sealed class ServerLoggingTests : IDisposable
             akka.persistence.raft.system.raft {
               server-id = a
               servers = [{ id = a, address = "akka.tcp://raft@{{_endpoint}}" }]
-              storage.directory = "{{_directory.Path}}"
+              storage.directory = {{HoconText.Quote(_directory.Path)}}
             }
             """).WithFallback(RaftPersistence.Defaults);
         await using var application =

@@ -3,6 +3,7 @@ using Akka.Hosting;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Raft.Actors.Client;
+using Raft.Actors.Settings;
 using Raft.Actors.Storage;
 using Raft.Hosting;
 using Raft.Tests.Documentation;
@@ -32,7 +33,7 @@ public sealed class SeveralGroupsTests
                     raft {
                       server-id = n1
                       servers = [ { id = n1, address = "akka.tcp://raft@127.0.0.1:1" } ]
-                      storage.directory = "{{directory["slow"]}}"
+                      storage.directory = {{HoconText.Quote(directory["slow"])}}
                       groups.ledger.storage.journal = sql
                     }
                     """),

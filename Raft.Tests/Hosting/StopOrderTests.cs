@@ -2,6 +2,7 @@ using Akka.Configuration;
 using Akka.Hosting;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using Raft.Actors.Settings;
 using Raft.Actors.Storage;
 using Raft.Coordination;
 using Raft.Coordination.Client;
@@ -89,7 +90,7 @@ public sealed class StopOrderTests
               group = g
               server-id = n1
               servers = [ { id = n1, address = "akka.tcp://raft@127.0.0.1:{{port}}" } ]
-              storage.directory = "{{directory}}"
+              storage.directory = {{HoconText.Quote(directory)}}
             }
             akka { loglevel = OFF, actor.provider = remote }
             akka.remote.dot-netty.tcp { hostname = "127.0.0.1", port = {{port}} }

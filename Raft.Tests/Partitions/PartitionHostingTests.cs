@@ -67,7 +67,7 @@ public sealed class PartitionHostingTests : IAsyncLifetime, IDisposable
             raft {
               server-id = n0, servers = [{ id = n0, address = "akka.tcp://raft@127.0.0.1:{{_ports[0]}}" }]
               types = ["{{typeof(Count).AssemblyQualifiedName}}"]
-              storage.directory = "{{_directory["data"]}}", partitions.interval = 200ms
+              storage.directory = {{HoconText.Quote(_directory["data"])}}, partitions.interval = 200ms
             }
             """;
         await StartAllAsync(1, services => services.AddPartitionClient("counts").AddAkka("raft", akka => akka

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using Raft.Actors.Settings;
 
 namespace Raft.Tests.Processes;
 
@@ -53,7 +54,7 @@ internal sealed class Certificates : IDisposable
             suppress-validation = {{(suppress ? "on" : "off")}}
             require-mutual-authentication = true
             validate-certificate-hostname = true
-            certificate { path = "{{certificate}}", password = "{{Password}}" }
+            certificate { path = {{HoconText.Quote(certificate)}}, password = "{{Password}}" }
           }
         }
 

@@ -1,6 +1,7 @@
 using System.Security.Cryptography.X509Certificates;
 using Akka.Actor.Setup;
 using Akka.Remote.Transport.DotNetty;
+using Raft.Actors.Settings;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Processes;
 
@@ -45,7 +46,7 @@ public sealed class RemotingTests : IAsyncLifetime
         {
             var own = source switch
             {
-                "file" => $"certificate {{ path = \"{path}\", password = \"{Certificates.Password}\" }}",
+                "file" => $"certificate {{ path = {HoconText.Quote(path)}, password = \"{Certificates.Password}\" }}",
                 "store" => $"certificate {{ use-thumbprint-over-file = on, thumbprint = \"{certificate.Thumbprint}\" }}",
                 _ => string.Empty,
             };

@@ -4,6 +4,7 @@ using Akka.Persistence.Sql;
 using Akka.Persistence.Sql.Config;
 using LinqToDB;
 using LinqToDB.Data;
+using Raft.Actors.Settings;
 using Raft.Actors.Storage;
 
 namespace Raft.Tests.Storage;
@@ -18,13 +19,13 @@ internal static class StorageSchema
             akka.persistence.journal.plugin = akka.persistence.journal.sql
             akka.persistence.journal.sql {
               provider-name = "{{provider}}"
-              connection-string = "{{connectionString}}"
+              connection-string = {{HoconText.Quote(connectionString)}}
               tag-write-mode = Csv
             }
             akka.persistence.snapshot-store.plugin = akka.persistence.snapshot-store.sql
             akka.persistence.snapshot-store.sql {
               provider-name = "{{provider}}"
-              connection-string = "{{connectionString}}"
+              connection-string = {{HoconText.Quote(connectionString)}}
             }
             """).WithFallback(SqlPersistence.DefaultConfiguration);
         using var system = ActorSystem.Create("schema", config);

@@ -102,7 +102,7 @@ public sealed class DiscoveryTests : IAsyncLifetime, IDisposable
             raft {
               group = found
               server-id = n{{number}}
-              storage.directory = "{{_directory.Path}}"
+              storage.directory = {{HoconText.Quote(_directory.Path)}}
               discovery { enabled = on, role = raft, bootstrap-expect = {{expect}}, interval = 200ms, stable-for = 1s }
             }
             akka {

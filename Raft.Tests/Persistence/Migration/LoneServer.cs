@@ -1,3 +1,4 @@
+using Raft.Actors.Settings;
 using Raft.Persistence;
 using Raft.Persistence.Messages;
 using Raft.Tests.Infrastructure;
@@ -22,7 +23,7 @@ internal sealed class LoneServer : IAsyncDisposable
         akka.persistence.raft.system.raft {
           server-id = one
           servers = [{ id = one, address = "akka.tcp://raft@{{address}}" }]
-          storage.directory = "{{directory}}"
+          storage.directory = {{HoconText.Quote(directory)}}
         }
         """);
 

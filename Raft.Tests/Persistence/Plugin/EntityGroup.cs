@@ -1,4 +1,5 @@
 using Akka.Configuration;
+using Raft.Actors.Settings;
 using Raft.Persistence;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Processes;
@@ -69,7 +70,7 @@ public sealed class EntityGroup : IAsyncLifetime, IDisposable
         akka.persistence.raft.system.raft {
           server-id = {{server}}
           servers = [{{string.Join(", ", Addresses.Select(static (address, id) => $"{{ id = {id}, address = \"{address}\" }}"))}}]
-          storage.directory = "{{_directory[$"{server}"]}}"
+          storage.directory = {{HoconText.Quote(_directory[$"{server}"])}}
         }
         """;
 

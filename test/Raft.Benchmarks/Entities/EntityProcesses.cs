@@ -1,3 +1,4 @@
+using Raft.Actors.Settings;
 using Raft.Benchmarks.Processes;
 
 namespace Raft.Benchmarks.Entities;
@@ -20,7 +21,7 @@ internal sealed class EntityProcesses(string directory, string hocon, string? da
         var journal = database is null
             ? $$"""
                 raft.system.akka.loglevel = OFF
-                raft.system.raft { server-id = n{{index + 1}}, storage.directory = "{{DirectoryOf(index)}}" }
+                raft.system.raft { server-id = n{{index + 1}}, storage.directory = {{HoconText.Quote(DirectoryOf(index))}} }
                 raft.system.raft.servers = [ {{string.Join(", ", servers)}} ]
                 """
             : $$"""

@@ -1,3 +1,5 @@
+using Raft.Actors.Settings;
+
 namespace Raft.Benchmarks.Processes;
 
 /// <summary>A group of our servers.</summary>
@@ -27,7 +29,7 @@ internal sealed class NodeGroup : ProcessGroup
                   group = bench
                   server-id = n{{i + 1}}
                   servers = [ {{list}} ]
-                  storage.directory = "{{nodeDirectory}}"
+                  storage.directory = {{HoconText.Quote(nodeDirectory)}}
                 }
                 # The echo that tells what a round trip takes by itself: bytes (4), sent to a selection (6).
                 raft.door.serializers = [4, 6]

@@ -4,6 +4,7 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text;
 using System.Text.Json;
+using Raft.Actors.Settings;
 using Raft.Fuzz.Running;
 
 namespace Raft.Fuzz.Targets;
@@ -38,7 +39,7 @@ internal sealed class ServersUnderFire : IDisposable
         HttpPorts = FreePorts();
         var file = Path.Combine(_directory, "fuzz.conf");
         File.WriteAllText(file, string.Create(CultureInfo.InvariantCulture, $$"""
-            raft.storage { directory = "{{_directory}}/data" }
+            raft.storage { directory = {{HoconText.Quote(Path.Combine(_directory, "data"))}} }
             host.development {
               remote-ports = [{{string.Join(", ", RemotePorts)}}]
               http-ports = [{{string.Join(", ", HttpPorts)}}]
