@@ -45,6 +45,7 @@ public sealed class SqliteDatabaseTests : IDisposable
 
         Assert.StartsWith($"{database.File} cannot be used (", refused.Message, StringComparison.Ordinal);
         Assert.Throws<RaftConfigurationException>(() => database.Prepare(Schema.SqliteJournal));
+        database.Release();
     }
 
     public void Dispose() => _directory.Dispose();

@@ -5,6 +5,7 @@ using Akka.Persistence.Query;
 using Akka.Persistence.Sql;
 using Akka.Persistence.Sql.Query;
 using Microsoft.Data.Sqlite;
+using Raft.Actors.Settings;
 using Raft.Persistence;
 using Raft.Persistence.Client;
 using Raft.Persistence.Messages;
@@ -28,7 +29,7 @@ public sealed class JournalImportTests
     public async Task An_import_goes_on_where_it_broke_off_and_leaves_entities_alone_that_have_written()
     {
         await using var server = new LoneServer();
-        await using var database = new SqliteConnection($"Data Source={server.Directory["source.db"]}");
+        await using var database = new SqliteConnection($"Data Source={server.Directory["source.db"]};Pooling=False");
         using var system = StartApplication(server, database.ConnectionString);
         await FillAsync(system);
         await database.OpenAsync();
@@ -71,7 +72,7 @@ public sealed class JournalImportTests
     public async Task An_offset_of_the_SQL_journal_is_refused_after_the_import()
     {
         await using var server = new LoneServer();
-        await using var database = new SqliteConnection($"Data Source={server.Directory["source.db"]}");
+        await using var database = new SqliteConnection($"Data Source={server.Directory["source.db"]};Pooling=False");
         using var system = StartApplication(server, database.ConnectionString);
         await FillAsync(system);
         await database.OpenAsync();
@@ -110,7 +111,7 @@ public sealed class JournalImportTests
     private static ActorSystem StartApplication(LoneServer server, string connection)
     {
         var source = $$"""
-            { connection-string = "{{connection}}", provider-name = SQLite.MS, circuit-breaker.call-timeout = 80s }
+            { connection-string = {{HoconText.Quote(connection)}}, provider-name = SQLite.MS, circuit-breaker.call-timeout = 80s }
             """;
         var config = ConfigurationFactory.ParseString($$"""
             akka { loglevel = OFF, stdout-loglevel = OFF }
