@@ -38,7 +38,7 @@ public sealed class CertificatesCommandTests : IDisposable
         }
     }
 
-    [Fact]
+    [UnixFact(SkipReason.FileModes)]
     [UnsupportedOSPlatform("windows")]
     public async Task Keys_are_for_their_owner_alone()
     {

@@ -3,6 +3,7 @@ using System.Text.Json;
 using Raft.Coordination;
 using Raft.Host.Http;
 using Raft.Tests.Documentation;
+using Raft.Tests.Infrastructure;
 using Raft.Tests.Processes;
 
 namespace Raft.Tests.Host;
@@ -33,7 +34,7 @@ public sealed class GuardedCommandTests : IAsyncLifetime
 
     public async Task DisposeAsync() => await _host.DisposeAsync();
 
-    [Theory]
+    [LinuxTheory(SkipReason.ProcessTree)]
     [InlineData("Raft.Host/bin/Release/net10.0/Raft.Host.dll", Signal.Terminate)]
     [InlineData("Raft.Host/bin/Release/net10.0/Raft.Host.dll", Signal.Hangup)]
     [InlineData("Raft.Host/bin/Release/net10.0/Raft.Host.dll", Signal.Quit)]
@@ -54,7 +55,7 @@ public sealed class GuardedCommandTests : IAsyncLifetime
         Assert.Equal(0, await HoldersAsync());
     }
 
-    [Theory]
+    [LinuxTheory(SkipReason.ProcessTree)]
     [InlineData("Raft.Host/bin/Release/net10.0/Raft.Host.dll")]
     [InlineData("src/Raft.Tool/bin/Release/net10.0/raftctl.dll")]
     public async Task A_killed_guardian_takes_the_command_with_it(string program)
@@ -69,7 +70,7 @@ public sealed class GuardedCommandTests : IAsyncLifetime
         Assert.Equal(1, await HoldersAsync());
     }
 
-    [Fact]
+    [LinuxFact(SkipReason.ProcessTree)]
     public async Task A_guardian_that_is_killed_as_the_command_begins_takes_it_with_it()
     {
         using var guardian = Start("Raft.Host/bin/Release/net10.0/Raft.Host.dll", "echo works; kill -KILL $PPID; sleep 60");
@@ -78,7 +79,7 @@ public sealed class GuardedCommandTests : IAsyncLifetime
     }
 
     /// <summary>As systemd and Docker do. The first signal has ended the process that the others descend from.</summary>
-    [Fact]
+    [LinuxFact(SkipReason.ProcessTree)]
     public async Task A_guardian_that_is_killed_while_the_command_cleans_up_takes_it_with_it()
     {
         var slow = Worker.Replace("read line", "sleep 60", StringComparison.Ordinal);
@@ -93,7 +94,7 @@ public sealed class GuardedCommandTests : IAsyncLifetime
     }
 
     /// <summary>It might ask again through another server, so it keeps its place for as long as anybody does.</summary>
-    [Fact]
+    [UnixFact(SkipReason.Shell)]
     public async Task A_guardian_that_is_killed_in_line_is_forgotten_after_ten_seconds()
     {
         using var held = await _host.Client.PostAsync("/locks/l?owner=a&ttl-ms=60000", null);

@@ -220,7 +220,7 @@ public sealed class HttpLockTests : IAsyncLifetime
         Assert.Equal(3, (await SendAsync(HttpMethod.Post, "/counters/c?add=-2")).Number("value"));
     }
 
-    [Fact]
+    [UnixFact(SkipReason.Shell)]
     public async Task A_command_runs_while_the_lock_is_held_and_gives_it_back()
     {
         var (exit, error) = await RunAsync("lock", "l", "--", "sh", "-c", "exit $RAFT_LOCK_TOKEN");
@@ -234,7 +234,7 @@ public sealed class HttpLockTests : IAsyncLifetime
         Assert.Equal((0, string.Empty), await RunAsync("lock", "l", "--", "true"));
     }
 
-    [Fact]
+    [UnixFact(SkipReason.Shell)]
     public async Task A_command_is_killed_when_its_lock_is_lost()
     {
         var running = RunAsync("lock", "l", "--ttl", "5", "--", "sleep", "60");

@@ -9,7 +9,7 @@ namespace Raft.Tests.Processes;
 
 /// <summary>
 /// A test that breaks networks or disks for real and so needs root on Linux, with iproute2, nftables and util-linux. Elsewhere it
-/// is skipped with the reason; where CI=true it fails instead, so that a build never passes because something was missing.
+/// is skipped with the reason; on Linux with CI=true it fails instead, so that a missing tool cannot pass a build.
 /// </summary>
 public sealed class RootFactAttribute : FactAttribute
 {
@@ -19,7 +19,7 @@ public sealed class RootFactAttribute : FactAttribute
 
     private static string? Examine()
     {
-        if (BuildServer.IsHere)
+        if (BuildServer.IsHere && OperatingSystem.IsLinux())
         {
             return null;
         }

@@ -15,7 +15,7 @@ public sealed class LinkTests : IDisposable
 
     public void Dispose() => _directory.Dispose();
 
-    [Theory]
+    [UnixTheory(SkipReason.SymbolicLinks)]
     [InlineData("owner")]
     [InlineData("owner.new")]
     [InlineData("origin")]
@@ -35,7 +35,7 @@ public sealed class LinkTests : IDisposable
         Assert.Null(new FileInfo(link).LinkTarget);
     }
 
-    [Fact]
+    [UnixFact(SkipReason.SymbolicLinks)]
     public void A_link_in_the_place_of_the_lock_is_refused()
     {
         RaftStorage.Open(Settings, N1, "kv").Dispose();

@@ -32,33 +32,24 @@ public sealed class ScrubbingTests : IAsyncLifetime, IDisposable
 
     public void Dispose() => _directory.Dispose();
 
-    [Theory]
+    [UnixTheory(SkipReason.DamagesOpenSegment)]
     [InlineData("first segment", "flip", false)]
     [InlineData("first segment", "header", false)]
     [InlineData("first segment", "delete", true)]
     [InlineData("last segment", "flip", false)]
     [InlineData("last segment", "truncate", false)]
     [InlineData("last segment", "flip", true)]
-    [InlineData("snapshot", "flip", false)]
-    [InlineData("snapshot", "delete", false)]
-    [InlineData("snapshot", "truncate", true)]
-    public async Task Damaged_file_is_replaced_and_the_server_restarts_with_all_data(string file, string damage, bool isOnDisk)
-    {
-        await StartAsync(isOnDisk, file == "snapshot" ? "snapshots { trailing-entries = 0, max-events-per-delete = 1 }" : "");
-        await AppendAsync(20);
-        Assert.IsType<SnapshotTaken>(await _raft.Ask<object>(new TakeSnapshot(), Timeout));
-        var path = file == "snapshot" ? Files("*.chunk")[^1] : file == "first segment" ? Files("*.seg")[0] : Files("*.seg")[^1];
+    public Task Damaged_segment_is_replaced_and_the_server_restarts_with_all_data(string file, string damage, bool isOnDisk) =>
+        AssertDamageIsRepairedAsync(file, damage, isOnDisk);
 
-        Damage(path, damage);
-        await LoggedAsync(Repaired);
-        await NextPassAsync();
+    [Theory]
+    [InlineData("flip", false)]
+    [InlineData("delete", false)]
+    [InlineData("truncate", true)]
+    public Task Damaged_snapshot_is_replaced_and_the_server_restarts_with_all_data(string damage, bool isOnDisk) =>
+        AssertDamageIsRepairedAsync("snapshot", damage, isOnDisk);
 
-        Assert.Contains(file == "snapshot" ? "the snapshot of entry" : path, Assert.Single(_errors), StringComparison.Ordinal);
-        Assert.False(File.Exists(path));
-        await RestartAsync(isOnDisk);
-    }
-
-    [Fact]
+    [UnixFact(SkipReason.DamagesOpenSegment)]
     public async Task Segment_that_is_damaged_under_load_is_deleted_without_losing_a_command()
     {
         await StartAsync(isOnDisk: false);
@@ -128,6 +119,22 @@ public sealed class ScrubbingTests : IAsyncLifetime, IDisposable
         Assert.Equal(TimeSpan.FromSeconds(1.0 / 64), budget.Book(11, MiB, TimeSpan.FromHours(2)));
     }
 
+    private async Task AssertDamageIsRepairedAsync(string file, string damage, bool isOnDisk)
+    {
+        await StartAsync(isOnDisk, file == "snapshot" ? "snapshots { trailing-entries = 0, max-events-per-delete = 1 }" : "");
+        await AppendAsync(20);
+        Assert.IsType<SnapshotTaken>(await _raft.Ask<object>(new TakeSnapshot(), Timeout));
+        var path = file == "snapshot" ? Files("*.chunk")[^1] : file == "first segment" ? Files("*.seg")[0] : Files("*.seg")[^1];
+
+        Damage(path, damage);
+        await LoggedAsync(Repaired);
+        await NextPassAsync();
+
+        Assert.Contains(file == "snapshot" ? "the snapshot of entry" : path, Assert.Single(_errors), StringComparison.Ordinal);
+        Assert.False(File.Exists(path));
+        await RestartAsync(isOnDisk);
+    }
+
     private static void Damage(string path, string damage)
     {
         if (damage == "delete")
@@ -159,7 +166,7 @@ public sealed class ScrubbingTests : IAsyncLifetime, IDisposable
             raft {
               group = g, server-id = n1, servers = [ { id = n1, address = "akka.tcp://raft@127.0.0.1:4053" } ]
               heartbeat-timeout = 200ms, election-timeout = 200ms, leader-lease-timeout = 200ms
-              storage { directory = "{{_directory.Path.Replace('\\', '/')}}", segment-size = 64KiB }
+              storage { directory = {{HoconText.Quote(_directory.Path)}}, segment-size = 64KiB }
               integrity.scrub-interval = 20ms
               {{settings}}
             }

@@ -191,7 +191,7 @@ public sealed class SegmentedLogTests : IDisposable
     }
 
     /// <summary>What a link points at is not ours to write to, nor to remove.</summary>
-    [Fact]
+    [UnixFact(SkipReason.SymbolicLinks)]
     public void A_link_in_the_place_of_the_next_file_is_not_followed()
     {
         using var log = Open(segmentSize: 128);

@@ -89,7 +89,7 @@ public sealed class SnapshotFilesTests : IDisposable
         }
     }
 
-    [Fact]
+    [UnixFact(SkipReason.SymbolicLinks)]
     public void A_link_in_the_folders_place_is_refused()
     {
         Directory.CreateDirectory(_directory["elsewhere"]);

@@ -90,7 +90,7 @@ public sealed class SqliteStorageTests : IDisposable
         Assert.True(File.Exists(_directory["data", "kv", "n1", "snapshots.db-wal"]));
     }
 
-    [Fact]
+    [UnixFact(SkipReason.DeletesOpenDatabase)]
     public async Task A_snapshot_file_that_is_deleted_under_the_server_is_noticed_and_made_anew()
     {
         await using var world = StorageWorld.Start(Settings, "kv");
@@ -113,7 +113,7 @@ public sealed class SqliteStorageTests : IDisposable
         Assert.Equal(1L, count.ExecuteScalar());
     }
 
-    [Fact]
+    [UnixFact(SkipReason.DeletesOpenDatabase)]
     public async Task A_journal_that_is_deleted_under_the_server_is_written_no_more()
     {
         await using var world = StorageWorld.Start(Settings, "kv");
@@ -252,8 +252,9 @@ public sealed class SqliteStorageTests : IDisposable
     [Fact]
     public void A_configuration_opens_its_own_server()
     {
+        var directory = HoconText.Quote(_directory["data"]);
         var config = ConfigurationFactory.ParseString(
-            $"raft {{ group = kv, server-id = n7, storage {{ directory = \"{_directory["data"]}\", journal = sql }} }}");
+            $"raft {{ group = kv, server-id = n7, storage {{ directory = {directory}, journal = sql }} }}");
         using var storage = RaftStorage.Open(config);
         Assert.True(File.Exists(_directory["data", "kv", "n7", "journal.db"]));
         Assert.Equal("raft-storage.kv.journal", RaftStorage.JournalPlugin("kv"));
