@@ -1,3 +1,5 @@
+using System.Collections.Concurrent;
+using System.Runtime.CompilerServices;
 using Akka.Actor.Setup;
 using Akka.Configuration;
 using Raft.Actors.Settings;
@@ -20,6 +22,8 @@ public sealed class RaftStorage : IDisposable
 
     // With its own two threads a group never waits for another's disk. A thousand groups cannot have that.
     private const int MostGroupsWithOwnThreads = 16;
+
+    private static readonly ConditionalWeakTable<ActorSystem, ConcurrentQueue<RaftStorage>> BySystem = [];
 
     private readonly IReadOnlyList<GroupStorage> _groups;
     private readonly Databases _databases;
@@ -154,14 +158,32 @@ public sealed class RaftStorage : IDisposable
     public void ReleaseWith(ActorSystem system)
     {
         ArgumentNullException.ThrowIfNull(system);
+        var storages = BySystem.GetOrCreateValue(system);
+        storages.Enqueue(this);
         try
         {
-            system.RegisterOnTermination(Dispose);
+            system.RegisterOnTermination(ReleaseAll);
         }
         catch (InvalidOperationException)
         {
             // Akka.NET refuses the callback only once all actors have stopped.
-            Dispose();
+            ReleaseAll();
+            return;
+        }
+
+        // WhenTerminated waits only for the callback that was registered last, which runs first. So register again at the end.
+        CoordinatedShutdown.Get(system).AddTask(CoordinatedShutdown.PhaseBeforeActorSystemTerminate, "release-raft-storage", () =>
+        {
+            system.RegisterOnTermination(ReleaseAll);
+            return Task.FromResult(Akka.Done.Instance);
+        });
+
+        void ReleaseAll()
+        {
+            while (storages.TryDequeue(out var storage))
+            {
+                storage.Dispose();
+            }
         }
     }
 

@@ -185,7 +185,7 @@ public sealed class SqliteStorageTests : IDisposable
         var system = Akka.Actor.ActorSystem.Create("released", storage.Apply(Akka.Actor.BootstrapSetup.Create()));
         var reopening = new Task(() => RaftStorage.Open(Settings, N1, "kv").Dispose());
 
-        // Termination callbacks run in reverse order, so this is the last step before WhenTerminated completes.
+        // Termination callbacks run in reverse order, so this one runs after the storage's.
         system.RegisterOnTermination(reopening.RunSynchronously);
         storage.ReleaseWith(system);
         await system.Terminate();
@@ -193,6 +193,21 @@ public sealed class SqliteStorageTests : IDisposable
         await reopening;
         RaftStorage.Open(Settings, N1, "kv").ReleaseWith(system);
         RaftStorage.Open(Settings, N1, "kv").Dispose();
+    }
+
+    [Fact]
+    public async Task Every_storage_is_released_before_a_callback_that_was_registered_later()
+    {
+        var system = Akka.Actor.ActorSystem.Create("released");
+        RaftStorage.Open(Settings, N1, "kv").ReleaseWith(system);
+        RaftStorage.Open(Settings, N1, "other").ReleaseWith(system);
+        var reopening = new Task(() => RaftStorage.Open(Settings, N1, "kv", "other").Dispose());
+
+        // WhenTerminated completes with the callback that was registered last.
+        system.RegisterOnTermination(reopening.RunSynchronously);
+        await system.Terminate();
+
+        await reopening;
     }
 
     [Fact]
