@@ -76,6 +76,8 @@ public sealed class SqliteStorageTests : IDisposable
                 {
                     Assert.Equal("wal", connection.Execute<string>("PRAGMA journal_mode"));
                     Assert.Equal(2, connection.Execute<int>("PRAGMA synchronous"));
+                    Assert.Equal(1, connection.Execute<int>("PRAGMA fullfsync"));
+                    Assert.Equal(1, connection.Execute<int>("PRAGMA checkpoint_fullfsync"));
                     Assert.Equal(5000, connection.Execute<int>("PRAGMA busy_timeout"));
                 }
 
@@ -88,7 +90,7 @@ public sealed class SqliteStorageTests : IDisposable
         Assert.True(File.Exists(_directory["data", "kv", "n1", "snapshots.db-wal"]));
     }
 
-    [Fact]
+    [UnixFact(SkipReason.DeletesOpenDatabase)]
     public async Task A_snapshot_file_that_is_deleted_under_the_server_is_noticed_and_made_anew()
     {
         await using var world = StorageWorld.Start(Settings, "kv");
@@ -111,7 +113,7 @@ public sealed class SqliteStorageTests : IDisposable
         Assert.Equal(1L, count.ExecuteScalar());
     }
 
-    [Fact]
+    [UnixFact(SkipReason.DeletesOpenDatabase)]
     public async Task A_journal_that_is_deleted_under_the_server_is_written_no_more()
     {
         await using var world = StorageWorld.Start(Settings, "kv");
@@ -183,7 +185,7 @@ public sealed class SqliteStorageTests : IDisposable
         var system = Akka.Actor.ActorSystem.Create("released", storage.Apply(Akka.Actor.BootstrapSetup.Create()));
         var reopening = new Task(() => RaftStorage.Open(Settings, N1, "kv").Dispose());
 
-        // Termination callbacks run in reverse order, so this is the last step before WhenTerminated completes.
+        // Termination callbacks run in reverse order, so this one runs after the storage's.
         system.RegisterOnTermination(reopening.RunSynchronously);
         storage.ReleaseWith(system);
         await system.Terminate();
@@ -191,6 +193,21 @@ public sealed class SqliteStorageTests : IDisposable
         await reopening;
         RaftStorage.Open(Settings, N1, "kv").ReleaseWith(system);
         RaftStorage.Open(Settings, N1, "kv").Dispose();
+    }
+
+    [Fact]
+    public async Task Every_storage_is_released_before_a_callback_that_was_registered_later()
+    {
+        var system = Akka.Actor.ActorSystem.Create("released");
+        RaftStorage.Open(Settings, N1, "kv").ReleaseWith(system);
+        RaftStorage.Open(Settings, N1, "other").ReleaseWith(system);
+        var reopening = new Task(() => RaftStorage.Open(Settings, N1, "kv", "other").Dispose());
+
+        // WhenTerminated completes with the callback that was registered last.
+        system.RegisterOnTermination(reopening.RunSynchronously);
+        await system.Terminate();
+
+        await reopening;
     }
 
     [Fact]
@@ -250,8 +267,9 @@ public sealed class SqliteStorageTests : IDisposable
     [Fact]
     public void A_configuration_opens_its_own_server()
     {
+        var directory = HoconText.Quote(_directory["data"]);
         var config = ConfigurationFactory.ParseString(
-            $"raft {{ group = kv, server-id = n7, storage {{ directory = \"{_directory["data"]}\", journal = sql }} }}");
+            $"raft {{ group = kv, server-id = n7, storage {{ directory = {directory}, journal = sql }} }}");
         using var storage = RaftStorage.Open(config);
         Assert.True(File.Exists(_directory["data", "kv", "n7", "journal.db"]));
         Assert.Equal("raft-storage.kv.journal", RaftStorage.JournalPlugin("kv"));
