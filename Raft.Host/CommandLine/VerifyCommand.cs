@@ -60,7 +60,8 @@ internal static class VerifyCommand
 
         var others = replicas.Where(static replica => (string?)replica!["outcome"] != "agrees").ToList();
         return source is not null
-                ? $"{source} was not used as the source: that needs a check without a majority, in which all voters take part"
+                ? $"{source} was not used as the source: that needs a check without a majority, in which all voters take part, "
+                    + "and a source that has caught up"
             : others.Count > 0 ? $"not verified: {string.Join(", ", others.Select(static replica => replica!["id"]))}"
             : (string?)result["outcome"] == "consistent" ? null
             : (string?)result["summary"];

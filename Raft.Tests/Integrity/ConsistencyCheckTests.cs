@@ -158,6 +158,32 @@ public sealed class ConsistencyCheckTests(ITestOutputHelper output) : IntegrityT
     }
 
     [Fact]
+    public async Task Source_that_has_fallen_behind_the_log_outvotes_nobody()
+    {
+        TrailingEntries = 0;
+        var (leader, follower, source) = await StartThree();
+        await Diverge(follower, source);
+        await AwaitStatus(leader, static status => status.Integrity.LastCheck?.Outcome == CheckOutcome.NoMajority);
+
+        // The source's hash arrives only after the leader has compacted the entries that the source lacks.
+        var (isHashDelayed, isBehind) = (true, false);
+        Network.Drop(message => message is HeartbeatResponse { Report: { IsHashing: false } report }
+            ? isHashDelayed && message.Header.From == source.Id && report.Hash is not null
+            : message is AppendEntries or InstallSnapshot && message.Header.To == source.Id && isBehind);
+        var started = await Ask<Applied>(leader, new VerifyReplicas { Source = source.Id });
+        await AwaitStatus(source, status => status.LastApplied >= started.Index);
+        isBehind = true;
+        await Apply(leader, "pay");
+        await Apply(leader, "pay");
+        await Ask<SnapshotTaken>(leader, new TakeSnapshot());
+        isHashDelayed = false;
+
+        var concluded = await AwaitStatus(leader, status => status.Integrity.LastCheck?.Index >= started.Index);
+        var replicas = concluded.Integrity.LastCheck!.Replicas;
+        Assert.All(replicas, static replica => Assert.Equal(ReplicaOutcome.Differs, replica.Outcome));
+    }
+
+    [Fact]
     public async Task Replicas_with_different_formats_are_not_compared()
     {
         var (leader, follower, _) = await StartThree();

@@ -56,6 +56,31 @@ public sealed class DamagedStateTests(ITestOutputHelper output) : IntegrityTest(
     }
 
     [Fact]
+    public async Task Damaged_replicas_keep_their_log_for_the_intact_one_that_is_down()
+    {
+        TrailingEntries = 0;
+        var (leader, follower) = await StartWithState();
+        var intact = Servers.Single(server => server != leader && server != follower);
+        await Task.WhenAll(Servers.Select(StopAsync));
+        Integrity = Integrity with { ScrubInterval = TimeSpan.FromMilliseconds(100) };
+        foreach (var server in new[] { leader, follower })
+        {
+            (BuildOf(server.Id).IsDamaged, BuildOf(server.Id).Opens) = (true, true);
+            StartServer(server.Settings with { Integrity = Integrity });
+        }
+
+        await Pass(TimeSpan.FromSeconds(10));
+        leader = await Leader();
+        Assert.Contains("page 7", (await StatusOf(leader)).Integrity.Problem, StringComparison.Ordinal);
+        await Apply(leader, "pay");
+        await Apply(leader, "pay");
+        await Ask<SnapshotTaken>(leader, new TakeSnapshot());
+        StartServer(intact.Settings);
+
+        await AwaitWhole(300);
+    }
+
+    [Fact]
     public async Task Outvoted_state_on_disk_is_moved_aside_and_replaced()
     {
         var (_, follower, _) = await StartThree();

@@ -205,13 +205,17 @@ internal sealed class ConsistencyChecks(
             check.Index,
             [.. members.OrderBy(static member => member.Check.ServerId.Value, StringComparer.Ordinal)],
             state.Configuration.Voters.Length,
-            check.Source);
+            CanLeadRepair(check.Source) ? check.Source : default);
         state.Append(intake.NewEntry(EntryKind.Barrier, IntegrityFormat.Encode(result)));
         (_startedIndex, _concludedIndex) = (state.Log.LastIndex, check.Index);
         _compared = [.. Reports.Where(report => HasReported(report, check.Index)).Select(static report => report.Incarnation)];
         _dueAt = null;
         outbox.Timers.Cancel(NodeTick.Check);
     }
+
+    /// <summary>A source that needs a snapshot would get none from the replicas that it outvotes.</summary>
+    private bool CanLeadRepair(ServerId source) =>
+        source == state.Self || followers.Find(source)?.Progress?.MatchIndex >= state.Log.BaseIndex;
 
     /// <summary>Returns whether a follower may still report its hash.</summary>
     private bool IsAwaited(FollowerActors follower, OwnCheck check)

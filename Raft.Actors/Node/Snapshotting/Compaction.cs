@@ -55,6 +55,12 @@ internal sealed class Compaction(NodeState state, Outbox outbox, KeptSnapshots k
             return;
         }
 
+        // A damaged state cannot be sent, so only the log can catch up an intact replica that is behind.
+        if (machine.Integrity.Damage is not null && state.Log.Bytes < state.Settings.Snapshots.LogBound / 2)
+        {
+            return;
+        }
+
         if (newest.Number != _snapshotNumber)
         {
             (_snapshotNumber, Superfluous) = (newest.Number, TrailFrom(newest.Index));

@@ -101,11 +101,13 @@ internal sealed class CorruptionSimulation
 
     /// <summary>
     /// Returns whether damage has left no state that the log can bring up to date. That happens if the spared server was away
-    /// for longer than the log reaches, or if the operator has replaced its state by one that was then damaged.
+    /// for longer than the log reaches, or if the operator has replaced its state by one that was then damaged. A state that
+    /// was moved aside is empty, also after a restart.
     /// </summary>
     private bool NeedsBackup() => _group.Leader?.Observe() is { } leader && Replicas.Any(static one => one.IsDamaged)
         && Replicas.All(one => one.Server.Observe() is { } node
-            && (one.IsDamaged || node.Integrity.IsIsolated || node.Log.LastIndex < leader.Log.BaseIndex));
+            && (one.IsDamaged || node.Integrity.IsIsolated || node.Log.LastIndex < leader.Log.BaseIndex
+                || (node.Log.BaseIndex > 0 && one.Machine?.State.Index == 0)));
 
     private Replica ReplicaOf(SimulatedServer server) =>
         _replicas.TryGetValue(server, out var replica) ? replica : _replicas[server] = new Replica(server);
