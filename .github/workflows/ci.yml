@@ -40,8 +40,8 @@ jobs:
     runs-on: ${{ matrix.os }}
     timeout-minutes: 45
     env:
-      # With CI=true, a test that needs PostgreSQL or Linux fails instead of being skipped.
-      CI: "false"
+      # On a build server a missing PostgreSQL would fail its tests.
+      RAFT_TEST_SKIP_POSTGRES: "1"
     steps:
       - uses: actions/checkout@v4
         with:
