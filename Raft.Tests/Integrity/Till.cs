@@ -36,7 +36,7 @@ internal class Till(TillBuild build) : IStateMachine
 
     public virtual object? Query(object query) => Balance;
 
-    public IStateMachineSnapshot TakeSnapshot() =>
+    public virtual IStateMachineSnapshot TakeSnapshot() =>
         ++build.Snapshots <= build.FailingSnapshots ? throw new IOException("a transient error")
         : build.Format is { } format ? new Snapshot(Balance, format)
         : new StreamSnapshot(stream => stream.Write(Encoding.UTF8.GetBytes($"balance {Balance}")));
@@ -87,6 +87,12 @@ internal sealed class DurableTill(TillBuild build) : Till(build), IDurableStateM
     {
         Verify();
         return Balance;
+    }
+
+    public override IStateMachineSnapshot TakeSnapshot()
+    {
+        Verify();
+        return base.TakeSnapshot();
     }
 
     public void Commit(ReadOnlyMemory<byte> bookmark) => File.WriteAllBytes(
