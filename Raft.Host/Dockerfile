@@ -4,30 +4,22 @@ WORKDIR /source
 
 # First copy only the files that decide the packages, so that a change of code does not restore them again.
 COPY Directory.Build.props Directory.Build.targets Directory.Packages.props BannedSymbols.txt .editorconfig ./
-COPY src/Remoting.Sockets/Remoting.Sockets.csproj src/Remoting.Sockets/
 COPY Raft.Actors/Raft.Actors.csproj Raft.Actors/
 COPY src/Raft.AspNetCore/Raft.AspNetCore.csproj src/Raft.AspNetCore/
 COPY src/Raft.Hosting/Raft.Hosting.csproj src/Raft.Hosting/
 COPY src/Raft.Cluster/Raft.Cluster.csproj src/Raft.Cluster/
-COPY src/Raft.Collections/Raft.Collections.csproj src/Raft.Collections/
-COPY src/Raft.Coordination/Raft.Coordination.csproj src/Raft.Coordination/
 COPY src/Raft.Hyperion/Raft.Hyperion.csproj src/Raft.Hyperion/
-COPY src/Raft.Partitions/Raft.Partitions.csproj src/Raft.Partitions/
 COPY src/Raft.Sql/Raft.Sql.csproj src/Raft.Sql/
 COPY Raft.Host/Raft.Host.csproj Raft.Host/
 # It is compiled ahead of time: it then starts in half of the time, and elects its first leader as fast as its tenth.
 RUN dotnet restore Raft.Host/Raft.Host.csproj --use-current-runtime -p:PublishReadyToRun=true
 
 COPY hocon/ hocon/
-COPY src/Remoting.Sockets/ src/Remoting.Sockets/
 COPY Raft.Actors/ Raft.Actors/
 COPY src/Raft.AspNetCore/ src/Raft.AspNetCore/
 COPY src/Raft.Hosting/ src/Raft.Hosting/
 COPY src/Raft.Cluster/ src/Raft.Cluster/
-COPY src/Raft.Collections/ src/Raft.Collections/
-COPY src/Raft.Coordination/ src/Raft.Coordination/
 COPY src/Raft.Hyperion/ src/Raft.Hyperion/
-COPY src/Raft.Partitions/ src/Raft.Partitions/
 COPY src/Raft.Sql/ src/Raft.Sql/
 COPY Raft.Host/ Raft.Host/
 RUN dotnet publish Raft.Host/Raft.Host.csproj -c Release --no-restore --use-current-runtime --no-self-contained \

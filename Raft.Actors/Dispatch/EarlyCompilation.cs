@@ -1,7 +1,6 @@
 using System.Reflection;
 using System.Runtime.CompilerServices;
 using Akka.Event;
-using Remoting.Sockets;
 
 namespace Raft.Actors.Dispatch;
 
@@ -23,7 +22,7 @@ internal static class EarlyCompilation
     private static readonly string[] Namespaces =
     [
         "Raft.Actors.Elections", "Raft.Actors.Log", "Raft.Actors.Model", "Raft.Actors.Node", "Raft.Actors.Protocol",
-        "Raft.Actors.Remoting", "Raft.Actors.Replication", "Raft.Actors.Serialization", "Remoting.Sockets",
+        "Raft.Actors.Remoting", "Raft.Actors.Replication", "Raft.Actors.Serialization",
         "Akka.Actor", "Akka.Dispatch", "Akka.Event", "Akka.Remote",
     ];
 
@@ -50,8 +49,7 @@ internal static class EarlyCompilation
     /// <summary>Compiles now, and returns the number of methods.</summary>
     internal static int Compile(ILoggingAdapter log)
     {
-        Type[] oneOfEachAssembly =
-            [typeof(EarlyCompilation), typeof(SocketTransport), typeof(Akka.Remote.RemoteActorRef), typeof(IActorRef)];
+        Type[] oneOfEachAssembly = [typeof(EarlyCompilation), typeof(Akka.Remote.RemoteActorRef), typeof(IActorRef)];
         var methods = oneOfEachAssembly
             .SelectMany(static type => type.Assembly.GetTypes())
             .Where(IsUsed)

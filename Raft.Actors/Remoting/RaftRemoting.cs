@@ -3,8 +3,8 @@ using System.Net.Sockets;
 using System.Security.Cryptography.X509Certificates;
 using Akka.Configuration;
 using Raft.Actors.Remoting.Identity;
+using Raft.Actors.Remoting.Sockets;
 using Raft.Actors.Settings;
-using Remoting.Sockets;
 
 namespace Raft.Actors.Remoting;
 

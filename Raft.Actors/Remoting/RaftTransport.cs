@@ -4,8 +4,8 @@ using Akka.Configuration;
 using Akka.Remote.Transport;
 using Raft.Actors.Remoting.Door;
 using Raft.Actors.Remoting.Identity;
+using Raft.Actors.Remoting.Sockets;
 using Raft.Actors.Settings;
-using Remoting.Sockets;
 
 namespace Raft.Actors.Remoting;
 

@@ -4,7 +4,7 @@ using Akka.Event;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Https;
 using Raft.Actors.Remoting.Identity;
-using Remoting.Sockets.Tls;
+using Raft.Actors.Remoting.Sockets.Tls;
 
 namespace Raft.Host.Http;
 

@@ -2,8 +2,8 @@ using OpenTelemetry;
 using OpenTelemetry.Metrics;
 using OpenTelemetry.Resources;
 using OpenTelemetry.Trace;
+using Raft.Actors.Remoting.Sockets.Tls;
 using Raft.Actors.Telemetry;
-using Remoting.Sockets.Tls;
 
 namespace Raft.Host.Telemetry;
 

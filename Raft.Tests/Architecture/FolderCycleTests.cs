@@ -14,12 +14,9 @@ public sealed partial class FolderCycleTests
     {
         { "Raft.Actors", [] },
         { "Raft.AspNetCore", [] },
-        { "Raft.Collections", [] },
-        { "Raft.Coordination", [] },
-        { "Raft.Partitions", [] },
+        { "Raft.Hosting", [] },
         { "Raft.Persistence", [] },
         { "Raft.Sql", [] },
-        { "Remoting.Sockets", [] },
         { "Raft.Host", [] },
         { "Raft.Simulation", [] },
         { "Raft.TestKit", [] },
@@ -50,26 +47,22 @@ public sealed partial class FolderCycleTests
     [Theory]
     [InlineData("Raft.Actors")]
     [InlineData("Raft.Cluster")]
-    [InlineData("Raft.Collections")]
-    [InlineData("Raft.Coordination")]
     [InlineData("Raft.Hosting")]
     [InlineData("Raft.AspNetCore")]
     [InlineData("Raft.Hyperion")]
-    [InlineData("Raft.Partitions")]
     [InlineData("Raft.Persistence")]
     [InlineData("Raft.Sql")]
-    [InlineData("Remoting.Sockets")]
     [InlineData("Raft.Host")]
     [InlineData("Raft.Simulation")]
     [InlineData("Raft.TestKit")]
     [InlineData("Raft.Fuzz")]
     public void Namespaces_follow_folders(string project)
     {
-        var files = SourceFiles.Of(project);
+        var (files, root) = (SourceFiles.Of(project), FolderReferences.RootNamespaceOf(project));
 
         var strays = files
             .Where(file => NamespaceLine().Match(string.Join('\n', file.Lines)) is { Success: true } match
-                && match.Groups[1].Value != string.Join('.', [project, .. file.Path.Split('/')[..^1]]))
+                && match.Groups[1].Value != string.Join('.', [root, .. file.Path.Split('/')[..^1]]))
             .Select(static file => file.Path);
 
         Assert.NotEmpty(files);

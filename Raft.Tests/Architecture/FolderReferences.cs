@@ -36,12 +36,14 @@ public sealed class FolderReferences : ISignatureTypeProvider<bool, bool>
         _root = root;
     }
 
-    /// <summary>Reads an assembly whose root namespace is its name.</summary>
+    public static string RootNamespaceOf(string project) => project == "Raft.Hosting" ? "Raft" : project;
+
+    /// <summary>Reads an assembly.</summary>
     /// <returns>One reference for each pair of folders and types.</returns>
     public static ImmutableArray<FolderReference> Of(Assembly assembly)
     {
         using var file = new PEReader(File.OpenRead(assembly.Location));
-        return new FolderReferences(file, assembly.GetName().Name!).Read();
+        return new FolderReferences(file, RootNamespaceOf(assembly.GetName().Name!)).Read();
     }
 
     private ImmutableArray<FolderReference> Read()

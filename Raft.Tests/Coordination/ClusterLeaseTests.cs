@@ -10,6 +10,7 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using Raft.Actors.Client;
 using Raft.Actors.Settings;
+using Raft.Cluster.Leases;
 using Raft.Coordination;
 using Raft.Coordination.Client;
 using Raft.Coordination.Hosting;

@@ -1,7 +1,7 @@
 using Akka.Configuration;
 using Akka.Coordination;
+using Raft.Cluster.Leases;
 using Raft.Coordination.Client;
-using Raft.Coordination.Leases;
 
 namespace Raft.Tests.Coordination;
 

@@ -6,6 +6,7 @@ using Akka.Remote.Hosting;
 using Medallion.Threading;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using Raft.Cluster.Leases;
 using Raft.Coordination;
 using Raft.Coordination.Client;
 using Raft.Coordination.DistributedLock;

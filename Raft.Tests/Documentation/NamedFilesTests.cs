@@ -32,7 +32,6 @@ public sealed partial class NamedFilesTests
 
     [Theory]
     [InlineData("Raft.Actors")]
-    [InlineData("src/Remoting.Sockets")]
     [InlineData("Raft.Host")]
     [InlineData("test/Raft.Simulation")]
     [InlineData("src/Raft.TestKit")]

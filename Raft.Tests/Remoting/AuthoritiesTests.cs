@@ -1,8 +1,8 @@
 using Akka.Configuration;
 using Akka.Event;
+using Raft.Actors.Remoting.Sockets.Tls;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Processes;
-using Remoting.Sockets.Tls;
 
 namespace Raft.Tests.Remoting;
 

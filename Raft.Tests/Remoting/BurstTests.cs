@@ -1,5 +1,5 @@
+using Raft.Actors.Remoting.Sockets;
 using Raft.Tests.Infrastructure;
-using Remoting.Sockets;
 
 namespace Raft.Tests.Remoting;
 

@@ -1,7 +1,7 @@
 using System.Net.Security;
 using System.Security.Cryptography.X509Certificates;
+using Raft.Actors.Remoting.Sockets.Tls;
 using Raft.Tests.Processes;
-using Remoting.Sockets.Tls;
 
 namespace Raft.Tests.Remoting;
 

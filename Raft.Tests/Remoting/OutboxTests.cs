@@ -1,7 +1,7 @@
 using CsCheck;
 using Google.Protobuf;
+using Raft.Actors.Remoting.Sockets;
 using Raft.Tests.Infrastructure;
-using Remoting.Sockets;
 
 namespace Raft.Tests.Remoting;
 

@@ -1,9 +1,9 @@
 using System.Security.Cryptography.X509Certificates;
 using Akka.Configuration;
 using Akka.Event;
+using Raft.Actors.Remoting.Sockets.Tls;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Processes;
-using Remoting.Sockets.Tls;
 
 namespace Raft.Tests.Remoting;
 

@@ -10,7 +10,7 @@ namespace Raft.Tests.Remoting;
 /// <summary>Akka.Remote itself over the transport, and across to systems that use Akka's own.</summary>
 public sealed class RemotingTests : IAsyncLifetime
 {
-    private const string Sockets = "transport-class = \"Remoting.Sockets.SocketTransport, Remoting.Sockets\"\n";
+    private const string Sockets = "transport-class = \"Raft.Actors.Remoting.Sockets.SocketTransport, Raft.Actors\"\n";
     private const string Akkas = "";
 
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);

@@ -1,6 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
-using Remoting.Sockets;
+using Raft.Actors.Remoting.Sockets;
 
 namespace Raft.Tests.Remoting;
 

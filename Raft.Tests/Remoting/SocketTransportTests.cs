@@ -3,7 +3,7 @@ using System.Net.Sockets;
 using Akka.Configuration;
 using Akka.Remote.Transport;
 using Google.Protobuf;
-using Remoting.Sockets;
+using Raft.Actors.Remoting.Sockets;
 
 namespace Raft.Tests.Remoting;
 

@@ -2,7 +2,7 @@ using System.Net.Sockets;
 using System.Threading.Channels;
 using Akka.Event;
 using Akka.Remote.Transport;
-using Remoting.Sockets;
+using Raft.Actors.Remoting.Sockets;
 
 namespace Raft.Tests.Remoting;
 

@@ -1,4 +1,4 @@
-using Remoting.Sockets.Troubles;
+using Raft.Actors.Remoting.Sockets.Troubles;
 
 namespace Raft.Tests.Remoting;
 

@@ -4,7 +4,7 @@ using Raft.Actors.LogLines;
 using Raft.Actors.Remoting.Frames;
 using Raft.Actors.Remoting.Identity;
 using Raft.Actors.Remoting.Shortcut;
-using Remoting.Sockets;
+using Raft.Actors.Remoting.Sockets;
 
 namespace Raft.Actors.Remoting.Door;
 

@@ -3,7 +3,7 @@ using Google.Protobuf;
 using Raft.Actors.Dispatch;
 using Raft.Actors.Remoting.Identity;
 using Raft.Actors.Remoting.Shortcut;
-using Remoting.Sockets;
+using Raft.Actors.Remoting.Sockets;
 
 namespace Raft.Actors.Remoting.Door;
 

@@ -1,5 +1,5 @@
 using System.Security.Cryptography.X509Certificates;
-using Remoting.Sockets.Tls;
+using Raft.Actors.Remoting.Sockets.Tls;
 
 namespace Raft.Actors.Remoting.Identity;
 

@@ -3,6 +3,7 @@ using Akka.Cluster.Hosting;
 using Akka.Configuration;
 using Akka.Hosting;
 using Microsoft.Extensions.Hosting;
+using Raft.Cluster.Leases;
 using Raft.Coordination.Hosting;
 
 namespace Raft.Tests.Processes.Applications;

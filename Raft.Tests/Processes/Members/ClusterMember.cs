@@ -4,6 +4,7 @@ using Akka.Hosting;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Raft.Actors.Client;
+using Raft.Cluster.Leases;
 using Raft.Coordination;
 using Raft.Coordination.Hosting;
 using Raft.Hosting;

@@ -2,7 +2,7 @@ using System.Diagnostics;
 using Akka.Cluster.Sharding;
 using Akka.Cluster.Tools.Singleton;
 using Akka.Coordination;
-using Raft.Coordination.Leases;
+using Raft.Cluster.Leases;
 
 namespace Raft.Tests.Processes.Members;
 

@@ -1,8 +1,8 @@
 using Raft.Actors.Health;
 using Raft.Actors.Protocol;
+using Raft.Actors.Remoting.Sockets.Tls;
 using Raft.AspNetCore.Gateway;
 using Raft.AspNetCore.Requests;
-using Remoting.Sockets.Tls;
 
 namespace Raft.AspNetCore.Endpoints;
 

@@ -1,9 +1,9 @@
 using System.Net.Sockets;
 using Akka.Actor;
 using Akka.Configuration;
+using Raft.Actors.Remoting.Sockets;
 using Raft.Fuzz.Inputs;
 using Raft.Fuzz.Running;
-using Remoting.Sockets;
 
 namespace Raft.Fuzz.Targets;
 

@@ -388,7 +388,11 @@ internal sealed record Mutation(string Name, string File, string Right, string W
         new(name, file, right, wrong) { FirstSeed = Seeds.LivenessSimulation.FirstSeed };
 
     private static Mutation OfPartitions(string name, string file, string right, string wrong) =>
-        new(name, file, right, wrong) { Project = "src/Raft.Partitions", FirstSeed = Seeds.PartitionSimulation.FirstSeed };
+        new(name, $"Partitions/{file}", right, wrong)
+        {
+            Project = "src/Raft.Hosting",
+            FirstSeed = Seeds.PartitionSimulation.FirstSeed,
+        };
 
     private static Mutation OnDisk(string name, string file, string right, string wrong) =>
         new(name, file, right, wrong) { FirstSeed = Groups.Swarm.FirstDurableSeed };
@@ -397,5 +401,5 @@ internal sealed record Mutation(string Name, string File, string Right, string W
         OnDisk(name, file, right, wrong) with { Project = "src/Raft.Persistence" };
 
     private static Mutation OfLocks(string name, string file, string right, string wrong) =>
-        new(name, file, right, wrong) { Project = "src/Raft.Coordination" };
+        new(name, $"Coordination/{file}", right, wrong) { Project = "src/Raft.Hosting" };
 }

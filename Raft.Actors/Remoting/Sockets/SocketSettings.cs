@@ -1,0 +1,90 @@
+using System.Net;
+using Akka.Configuration;
+using Raft.Actors.Remoting.Sockets.Tls;
+
+namespace Raft.Actors.Remoting.Sockets;
+
+/// <summary>The settings that <see cref="SocketTransport"/> takes from the section <c>akka.remote.dot-netty.tcp</c>.</summary>
+internal sealed record SocketSettings
+{
+    private const int SmallestFrame = 32_000;
+    private const int DefaultFrame = 128_000;
+    private const int DefaultQueue = 16 * 1024 * 1024;
+
+    public required string Hostname { get; init; }
+
+    public required string PublicHostname { get; init; }
+
+    public required int Port { get; init; }
+
+    public required int? PublicPort { get; init; }
+
+    public required int MaxFrame { get; init; }
+
+    public required bool LittleEndian { get; init; }
+
+    /// <summary>How many bytes may wait to be sent on a connection.</summary>
+    public required long MaxQueuedBytes { get; init; }
+
+    public required int? SendBuffer { get; init; }
+
+    public required int? ReceiveBuffer { get; init; }
+
+    /// <summary>How long connecting may take, with the TLS handshake.</summary>
+    public required TimeSpan ConnectTimeout { get; init; }
+
+    /// <summary>How long a connection waits for its peer's end of it.</summary>
+    public required TimeSpan FlushWait { get; init; }
+
+    public required int Backlog { get; init; }
+
+    public required bool NoDelay { get; init; }
+
+    public required bool KeepAlive { get; init; }
+
+    public required bool PreferIPv6 { get; init; }
+
+    /// <summary>How many connections may have a thread that reads them; see <see cref="Sockets.ReaderThreads"/>.</summary>
+    public required int ReaderThreads { get; init; }
+
+    /// <summary>Whether the <see cref="BurstSender"/> has a thread of its own.</summary>
+    public bool HasSenderThread { get; init; }
+
+    /// <summary>Reads the settings.</summary>
+    /// <exception cref="ConfigurationException">One does not make sense; the message names it.</exception>
+    public static SocketSettings Create(ActorSystem system, Config config)
+    {
+        var hostname = Text(config, "hostname", IPAddress.Any.ToString());
+        var publicPort = config.GetInt("public-port", 0);
+        var maxFrame = Positive(config, "maximum-frame-size") ?? DefaultFrame;
+        return new SocketSettings
+        {
+            Hostname = hostname,
+            PublicHostname = Text(config, "public-hostname", hostname),
+            Port = config.GetInt("port", 2552),
+            PublicPort = publicPort > 0 ? publicPort : null,
+            MaxFrame = maxFrame >= SmallestFrame
+                ? maxFrame
+                : throw new ConfigurationException(
+                    $"{TlsSettings.Tcp}.maximum-frame-size = {maxFrame}: must be at least {SmallestFrame}"),
+            LittleEndian = config.GetString("byte-order", "little-endian") != "big-endian",
+            MaxQueuedBytes = Math.Max(4L * maxFrame, Positive(config, "write-buffer-high-water-mark") ?? DefaultQueue),
+            SendBuffer = Positive(config, "send-buffer-size"),
+            ReceiveBuffer = Positive(config, "receive-buffer-size"),
+            ConnectTimeout = config.GetTimeSpan("connection-timeout", TimeSpan.FromSeconds(15)),
+            FlushWait = system.Settings.Config.GetTimeSpan("akka.remote.flush-wait-on-shutdown", TimeSpan.FromSeconds(2)),
+            Backlog = config.GetInt("backlog", 4096),
+            NoDelay = config.GetBoolean("tcp-nodelay", true),
+            KeepAlive = config.GetBoolean("tcp-keepalive", true),
+            PreferIPv6 = config.GetBoolean("dns-use-ipv6", false),
+            ReaderThreads = config.GetInt("reader-threads", 16),
+            HasSenderThread = config.GetBoolean("sender-thread", false),
+        };
+    }
+
+    private static string Text(Config config, string key, string fallback) =>
+        config.GetString(key, string.Empty) is { } text && !string.IsNullOrWhiteSpace(text) ? text : fallback;
+
+    private static int? Positive(Config config, string key) =>
+        config.GetByteSize(key, null) is { } bytes && bytes > 0 ? (int)bytes : null;
+}

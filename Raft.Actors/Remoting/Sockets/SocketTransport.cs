@@ -1,0 +1,352 @@
+using System.Collections.Concurrent;
+using System.Diagnostics.CodeAnalysis;
+using System.Net;
+using System.Net.Sockets;
+using System.Security.Cryptography.X509Certificates;
+using Akka.Configuration;
+using Akka.Event;
+using Akka.Remote;
+using Akka.Remote.Transport;
+using Raft.Actors.Remoting.Sockets.Tls;
+using Raft.Actors.Remoting.Sockets.Troubles;
+
+namespace Raft.Actors.Remoting.Sockets;
+
+/// <summary>
+/// A transport of Akka.Remote over <see cref="Socket"/>s, with the same bytes on the wire as Akka's own. It reads the same
+/// settings: <c>akka.remote.dot-netty.tcp.transport-class = "Raft.Actors.Remoting.Sockets.SocketTransport, Raft.Actors"</c>.
+/// With <c>enable-ssl</c> a peer whose handshake fails is that peer's affair: the attempt ends with the reason in words, and
+/// Akka.Remote gates the address and tries again. (The transport of Akka 1.5.74 runs CoordinatedShutdown then.) Certificates
+/// are read again when their files change.
+/// </summary>
+[SuppressMessage("Design", "CA1001", Justification = "Akka.Remote ends a transport by Shutdown, which disposes all.")]
+public sealed class SocketTransport : Transport
+{
+    private static readonly TimeSpan PauseAfterFailedAccept = TimeSpan.FromMilliseconds(50);
+
+    private readonly TaskCompletionSource<IAssociationEventListener> _listener =
+        new(TaskCreationOptions.RunContinuationsAsynchronously);
+    // By reference: handles are equal by their addresses.
+    private readonly ConcurrentDictionary<SocketConnection, bool> _connections = new(ReferenceEqualityComparer.Instance);
+    private readonly Newcomers _newcomers = new();
+    private readonly TroubleLedger _ledger = new(TimeProvider.System);
+    private readonly TlsLayer? _tls;
+    private readonly ILoggingAdapter _log;
+    private readonly SocketFactory _sockets;
+    private Socket? _server;
+    private volatile bool _isShutDown;
+
+    /// <summary>Called by Akka.Remote.</summary>
+    /// <param name="system">The actor system.</param>
+    /// <param name="config">The section <c>akka.remote.dot-netty.tcp</c>.</param>
+    /// <exception cref="ConfigurationException">A setting cannot be used; the message names it and says why.</exception>
+    public SocketTransport(ActorSystem system, Config config)
+        : this(system, config, policy: null)
+    {
+    }
+
+    /// <summary>For an application that asks more of its peers' certificates.</summary>
+    /// <param name="system">The actor system.</param>
+    /// <param name="config">The section <c>akka.remote.dot-netty.tcp</c>.</param>
+    /// <param name="policy">Its demands; null: none.</param>
+    /// <exception cref="ConfigurationException">A setting cannot be used; the message names it and says why.</exception>
+    public SocketTransport(ActorSystem system, Config config, IPeerPolicy? policy)
+    {
+        ArgumentNullException.ThrowIfNull(system);
+        ArgumentNullException.ThrowIfNull(config);
+        (System, Config) = (system, config);
+        var isSecure = config.GetBoolean("enable-ssl", false);
+        _log = Logging.GetLogger(system, isSecure ? "tls" : "tcp");
+        Settings = SocketSettings.Create(system, config);
+        Readers = new ReaderThreads(Settings.ReaderThreads);
+        _sockets = new SocketFactory(Settings);
+        _tls = isSecure ? new TlsLayer(system, config, policy, _log) : null;
+        Bursts = new BurstSender(Settings.HasSenderThread);
+        SchemeIdentifier = isSecure ? "ssl.tcp" : "tcp";
+        MaximumPayloadBytes = Settings.MaxFrame;
+    }
+
+    /// <summary>Whether each peer's certificate must name the host that is connected to.</summary>
+    public bool ChecksHosts => _tls is { Settings.ChecksHosts: true };
+
+    internal SocketSettings Settings { get; }
+
+    internal ReaderThreads Readers { get; }
+
+    internal BurstSender Bursts { get; }
+
+    /// <summary>
+    /// Reads the certificate file that <c>akka.remote.dot-netty.tcp.ssl.certificate</c> names, so that a mistake is found before
+    /// anything starts.
+    /// </summary>
+    /// <param name="section">The section <c>ssl.certificate</c>.</param>
+    /// <returns>The certificate with its key.</returns>
+    /// <exception cref="ConfigurationException">It cannot be used; the message names the setting and the reason.</exception>
+    public static X509Certificate2 ReadCertificate(Config section)
+    {
+        ArgumentNullException.ThrowIfNull(section);
+        return TlsSettings.FileOf(section).Read().Context.TargetCertificate;
+    }
+
+    /// <summary>Reads the authorities of a policy, for the same reason.</summary>
+    /// <exception cref="ConfigurationException">One cannot be used; the message names the setting and the reason.</exception>
+    public static X509Certificate2Collection ReadAuthorities(IPeerPolicy policy)
+    {
+        ArgumentNullException.ThrowIfNull(policy);
+        return Authorities.Read(policy.AuthoritySetting, policy.AuthorityFiles);
+    }
+
+    /// <inheritdoc />
+    public override bool IsResponsibleFor(Address remote) => true;
+
+    /// <inheritdoc />
+    public override async Task<(Address, TaskCompletionSource<IAssociationEventListener>)> Listen()
+    {
+        try
+        {
+            var endpoint = await _sockets.ResolveAsync(Settings.Hostname, Settings.Port, CancellationToken.None)
+                .ConfigureAwait(false);
+            var server = _server = _sockets.MakeServer(endpoint);
+            server.Bind(endpoint);
+            server.Listen(Settings.Backlog);
+
+            // Nobody is accepted before there is somebody to be told of it.
+            _ = _listener.Task.ContinueWith(
+                listener => _ = AcceptAsync(server, listener.Result),
+                CancellationToken.None,
+                TaskContinuationOptions.OnlyOnRanToCompletion,
+                TaskScheduler.Default);
+            return (AddressOf((IPEndPoint)server.LocalEndPoint!, Settings.PublicHostname, Settings.PublicPort), _listener);
+        }
+        catch (SocketException failure)
+        {
+            _server?.Dispose();
+            _tls?.Dispose();
+            var reason = failure.SocketErrorCode == SocketError.AddressAlreadyInUse
+                ? $"another process does; stop it, or set another {TlsSettings.Tcp}.port"
+                : failure.Message;
+            throw new RemoteTransportException($"cannot listen at {Settings.Hostname}:{Settings.Port}: {reason}", failure);
+        }
+    }
+
+    /// <inheritdoc />
+    public override async Task<AssociationHandle> Associate(Address remoteAddress)
+    {
+        ArgumentNullException.ThrowIfNull(remoteAddress);
+        if (_isShutDown || _server is null)
+        {
+            throw new RemoteTransportException("the transport does not listen", null);
+        }
+
+        using var patience = new CancellationTokenSource(Settings.ConnectTimeout);
+        Socket socket;
+        try
+        {
+            socket = await _sockets.ConnectAsync(remoteAddress.Host, remoteAddress.Port!.Value, patience.Token)
+                .ConfigureAwait(false);
+        }
+        catch (Exception failure) when (ConnectionTrouble.IsOfConnection(failure))
+        {
+            // Without an inner exception Akka.Remote treats it as an address that does not answer, which it is.
+            throw new InvalidAssociationException(failure is OperationCanceledException
+                ? $"no connection to {NameOf(remoteAddress)} within {Settings.ConnectTimeout.TotalSeconds:0.#} s"
+                : $"{failure.Message} {NameOf(remoteAddress)}");
+        }
+
+        var stream = new NetworkStream(socket, ownsSocket: true);
+        if (_tls is null)
+        {
+            return Open(socket, stream, remoteAddress, check: null, isOutgoing: true);
+        }
+
+        var check = _tls.Check(remoteAddress, remoteAddress.ToString());
+        try
+        {
+            var secure = await _tls.AsClientAsync(stream, remoteAddress.Host, check, patience.Token).ConfigureAwait(false);
+            Remark(remoteAddress.ToString(), $"TLS with {NameOf(remoteAddress)}", check);
+            return Open(socket, secure, remoteAddress, check, isOutgoing: true);
+        }
+        catch (Exception failure) when (ConnectionTrouble.IsOfConnection(failure))
+        {
+            socket.Dispose();
+            var trouble = ConnectionTrouble.OfHandshake(failure, check.Refusal, Settings.ConnectTimeout);
+            var reason = $"no TLS with {NameOf(remoteAddress)}: {trouble}";
+            Tell(remoteAddress.ToString(), reason);
+            throw new InvalidAssociationException(reason);
+        }
+    }
+
+    /// <inheritdoc />
+    public override async Task<bool> Shutdown()
+    {
+        _isShutDown = true;
+        _server?.Dispose();
+        _tls?.Dispose();
+        Bursts.End();
+        var connections = _connections.Keys.ToArray();
+        foreach (var connection in connections)
+        {
+            connection.Close();
+        }
+
+        var all = Task.WhenAll(connections.Select(static connection => connection.Ended));
+        var isInTime = await Task.WhenAny(all, Task.Delay(Settings.FlushWait)).ConfigureAwait(false) == all;
+        foreach (var connection in _connections.Keys)
+        {
+            connection.Abort(DisassociateInfo.Shutdown);
+        }
+
+        return isInTime;
+    }
+
+    /// <summary>A connection has ended.</summary>
+    internal void Forget(SocketConnection connection)
+    {
+        _connections.TryRemove(connection, out _);
+        _newcomers.Remove(connection.Socket);
+    }
+
+    /// <summary>Akka.Remote sends something over a connection, and so takes its peer for another system.</summary>
+    internal void Answers(SocketConnection connection) => _newcomers.Remove(connection.Socket);
+
+    /// <summary>
+    /// A connection carries something from its peer. With TLS 1.3 a handshake is done at the side that has connected before the
+    /// other side has looked at its certificate; now both have.
+    /// </summary>
+    internal void Works(SocketConnection connection)
+    {
+        var remote = connection.RemoteAddress;
+        if (_ledger.IsMended(remote.ToString()))
+        {
+            _log.Info("{0} with {1} works again", _tls is null ? "the connection" : "TLS", NameOf(remote));
+        }
+    }
+
+    /// <summary>
+    /// A connection broke, or the peer ended it (without a failure). With TLS 1.3 it is only here that a client learns that its
+    /// certificate was refused; by an alert, or, as from .NET on Linux, by an end before anything was said.
+    /// </summary>
+    internal void Broke(SocketConnection connection, Exception? failure)
+    {
+        var remote = connection.RemoteAddress;
+        var wasRefused = _tls is { Settings.Mutual: true } && connection is { IsOutgoing: true, HasHeard: false };
+        if (wasRefused || (failure is not null && ConnectionTrouble.IsAlert(failure)))
+        {
+            var how = failure is null ? "right after the TLS handshake" : ConnectionTrouble.Innermost(failure);
+            Tell(
+                remote.ToString(),
+                $"{NameOf(remote)} ended the connection ({how}): it may not accept this server's certificate; its log says why");
+        }
+        else if (failure is InvalidDataException)
+        {
+            // A peer that sends no frames may come again and again, from ever new ports and with ever new lengths.
+            var peer = connection.IsOutgoing ? remote.ToString() : $"from {remote.Host}";
+            Tell(peer, $"the connection with {NameOf(remote)} is given up: {failure.Message}", kind: "no frames");
+        }
+    }
+
+    /// <summary>Something happened that should not have.</summary>
+    internal void Report(Exception failure, Address remote) =>
+        _log.Error(failure, "the connection with {0} failed", NameOf(remote));
+
+    private async Task AcceptAsync(Socket server, IAssociationEventListener listener)
+    {
+        while (!_isShutDown)
+        {
+            try
+            {
+                _ = WelcomeAsync(await server.AcceptAsync().ConfigureAwait(false), listener);
+            }
+            catch (Exception) when (_isShutDown)
+            {
+                return;
+            }
+            catch (SocketException failure)
+            {
+                // Out of descriptors, or who knocked has gone again.
+                Tell("accept", $"could not accept a connection: {failure.Message}");
+                await Task.Delay(PauseAfterFailedAccept).ConfigureAwait(false);
+            }
+        }
+    }
+
+    private async Task WelcomeAsync(Socket socket, IAssociationEventListener listener)
+    {
+        PeerCheck? check = null;
+        var peer = "somebody";
+        try
+        {
+            _newcomers.Add(socket)?.Dispose();
+            var remote = (IPEndPoint)socket.RemoteEndPoint!;
+            peer = remote.Address.ToString();
+            _sockets.Configure(socket);
+            Stream stream = new NetworkStream(socket, ownsSocket: true);
+            if (_tls is not null)
+            {
+                check = _tls.Check(target: null, remote.ToString());
+                using var patience = new CancellationTokenSource(Settings.ConnectTimeout);
+                stream = await _tls.AsServerAsync(stream, check, patience.Token).ConfigureAwait(false);
+                Remark($"from {peer}", $"a connection from {peer}", check);
+            }
+
+            listener.Notify(new InboundAssociation(
+                Open(socket, stream, AddressOf(remote, null, null), check, isOutgoing: false)));
+        }
+        catch (Exception failure) when (ConnectionTrouble.IsOfConnection(failure))
+        {
+            Drop(socket);
+            if (_tls is not null)
+            {
+                var trouble = ConnectionTrouble.OfHandshake(failure, check?.Refusal, Settings.ConnectTimeout);
+                Tell($"from {peer}", $"refused a connection from {peer}: {trouble}");
+            }
+        }
+        catch (Exception failure)
+        {
+            Drop(socket);
+            _log.Error(failure, "could not answer a connection from {0}", peer);
+        }
+    }
+
+    private void Drop(Socket socket)
+    {
+        _newcomers.Remove(socket);
+        socket.Dispose();
+    }
+
+    private void Tell(string peer, string text, string? kind = null)
+    {
+        if (!_isShutDown && _ledger.IsNews(peer, kind ?? text))
+        {
+            _log.Warning(text);
+        }
+    }
+
+    private void Remark(string peer, string what, PeerCheck check)
+    {
+        if (check.Verdict.Remark is { } remark)
+        {
+            Tell(peer, $"lets {what} be, {remark}");
+        }
+    }
+
+    private SocketConnection Open(Socket socket, Stream stream, Address remote, PeerCheck? check, bool isOutgoing)
+    {
+        var local = AddressOf((IPEndPoint)socket.LocalEndPoint!, Settings.Hostname, null);
+        var connection = new SocketConnection(this, socket, stream, local, remote, isOutgoing) { Peer = check?.Verdict.Peer };
+        _connections.TryAdd(connection, true);
+        if (_isShutDown || connection.Ended.IsCompleted)
+        {
+            connection.Abort(DisassociateInfo.Shutdown);
+            Forget(connection);
+        }
+
+        return connection;
+    }
+
+    // As an application writes it: Akka.Remote puts its own protocol in front.
+    private static string NameOf(Address remote) => $"akka.{remote}";
+
+    private Address AddressOf(IPEndPoint endpoint, string? host, int? port) =>
+        new(SchemeIdentifier, System.Name, SocketFactory.HostOf(endpoint.Address, host), port ?? endpoint.Port);
+}

@@ -1,0 +1,89 @@
+using System.Net.Security;
+using System.Security.Cryptography.X509Certificates;
+using Akka.Configuration;
+using Akka.Event;
+
+namespace Raft.Actors.Remoting.Sockets.Tls;
+
+/// <summary>TLS on a transport's connections: this system's certificate, and what is asked of those of its peers.</summary>
+internal sealed class TlsLayer : IDisposable
+{
+    private readonly OwnCertificate _certificate;
+    private readonly Authorities? _authorities;
+    private readonly IPeerPolicy? _policy;
+    private readonly ILoggingAdapter _log;
+
+    /// <summary>Reads the settings and the files that they name.</summary>
+    /// <exception cref="ConfigurationException">Something does not fit; the message names it.</exception>
+    public TlsLayer(ActorSystem system, Config config, IPeerPolicy? policy, ILoggingAdapter log)
+    {
+        (_policy, _log) = (policy, log);
+        Settings = TlsSettings.Create(system, config, policy);
+        _certificate = TlsSettings.Certificate(system, config, log);
+        try
+        {
+            _authorities = policy is { AuthorityFiles.IsEmpty: false }
+                ? new Authorities(policy.AuthoritySetting, policy.AuthorityFiles, log, TimeProvider.System)
+                : null;
+        }
+        catch (ConfigurationException)
+        {
+            _certificate.Dispose();
+            throw;
+        }
+    }
+
+    public TlsSettings Settings { get; }
+
+    /// <summary>Makes the check of one peer.</summary>
+    /// <param name="target">The address that is connected to; null: the peer has connected.</param>
+    /// <param name="peer">The peer's name, for the application's own check.</param>
+    public PeerCheck Check(Address? target, string peer) => new(Settings, _policy, target, peer, _log);
+
+    /// <summary>The handshake of the side that has connected.</summary>
+    /// <exception cref="System.Security.Authentication.AuthenticationException">It failed.</exception>
+    public async Task<SslStream> AsClientAsync(Stream inner, string host, PeerCheck check, CancellationToken patience)
+    {
+        var stream = new SslStream(inner);
+        await stream.AuthenticateAsClientAsync(
+            new SslClientAuthenticationOptions
+            {
+                TargetHost = host,
+                ClientCertificateContext = Settings.Mutual ? _certificate.Current : null,
+                RemoteCertificateValidationCallback = check.Accepts,
+                CertificateRevocationCheckMode = X509RevocationMode.NoCheck,
+                CertificateChainPolicy = _authorities?.Policy,
+                AllowRenegotiation = false,
+                AllowTlsResume = false,
+            },
+            patience).ConfigureAwait(false);
+        return stream;
+    }
+
+    /// <summary>The handshake of the side that was connected to.</summary>
+    /// <exception cref="System.Security.Authentication.AuthenticationException">It failed.</exception>
+    public async Task<SslStream> AsServerAsync(Stream inner, PeerCheck check, CancellationToken patience)
+    {
+        var stream = new SslStream(inner);
+        await stream.AuthenticateAsServerAsync(
+            new SslServerAuthenticationOptions
+            {
+                ServerCertificateContext = _certificate.Current,
+                ClientCertificateRequired = Settings.Mutual,
+                RemoteCertificateValidationCallback = Settings.Mutual ? check.Accepts : null,
+                CertificateRevocationCheckMode = X509RevocationMode.NoCheck,
+                CertificateChainPolicy = _authorities?.Policy,
+                AllowRenegotiation = false,
+                AllowTlsResume = false,
+            },
+            patience).ConfigureAwait(false);
+        return stream;
+    }
+
+    /// <inheritdoc />
+    public void Dispose()
+    {
+        _certificate.Dispose();
+        _authorities?.Dispose();
+    }
+}

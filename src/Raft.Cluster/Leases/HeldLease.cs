@@ -1,0 +1,35 @@
+using Akka.Coordination;
+using Raft.Coordination.Client;
+
+namespace Raft.Cluster.Leases;
+
+/// <summary>One grant of a lease, and who is told when it is lost.</summary>
+internal sealed class HeldLease
+{
+    private readonly HeldResource _resource;
+    private readonly CancellationTokenRegistration _registration;
+    private Action<Exception?>? _lost;
+
+    public HeldLease(HeldResource resource, Action<Exception?>? lost)
+    {
+        (_resource, _lost) = (resource, lost);
+        _registration = resource.Lost.Register(() => Interlocked.Exchange(ref _lost, null)?.Invoke(
+            new LeaseException(
+                $"Lease '{resource.Name}' is lost: the group was out of reach for too long, or this process stood still")));
+    }
+
+    public bool IsHeld => _resource.IsHeld;
+
+    public long Token => _resource.Token;
+
+    /// <summary>Replaces who is told.</summary>
+    public void OnLost(Action<Exception?>? lost) => Interlocked.Exchange(ref _lost, lost);
+
+    public async Task ReleaseAsync()
+    {
+        // It does not wait for a callback that is running: that one may want the lease again.
+        OnLost(null);
+        _registration.Unregister();
+        await _resource.DisposeAsync().ConfigureAwait(false);
+    }
+}

@@ -1,0 +1,195 @@
+using System.Diagnostics;
+using System.Runtime.CompilerServices;
+using Raft.Actors.Client;
+using Raft.Collections.KeyValue;
+
+namespace Raft.Collections.Client;
+
+/// <summary>The store's client, in bytes. A step is a list of changes that leads from one whole state to another.</summary>
+internal sealed class KeyValueClient(RaftClient client)
+{
+    private const int CopyAttempts = 3;
+
+    private static readonly TimeSpan CatchUpTimeout = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(200);
+
+    public async Task<KeyValueResult> ApplyAsync(byte[] command, CancellationToken cancellation)
+    {
+        cancellation.ThrowIfCancellationRequested();
+        var applied = await client.ApplyAsync(command, null, cancellation).ConfigureAwait(false);
+        return KeyValueResult.Decode(BytesOf(applied.Result)) switch
+        {
+            null => throw Foreign(applied.Result, Outcome.Unknown),
+            { Kind: KeyValueResultKind.Malformed } refusal => throw new RaftRequestException(new InvalidRequest(refusal.Reason)),
+            var result => result,
+        };
+    }
+
+    public async Task<(T Answer, long Index)> ReadAsync<T>(Read read, CancellationToken cancellation)
+        where T : KeyValueAnswer
+    {
+        var (index, result) = await client.RequestAsync<ReadResult>(read, null, cancellation).ConfigureAwait(false);
+        return (KeyValueAnswer.Decode(BytesOf(result)) as T ?? throw Foreign(result, Outcome.NotDone), index);
+    }
+
+    /// <summary>Reads the keys with a prefix as of one index. The servers hold no state for the reader.</summary>
+    public async Task<KeyValueCopy> CopyAsync(ReadOnlyMemory<byte> prefix, CancellationToken cancellation)
+    {
+        for (var attempt = 0; attempt < CopyAttempts; attempt++)
+        {
+            if (await TryCopyAsync(prefix, cancellation).ConfigureAwait(false) is { } copy)
+            {
+                return copy;
+            }
+        }
+
+        throw new RaftRequestException(new DeadlinePassed(
+            Outcome.NotDone, CopyAttempts, "no server told what changed while the keys were read; raise raft.watch.max-bytes"));
+    }
+
+    /// <summary>A step for each command after an index that changed keys with a prefix.</summary>
+    public async IAsyncEnumerable<ImmutableArray<KeyChange>> WatchAsync(
+        ReadOnlyMemory<byte> prefix, long after, [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        var reads = client.ReadChangesAsync(after + 1, prefix, client.Settings.WatchWait, cancellation);
+        await foreach (var read in reads.ConfigureAwait(false))
+        {
+            foreach (var step in read.Changes.GroupBy(static change => change.Index))
+            {
+                yield return [.. step];
+            }
+        }
+    }
+
+    /// <summary>Keeps a copy up to date, and tells each step after it is made. The first one comes even if it is empty.</summary>
+    public async IAsyncEnumerable<ImmutableArray<KeyChange>> FollowAsync(
+        ReadOnlyMemory<byte> prefix, KeyValueCopy copy, [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        while (true)
+        {
+            yield return copy.Become(await CopyWithRetriesAsync(prefix, cancellation).ConfigureAwait(false));
+            var steps = WatchAsync(prefix, copy.Index, cancellation).GetAsyncEnumerator(cancellation);
+            await using (steps.ConfigureAwait(false))
+            {
+                while (await MoveUnlessForgottenAsync(steps).ConfigureAwait(false))
+                {
+                    foreach (var change in steps.Current)
+                    {
+                        copy.Apply(change);
+                    }
+
+                    yield return steps.Current;
+                }
+            }
+        }
+    }
+
+    private static async Task<bool> MoveUnlessForgottenAsync(IAsyncEnumerator<ImmutableArray<KeyChange>> steps)
+    {
+        try
+        {
+            return await steps.MoveNextAsync().ConfigureAwait(false);
+        }
+        catch (RaftRequestException failed) when (failed.Failure is ChangesForgotten)
+        {
+            return false;
+        }
+    }
+
+    private static ReadOnlyMemory<byte> BytesOf(object? result) =>
+        result is ReadOnlyMemory<byte> bytes ? bytes : result as byte[];
+
+    private static RaftRequestException Foreign(object? result, Outcome outcome) =>
+        new(new WrongResultType($"answer of a {nameof(KeyValueStateMachine)}", result?.GetType().ToString(), outcome));
+
+    private async Task<KeyValueCopy> CopyWithRetriesAsync(ReadOnlyMemory<byte> prefix, CancellationToken cancellation)
+    {
+        for (var clock = Stopwatch.StartNew(); ;)
+        {
+            try
+            {
+                return await CopyAsync(prefix, cancellation).ConfigureAwait(false);
+            }
+            catch (RaftRequestException failed) when (
+                failed.Failure is DeadlinePassed or Overloaded && clock.Elapsed < client.Settings.WatchTimeout)
+            {
+                await Task.Delay(Pause, cancellation).ConfigureAwait(false);
+            }
+        }
+    }
+
+    /// <summary>
+    /// Each page is of a later index than the one before, so the changes in between are replayed over the copy. That is done
+    /// after every page: a busy server does not remember its changes for as long as a large copy takes.
+    /// </summary>
+    private async Task<KeyValueCopy?> TryCopyAsync(ReadOnlyMemory<byte> prefix, CancellationToken cancellation)
+    {
+        var copy = new KeyValueCopy();
+        var page = await AddPageAsync(copy, prefix, default, cancellation).ConfigureAwait(false);
+        while (page.Truncated)
+        {
+            var before = copy.Index;
+            page = await AddPageAsync(copy, prefix, page.Entries[^1].Key, cancellation).ConfigureAwait(false);
+            var last = Math.Min(page.LastCommand, copy.Index);
+            if (last > before && !await TryCatchUpAsync(copy, prefix, before, last, cancellation).ConfigureAwait(false))
+            {
+                return null;
+            }
+        }
+
+        return copy;
+    }
+
+    private async Task<KeyValueAnswer.Page> AddPageAsync(
+        KeyValueCopy copy, ReadOnlyMemory<byte> prefix, ReadOnlyMemory<byte> after, CancellationToken cancellation)
+    {
+        var read = new Read(KeyValueQuery.Page(prefix, after).Encode());
+        var (page, index) = await ReadAsync<KeyValueAnswer.Page>(read, cancellation).ConfigureAwait(false);
+
+        // A slot counts its commands by its own indexes, and the answer has the partition's.
+        copy.Index = client.IsOfSlot ? page.LastCommand : index;
+        foreach (var entry in page.Entries)
+        {
+            copy.Apply(new KeyChange(entry.Version, entry.Key, entry.Value));
+        }
+
+        return page;
+    }
+
+    /// <summary>Plays the changes between two indexes over a copy; false if no server tells them in time.</summary>
+    private async Task<bool> TryCatchUpAsync(
+        KeyValueCopy copy, ReadOnlyMemory<byte> prefix, long after, long last, CancellationToken cancellation)
+    {
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        timeout.CancelAfter(CatchUpTimeout);
+        try
+        {
+            // These changes are committed, so another server has them if this one is behind: do not wait for it.
+            var reads = client.ReadChangesAsync(after + 1, prefix, TimeSpan.Zero, timeout.Token);
+            await foreach (var read in reads.ConfigureAwait(false))
+            {
+                foreach (var change in read.Changes.TakeWhile(change => change.Index <= last))
+                {
+                    copy.Apply(change);
+                }
+
+                if (read.Next > last)
+                {
+                    break;
+                }
+
+                if (read.Changes.IsEmpty)
+                {
+                    await Task.Delay(client.Settings.MinBackoff, timeout.Token).ConfigureAwait(false);
+                }
+            }
+
+            return true;
+        }
+        catch (Exception failed) when (failed is RaftRequestException { Failure: ChangesForgotten }
+            || (failed is OperationCanceledException && !cancellation.IsCancellationRequested))
+        {
+            return false;
+        }
+    }
+}

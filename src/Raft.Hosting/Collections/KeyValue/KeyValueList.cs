@@ -1,0 +1,55 @@
+namespace Raft.Collections.KeyValue;
+
+/// <summary>Lists keys with a prefix, page by page. It seeks to the first key instead of visiting all keys.</summary>
+internal static class KeyValueList
+{
+    /// <summary>Lists the keys that begin with a prefix and come after a key, as many as the limits allow.</summary>
+    public static KeyValueAnswer.KeyList Keys(ImmutableSortedSet<KeyValueEntry> entries, KeyValueQuery query)
+    {
+        var (listed, truncated) = Take(entries, query, KeyValueLimits.MaxListedBytes, static entry => entry.Key.Length);
+        return new([.. listed.Select(static entry => new ListedKey(entry.Key, entry.Version))], truncated);
+    }
+
+    /// <summary>Does the same with their values.</summary>
+    public static KeyValueAnswer.Page Page(ImmutableSortedSet<KeyValueEntry> entries, KeyValueQuery query, long lastCommand)
+    {
+        var (listed, truncated) =
+            Take(entries, query, KeyValueLimits.MaxPageBytes, static entry => entry.Key.Length + entry.Value.Length);
+        return new([.. listed], truncated, lastCommand);
+    }
+
+    private static (List<KeyValueEntry> Listed, bool Truncated) Take(
+        ImmutableSortedSet<KeyValueEntry> entries, KeyValueQuery query, int maxBytes, Func<KeyValueEntry, int> size)
+    {
+        var limit = Math.Min(query.Limit, KeyValueLimits.MaxListedKeys);
+        var listed = new List<KeyValueEntry>();
+        var bytes = 0;
+        for (var position = First(entries, query.Key, query.After); position < entries.Count; position++)
+        {
+            var entry = entries[position];
+            if (!entry.Key.Span.StartsWith(query.Key.Span))
+            {
+                break;
+            }
+
+            bytes += size(entry);
+            if (listed.Count >= limit || (listed.Count > 0 && bytes > maxBytes))
+            {
+                return (listed, true);
+            }
+
+            listed.Add(entry);
+        }
+
+        return (listed, false);
+    }
+
+    private static int First(ImmutableSortedSet<KeyValueEntry> entries, ReadOnlyMemory<byte> prefix, ReadOnlyMemory<byte> after)
+    {
+        var behind = after.Length > 0 && after.Span.SequenceCompareTo(prefix.Span) >= 0;
+        var position = entries.IndexOf(KeyValueEntry.Probe(behind ? after : prefix));
+
+        // If the key does not exist, IndexOf returns the complement of the position that it would have.
+        return position < 0 ? ~position : behind ? position + 1 : position;
+    }
+}

@@ -1,0 +1,65 @@
+namespace Raft.Collections.KeyValue;
+
+/// <summary>
+/// Several commands that are carried out together or not at all, as bytes: format version, <see cref="Kind"/>, their number,
+/// and each as <see cref="KeyValueCommandCodec"/> writes it. Each key occurs once, so their order means nothing.
+/// </summary>
+internal static class KeyValueTransaction
+{
+    // In the place of a KeyValueCommandKind.
+    private const byte Kind = 128;
+
+    public static bool Is(ReadOnlySpan<byte> bytes) => bytes is [KeyValueCommandCodec.FormatVersion, Kind, ..];
+
+    public static byte[] Encode(IEnumerable<KeyValueCommand> commands)
+    {
+        var parts = commands.Select(static command => KeyValueCommandCodec.Encode(command)).ToArray();
+        var bytes = new byte[2 + sizeof(int) + parts.Sum(static part => ByteWriter.SizeOf(part))];
+        var writer = new ByteWriter(bytes);
+        writer.WriteByte(KeyValueCommandCodec.FormatVersion);
+        writer.WriteByte(Kind);
+        writer.WriteInt32(parts.Length);
+        foreach (var part in parts)
+        {
+            writer.WriteBytes(part);
+        }
+
+        return bytes;
+    }
+
+    /// <summary>Reads bytes for which <see cref="Is"/> holds. The error is the same on each replica.</summary>
+    public static bool TryDecode(ReadOnlyMemory<byte> bytes, out ImmutableArray<KeyValueCommand> commands, out string error)
+    {
+        commands = [];
+        var reader = new ByteReader(bytes[2..]);
+        if (!reader.TryReadInt32(out var count) || count is < 0 or > KeyValueLimits.MaxTransactionKeys)
+        {
+            error = $"the transaction is cut off or has more than {KeyValueLimits.MaxTransactionKeys} keys";
+            return false;
+        }
+
+        var read = ImmutableArray.CreateBuilder<KeyValueCommand>();
+        var keys = new SortedSet<KeyValueEntry>(KeyOrder.Instance);
+        while (read.Count < count)
+        {
+            error = "the transaction is cut off";
+            if (!reader.TryReadBytes(0, KeyValueLimits.MaxCommandBytes, out var part)
+                || !KeyValueCommandCodec.TryDecode(part, out var command, out error))
+            {
+                return false;
+            }
+
+            if (!keys.Add(KeyValueEntry.Probe(command.Key)))
+            {
+                error = "the transaction names a key twice";
+                return false;
+            }
+
+            read.Add(command);
+        }
+
+        commands = read.DrainToImmutable();
+        error = reader.AtEnd ? string.Empty : "the transaction is followed by bytes that do not belong to it";
+        return reader.AtEnd;
+    }
+}

@@ -1,0 +1,46 @@
+using Raft.Actors.Client;
+using Raft.Coordination.Messages;
+
+namespace Raft.Coordination.Client;
+
+/// <summary>The group, as an owner sees it.</summary>
+internal interface ICoordinationGroup
+{
+    /// <exception cref="RaftRequestException">The command was not applied, or that is not known.</exception>
+    Task<CoordinationAnswer> ApplyAsync(CoordinationCommand command, TimeSpan timeout, CancellationToken cancellation);
+
+    /// <exception cref="RaftRequestException">There was no answer.</exception>
+    Task<ResourceInfo> InspectAsync(string name, CancellationToken cancellation);
+}
+
+/// <summary>A group that is reached by a <see cref="RaftClient"/>.</summary>
+internal sealed class CoordinationGroup(RaftClient client) : ICoordinationGroup
+{
+    /// <inheritdoc />
+    public async Task<CoordinationAnswer> ApplyAsync(
+        CoordinationCommand command, TimeSpan timeout, CancellationToken cancellation)
+    {
+        // This process's holds must not depend on how many commands its users have under way.
+        var bytes = CoordinationJson.Write(command);
+        var applied = await (command is KeepAlive
+            ? client.ApplyIdempotentAsync(bytes, timeout, cancellation)
+            : client.ApplyAsync(bytes, timeout, cancellation)).ConfigureAwait(false);
+        return CoordinationJson.ReadAnswer(BytesOf(applied.Result));
+    }
+
+    /// <inheritdoc />
+    public async Task<ResourceInfo> InspectAsync(string name, CancellationToken cancellation)
+    {
+        ReadOnlyMemory<byte> query = CoordinationJson.Write(new Inspect(name));
+        var read = await client.ReadAsync(query, ReadConsistency.Linearizable, null, cancellation).ConfigureAwait(false);
+        return CoordinationJson.ReadResource(BytesOf(read.Result));
+    }
+
+    private static ReadOnlySpan<byte> BytesOf(object? result) => result switch
+    {
+        byte[] bytes => bytes,
+        ReadOnlyMemory<byte> bytes => bytes.Span,
+        _ => throw new InvalidOperationException(
+            $"The group answered with {result?.GetType().ToString() ?? "nothing"}: is its state machine a Coordinator?"),
+    };
+}

@@ -1,0 +1,70 @@
+using Akka.Actor.Setup;
+using Akka.Dispatch;
+using Akka.Event;
+using Raft.Actors.LogLines;
+
+namespace Raft.Hosting;
+
+/// <summary>
+/// Sends the log of one of our actor systems to the loggers of the application's. It buffers the first events while the
+/// application's system has not started, and prints the warnings among them. After that system's end, Akka prints them according
+/// to its <c>stdout-loglevel</c>.
+/// </summary>
+internal sealed class ApplicationLog : Setup
+{
+    private const int MaxBufferedEvents = 1000;
+
+    private readonly Lock _lock = new();
+    private readonly Queue<LogEvent> _buffered = [];
+    private EventStream? _target;
+
+    public ApplicationLog Connect(ActorSystem application)
+    {
+        lock (_lock)
+        {
+            _target = application.EventStream;
+            while (_buffered.TryDequeue(out var logged))
+            {
+                _target.Publish(logged);
+            }
+        }
+
+        return this;
+    }
+
+    /// <returns>False if the application's system has not started yet.</returns>
+    private bool TryPublish(LogEvent logged)
+    {
+        lock (_lock)
+        {
+            if (_target is not null)
+            {
+                _target.Publish(logged);
+            }
+            else if (_buffered.Count < MaxBufferedEvents)
+            {
+                _buffered.Enqueue(logged);
+            }
+
+            return _target is not null;
+        }
+    }
+
+    /// <summary>The logger of a system with this setup. Like <see cref="SparingLogger"/>, it rate-limits Akka.Remote.</summary>
+    internal sealed class Forwarder : ReceiveActor, IRequiresMessageQueue<ILoggerMessageQueueSemantics>
+    {
+        public Forwarder()
+        {
+            var (log, warnings) = (Context.System.Settings.Setup.Get<ApplicationLog>().Value, new RemoteWarnings());
+            Receive<InitializeLogger>(_ => Sender.Tell(new LoggerInitialized()));
+            Receive<LogEvent>(logged =>
+            {
+                // The application may never start, for example because it waits for a group without a leader.
+                if (warnings.IsWorthALine(logged, out _) && !log.TryPublish(logged) && logged.LogLevel() >= LogLevel.WarningLevel)
+                {
+                    Context.System.Settings.StdoutLogger.Tell(logged);
+                }
+            });
+        }
+    }
+}

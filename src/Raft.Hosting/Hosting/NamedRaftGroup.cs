@@ -1,0 +1,24 @@
+using Microsoft.Extensions.DependencyInjection;
+using Raft.Actors.Client;
+
+namespace Raft.Hosting;
+
+/// <summary>The typed front of the client that is registered under the same key.</summary>
+internal sealed class NamedRaftGroup<TCommand, TResult>([ServiceKey] string group, IServiceProvider provider)
+    : IRaftGroup<TCommand, TResult>
+    where TCommand : notnull
+{
+    private readonly RaftGroup<TCommand, TResult> _group = new(provider.GetRequiredKeyedService<RaftClient>(group));
+
+    /// <inheritdoc />
+    public Task<TResult> ApplyAsync(TCommand command, TimeSpan? timeout = null, CancellationToken cancellation = default) =>
+        _group.ApplyAsync(command, timeout, cancellation);
+
+    /// <inheritdoc />
+    public Task<TAnswer> ReadAsync<TAnswer>(
+        object query,
+        ReadConsistency consistency = ReadConsistency.Linearizable,
+        TimeSpan? timeout = null,
+        CancellationToken cancellation = default) =>
+        _group.ReadAsync<TAnswer>(query, consistency, timeout, cancellation);
+}

@@ -1,0 +1,243 @@
+using System.Globalization;
+using System.Text.RegularExpressions;
+using Akka.Configuration;
+using Akka.Configuration.Hocon;
+using Microsoft.Extensions.Configuration;
+using Raft.Actors.Settings;
+using static Raft.Actors.Settings.HoconText;
+
+namespace Raft.Hosting;
+
+/// <summary>
+/// Turns a section of .NET's configuration into HOCON. reference.conf says which keys exist and what form their values have, so
+/// a new setting needs no line here.
+/// </summary>
+/// <param name="root">The section.</param>
+/// <param name="systemName">Completes addresses that are only host and port.</param>
+/// <param name="groups">The groups that the process has; null: any that the section names.</param>
+internal sealed partial class SectionReader(IConfigurationSection root, string systemName, IReadOnlyList<string>? groups)
+{
+    private const string Tcp = ListeningAddress.Tcp;
+
+    /// <summary>The settings of HOCON, and those of the process, which reference.conf does not have.</summary>
+    private static readonly HoconObject Reference = ConfigurationFactory
+        .ParseString("""raft { address = "", listen = "", hocon = "", client-only = off }""")
+        .WithFallback("""raft.tls { certificate = "", password = "" }""")
+        .WithFallback(RaftSettings.DefaultConfig()).GetValue("raft").GetObject();
+
+    private static readonly string[] OfProcess =
+        ["address", "listen", "hocon", "client-only", "tls.certificate", "tls.password"];
+
+    /// <summary>The settings whose values are words, which .NET writes with a capital.</summary>
+    private static readonly string[] Words =
+    [
+        "apply-on-follower", "object-formats", "remoting.transport", "tls.identities", "tls.clients", "discovery.join-as",
+        "storage.provider", "storage.journal",
+    ];
+
+    private readonly Config _beside = TlsOf(root.GetSection("Tls"))
+        .WithFallback(HoconOf(root.GetSection("Hocon")).WithFallback("akka.actor.provider = remote"));
+
+    /// <summary>Whether the process runs no server, and only sends to those of others.</summary>
+    public bool IsClientOnly => root.GetSection("ClientOnly") is { Value: not null } given && Flag(given) == "on";
+
+    /// <exception cref="RaftConfigurationException">A key or the form of a value is wrong.</exception>
+    public Config Read()
+    {
+        var config = ConfigurationFactory.ParseString($"raft {Section(root, Reference, string.Empty, isOfGroup: false)}")
+            .WithFallback(_beside);
+        return Listening(config).WithFallback(config);
+    }
+
+    /// <summary>A message of the library, with the paths of HOCON as those of the section.</summary>
+    public string InOwnWords(string message) => HoconPath().Replace(
+        message.Replace($"{Tcp}.hostname and .port", "raft.address", StringComparison.Ordinal)
+            .Replace($"{Tcp}.port", "port in raft.servers or raft.address", StringComparison.Ordinal)
+            .Replace($"{Tcp}.ssl.certificate.path", "raft.tls.certificate", StringComparison.Ordinal)
+            .Replace($"{Tcp}.ssl.certificate.password", "raft.tls.password", StringComparison.Ordinal),
+        path => root.Path + (path.Groups["group"].Success ? $":Groups:{path.Groups["group"].Value}" : string.Empty)
+            + string.Concat(path.Groups["key"].Captures.Select(static key => $":{Pascal(key.Value)}")));
+
+    private static string Pascal(string key) => string.Concat(
+        key.Split('-', StringSplitOptions.RemoveEmptyEntries).Select(static word => char.ToUpperInvariant(word[0]) + word[1..]));
+
+    private static bool Is(IConfigurationSection given, string key) => given.Key.Equals(key, StringComparison.OrdinalIgnoreCase);
+
+    private static string Block(IEnumerable<string> lines) => $"{{\n{string.Join('\n', lines)}\n}}";
+
+    private static RaftConfigurationException Wrong(IConfigurationSection given, string rule) =>
+        new($"{given.Path} = '{given.Value}': {rule}");
+
+    // These two messages leave the value out: it may be a password in the wrong place.
+    private static RaftConfigurationException Unknown(IConfigurationSection given, IEnumerable<string> known) => new(
+        $"{given.Path} is no setting; the nearest is {ConfigurationPath.GetParentPath(given.Path)}:"
+        + known.MinBy(key => ConfigurationKeys.Edits(given.Key.ToUpperInvariant(), key.ToUpperInvariant())));
+
+    private static IEnumerable<IConfigurationSection> Children(IConfigurationSection given) => string.IsNullOrEmpty(given.Value)
+        ? given.GetChildren()
+        : throw new RaftConfigurationException($"{given.Path} is a section and takes no value; set the keys below it");
+
+    private static string Text(IConfigurationSection given) => given.GetChildren().FirstOrDefault() is { } below
+        ? throw new RaftConfigurationException($"{below.Path} is no setting; {given.Path} takes a single value")
+        : given.Value ?? string.Empty;
+
+    private static Config HoconOf(IConfigurationSection given)
+    {
+        try
+        {
+            return Text(given) is { Length: > 0 } text ? ConfigurationFactory.ParseString(text) : Config.Empty;
+        }
+        catch (FormatException malformed)
+        {
+            throw new RaftConfigurationException($"{given.Path} is not HOCON: {malformed.Message}", malformed);
+        }
+    }
+
+    private static Config TlsOf(IConfigurationSection tls) => Text(tls.GetSection("Certificate")) is not { Length: > 0 } file
+        ? Config.Empty
+        : ConfigurationFactory.ParseString($$"""
+            {{Tcp}} {
+              enable-ssl = true
+              ssl {
+                certificate { path = {{Quote(file)}}, password = {{Quote(Text(tls.GetSection("Password")))}} }
+                suppress-validation = false
+                require-mutual-authentication = true
+                validate-certificate-hostname = true
+              }
+            }
+            """);
+
+    /// <summary>A single value replaces the elements: later sources cannot shorten a list in another way.</summary>
+    private static string List(IConfigurationSection given, string path)
+    {
+        var elements = string.IsNullOrEmpty(given.Value) ? given.GetChildren().Select(Text) : [given.Value];
+        return $"[{string.Join(", ", elements.Select(element => Word(element, path)))}]";
+    }
+
+    private static string Word(string text, string path) => Quote(Words.Contains(path) ? text.ToLowerInvariant() : text);
+
+    private static string Flag(IConfigurationSection given) => Text(given).ToUpperInvariant() switch
+    {
+        "TRUE" or "ON" => "on",
+        "FALSE" or "OFF" => "off",
+        _ => throw Wrong(given, "use true or false"),
+    };
+
+    /// <summary>A number alone is refused: it means days to .NET, and milliseconds to HOCON.</summary>
+    private static string Duration(IConfigurationSection given) => Text(given) switch
+    {
+        var text when HoconDuration().IsMatch(text) => Quote(text),
+        var text when text.Count(':') == 2 && TimeSpan.TryParse(text, CultureInfo.InvariantCulture, out var span) =>
+            string.Create(CultureInfo.InvariantCulture, $"{span.TotalMilliseconds:0.####}ms"),
+        _ => throw Wrong(given, "use a duration such as 500ms, 5s, 2m or 00:00:05"),
+    };
+
+    [GeneratedRegex(@"^\d+(\.\d+)? ?(ms|s|m|h|d)$")]
+    private static partial Regex HoconDuration();
+
+    [GeneratedRegex("""(?<=^|[ (])raft(\.groups\.("(?<group>[^"]+)"|(?<group>[\w-]+)))?(\.(?<key>[a-z][a-z-]*))+""")]
+    private static partial Regex HoconPath();
+
+    private string Section(IConfigurationSection given, HoconObject known, string prefix, bool isOfGroup)
+    {
+        var lines = new List<string>();
+        foreach (var child in Children(given))
+        {
+            var key = known.Items.Keys.FirstOrDefault(one => Is(child, Pascal(one)))
+                ?? throw Unknown(child, known.Items.Keys.Select(Pascal));
+            var path = prefix + key;
+            if (isOfGroup && (ConfigurationKeys.IsShared(path) || OfProcess.Contains(path)))
+            {
+                throw new RaftConfigurationException($"{child.Path}: all groups share it; move it to {root.Path}:{Pascal(key)}");
+            }
+
+            if (child.Exists() && !OfProcess.Contains(path))
+            {
+                lines.Add($"{key} = {Value(child, known.Items[key], path, isOfGroup)}");
+            }
+        }
+
+        return Block(lines);
+    }
+
+    private string Value(IConfigurationSection given, HoconValue reference, string path, bool isOfGroup) => path switch
+    {
+        "servers" => $"[{string.Join(", ", Servers(given))}]",
+        "groups" => Block(Children(given).Select(group =>
+            $"{Quote(GroupName(group))} {Section(group, Reference, string.Empty, isOfGroup: true)}")),
+        "tls.servers" => Block(Children(given).Select(server => $"{Quote(server.Key)} = {List(server, path)}")),
+        "tls.authority" when given.GetChildren().Any() => List(given, path),
+        _ when reference.IsObject() => Section(given, reference.GetObject(), path + ".", isOfGroup),
+        _ when !reference.IsString() => List(given, path),
+        _ when reference.GetString() is "on" or "off" => Flag(given),
+        _ when HoconDuration().IsMatch(reference.GetString()) => Duration(given),
+        _ when int.TryParse(reference.GetString(), out _) && !int.TryParse(Text(given), out _) =>
+            throw Wrong(given, "use a whole number"),
+        _ => Word(Text(given), path),
+    };
+
+    private string GroupName(IConfigurationSection given) => groups is null ? given.Key
+        : groups.FirstOrDefault(name => Is(given, name)) ?? throw new RaftConfigurationException(
+            $"{given.Path}: the process has no such group, only {string.Join(", ", groups)}; correct the name, or remove it");
+
+    private IEnumerable<string> Servers(IConfigurationSection given) => string.IsNullOrEmpty(given.Value)
+        ? given.GetChildren().Select(Server)
+        : given.Value.Split(',', StringSplitOptions.TrimEntries).Select(server => server.Split('@', 2) is [var id, var address]
+            ? Server(given, id, address)
+            : throw Wrong(given, "use n1@host:port,n2@host:port,…"));
+
+    private string Server(IConfigurationSection given)
+    {
+        string[] fields = ["Id", "Address", "Suffrage"];
+        return given.GetChildren().FirstOrDefault(field => !fields.Any(known => Is(field, known))) is { } unknown
+            ? throw Unknown(unknown, fields)
+            : Server(given, given["Id"] ?? given.Key, given.Value ?? given["Address"], given["Suffrage"]?.ToLowerInvariant());
+    }
+
+    private string Server(IConfigurationSection given, string id, string? address, string? suffrage = null)
+    {
+        RaftSettings.Check(
+            ServerId.IsValid(id), given.Path, id, $"an id has 1 to {ServerId.MaxLength} characters out of A-Z a-z 0-9 . _ -");
+        suffrage ??= "voter";
+        RaftSettings.Check(suffrage is "voter" or "nonvoter", $"{given.Path}:Suffrage", suffrage, "use Voter or Nonvoter");
+        return $"{{ id = {Quote(id)}, address = {Quote(AddressOf(given, address).ToString())}, suffrage = {suffrage} }}";
+    }
+
+    private Address AddressOf(IConfigurationSection given, string? text)
+    {
+        var scheme = _beside.GetBoolean($"{Tcp}.enable-ssl", false) ? "akka.ssl.tcp" : "akka.tcp";
+        var whole = text?.Contains("://", StringComparison.Ordinal) == true ? text : $"{scheme}://{systemName}@{text}";
+        return Address.TryParse(whole, out var address) && address is { Host.Length: > 0, Port: >= 0 and <= ushort.MaxValue }
+            && address.Protocol.StartsWith("akka.", StringComparison.Ordinal)
+            && Uri.IsWellFormedUriString(whole, UriKind.Absolute)
+            ? address
+            : throw new RaftConfigurationException($"{given.Path} = '{text}': use host and port, such as 10.0.0.1:4053");
+    }
+
+    /// <summary>The address at which the others know this server, and the one at which it listens.</summary>
+    private Config Listening(Config config)
+    {
+        var (known, listening) = (Given("Address"), Given("Listen"));
+        if ((listening ?? known) is not { } own)
+        {
+            return Config.Empty;
+        }
+
+        var first = GroupSections.Of(config, GroupSections.Names(config)[0]);
+        known ??= RaftSettingsReader.ServersOf(first).Servers
+            .Where(server => server.Id.Value == first.GetString("raft.server-id", string.Empty))
+            .Select(static server => Address.Parse(server.Address))
+            .FirstOrDefault() ?? throw Wrong(
+                root.GetSection("Listen"),
+                $"{root.Path}:Servers does not list {root.Path}:ServerId; say in {root.Path}:Address where the others reach it");
+        return $$"""
+            {{Tcp}} {
+              hostname = {{Quote(own.Host!)}}, port = {{own.Port}}
+              public-hostname = {{Quote(known.Host!)}}, public-port = {{known.Port}}
+            }
+            """;
+
+        Address? Given(string key) =>
+            Text(root.GetSection(key)) is { Length: > 0 } text ? AddressOf(root.GetSection(key), text) : null;
+    }
+}
