@@ -31,7 +31,8 @@ public sealed class RaftExtension : IExtension
     internal RaftExtension(ExtendedActorSystem system)
     {
         _system = system;
-        foreach (var unknown in ConfigurationKeys.UnknownIn(system.Settings.Config))
+        var isValidated = system.Settings.Setup.Get<ValidatedKeys>().HasValue;
+        foreach (var unknown in isValidated ? [] : ConfigurationKeys.UnknownIn(system.Settings.Config))
         {
             system.Log.Warning("{0}", unknown);
         }
@@ -80,6 +81,7 @@ public sealed class RaftExtension : IExtension
         {
             Journal = settings.Journal with { Plugin = JournalPluginOf(settings) },
             Snapshots = settings.Snapshots with { Plugin = SnapshotPluginOf(settings) },
+            InitialConfiguration = WithBoundPort(settings),
         };
         RaftStorage.RequireKind(_system.Settings.Config, settings);
         var resolver = new DiscoveredPeerResolver(PeersOf(settings.Group));
@@ -109,7 +111,7 @@ public sealed class RaftExtension : IExtension
 
         ShutDownWithSystem(supervisor, settings);
         EarlyCompilation.Begin(_system);
-        var started = new StartedServer(_system, settings, supervisor, () => Volatile.Read(ref made));
+        var started = new StartedServer(_system, settings, supervisor, () => Volatile.Read(ref made)) { Changes = changes };
         ImmutableInterlocked.Update(ref _servers, known => known.Add(started));
         return supervisor;
 
@@ -144,6 +146,15 @@ public sealed class RaftExtension : IExtension
     /// <summary>Stops a node in good order; its supervisor stays. Bounded: a node that hangs must not hold its process.</summary>
     internal static Task ShutDownAsync(IActorRef supervisor, RaftSettings settings) => supervisor.Ask<object>(
         new Shutdown { WithSystem = true }, settings.ElectionTimeout + settings.Journal.StallTimeout + settings.HeartbeatTimeout);
+
+    /// <summary>Port 0 in a server's own entry stands for the port that Akka.Remote has bound.</summary>
+    private Configuration WithBoundPort(RaftSettings settings) => new(
+    [
+        .. settings.InitialConfiguration.Servers.Select(server =>
+            server.Id == settings.ServerId && server.Address.EndsWith(":0", StringComparison.Ordinal)
+                ? server with { Address = _system.Provider.DefaultAddress.ToString() }
+                : server),
+    ]);
 
     private void StartDiscovery(
         RaftSettings settings, IActorRef supervisor, DiscoveredPeerResolver resolver, ICluster? cluster)

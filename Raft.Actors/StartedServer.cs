@@ -1,4 +1,5 @@
 using Raft.Actors.Settings;
+using Raft.Actors.Watching;
 
 namespace Raft.Actors;
 
@@ -7,4 +8,8 @@ namespace Raft.Actors;
 /// <param name="Settings">The settings with which it started.</param>
 /// <param name="Actor">The actor that takes its requests.</param>
 /// <param name="StateMachineType">Gives the type of its state machine; null until the node has made one.</param>
-internal sealed record StartedServer(ActorSystem System, RaftSettings Settings, IActorRef Actor, Func<Type?> StateMachineType);
+internal sealed record StartedServer(ActorSystem System, RaftSettings Settings, IActorRef Actor, Func<Type?> StateMachineType)
+{
+    /// <summary>The feed of its changes; null if they cannot be watched.</summary>
+    public ChangeFeed? Changes { get; init; }
+}

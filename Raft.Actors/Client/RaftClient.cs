@@ -12,7 +12,7 @@ namespace Raft.Actors.Client;
 /// <summary>
 /// A group's client, with tasks. It finds and follows the leader and tries again what is safe to try again. It throws a
 /// <see cref="RaftRequestException"/> that says what you may conclude. Use it in actor systems inside and outside the group.
-/// Actors send <see cref="ClientRequest"/> to its <see cref="Actor"/>.
+/// Actors send requests such as <see cref="Apply"/> to its <see cref="Actor"/>, in a <see cref="ClientRequest"/> for a timeout.
 /// </summary>
 public sealed partial class RaftClient
 {
@@ -37,21 +37,15 @@ public sealed partial class RaftClient
         _stopped = new(() => StoppedOf(actor));
     }
 
-    /// <summary>Makes the front of a slot, whose requests reach the actor of another front by a detour.</summary>
-    internal RaftClient(RaftClient other, IActorRef detour) =>
-        (Actor, Settings, _stopped, _awaited, IsOfSlot) = (detour, other.Settings, other._stopped, other._awaited, true);
-
-    /// <summary>Whether it is the client of a slot of a partitioned state.</summary>
-    internal bool IsOfSlot { get; }
+    /// <summary>Creates a client that shares another one's actor, and reaches it through a reference that wraps requests.</summary>
+    internal RaftClient(RaftClient other, IActorRef wrapper) =>
+        (Actor, Settings, _stopped, _awaited) = (wrapper, other.Settings, other._stopped, other._awaited);
 
     /// <summary>The client's actor.</summary>
     public IActorRef Actor { get; }
 
     /// <summary>The client's settings; the defaults if it was created from an actor alone.</summary>
     internal RaftClientSettings Settings { get; }
-
-    /// <summary>The actor system that was passed to <see cref="Start"/>; null if the client was created otherwise.</summary>
-    internal ActorSystem? System { get; private init; }
 
     /// <summary>Starts a client in an actor system.</summary>
     /// <param name="system">The system, which need not have a server of the group.</param>
@@ -71,7 +65,7 @@ public sealed partial class RaftClient
             ContactsOf(system, settings));
         var actor = system.ActorOf(
             props.On(system.Settings.Config.GetString("raft.dispatcher")), name ?? $"raft-client-{settings.Group}");
-        return new RaftClient(actor, settings) { System = system };
+        return new RaftClient(actor, settings);
     }
 
     private static Func<ImmutableArray<string>>? ContactsOf(ActorSystem system, RaftClientSettings settings)

@@ -101,6 +101,9 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
             case Watch watch:
                 OnWatch(watch);
                 break;
+            case IRaftRequest request:
+                OnReceive(new ClientRequest(request));
+                break;
             case Tick.Due:
                 OnDue();
                 break;

@@ -4,13 +4,15 @@ namespace Raft.Actors.LogLines;
 /// Which lines are worth writing about what others cause as often as they like: of each kind one a minute
 /// (<see cref="LinePace"/>). Any thread may ask.
 /// </summary>
-/// <typeparam name="TKind">The kinds, of which there are few.</typeparam>
+/// <typeparam name="TKind">The kinds. Beyond a thousand it forgets all, because strangers may cause any number.</typeparam>
 /// <param name="time">The clock.</param>
 internal sealed class LineLimit<TKind>(TimeProvider time)
     where TKind : notnull
 {
     /// <summary>The same kind is told again after this long.</summary>
     public static readonly TimeSpan Interval = TimeSpan.FromMinutes(1);
+
+    private const int MaxKinds = 1000;
 
     private readonly Lock _lock = new();
     private readonly Dictionary<TKind, LinePace> _kinds = [];
@@ -23,10 +25,25 @@ internal sealed class LineLimit<TKind>(TimeProvider time)
         {
             if (!_kinds.TryGetValue(kind, out var pace))
             {
+                if (_kinds.Count >= MaxKinds)
+                {
+                    _kinds.Clear();
+                }
+
                 _kinds[kind] = pace = new LinePace(Interval);
             }
 
             return pace.IsTold(time.GetElapsedTime(_start), out inSilence);
+        }
+    }
+
+    /// <summary>Forgets the kinds whose cause has ended, so that their next message is logged at once.</summary>
+    /// <returns>Whether any of them had been logged.</returns>
+    public bool Forget(Func<TKind, bool> hasEnded)
+    {
+        lock (_lock)
+        {
+            return _kinds.Keys.Where(hasEnded).ToList().Count(_kinds.Remove) > 0;
         }
     }
 }

@@ -17,7 +17,7 @@ public static class RaftRemoting
     /// The settings (remoting.conf, which gives the reasons): a broken connection is soon tried again, a silent one is given
     /// up, and each side writes on a connection of its own. Each incoming frame passes the door (<c>raft.door</c> in
     /// reference.conf), which lets in what a group needs. Use it as a fallback of the actor system's configuration;
-    /// <c>WithRaft</c> of the package Raft.Hosting does so.
+    /// the builder of the package Raft.Hosting does so.
     /// </summary>
     /// <remarks>
     /// The section <c>akka</c> of reference.conf is in it too. It names the serializer, and messages arrive as soon as the actor

@@ -14,6 +14,9 @@ internal sealed record UnknownKey(string Key, string Nearest)
         : $"{Key} is no setting; the nearest is {Nearest}";
 }
 
+/// <summary>Marks an actor system whose keys below <c>raft</c> were validated before it was created.</summary>
+internal sealed class ValidatedKeys : Akka.Actor.Setup.Setup;
+
 /// <summary>Finds misspelt settings: keys that the reference does not have.</summary>
 internal static class ConfigurationKeys
 {
@@ -30,7 +33,7 @@ internal static class ConfigurationKeys
     /// <summary>The keys that all groups of an actor system share, so that a group's own section has no such key.</summary>
     private static readonly ImmutableArray<string> Shared =
     [
-        "group", "groups", "types", "object-formats", "remoting", "door", "tls",
+        "group", "groups", "types", "object-formats", "remoting", "door", "tls", "client-only", "persistence",
         "node-dispatcher", "chained-dispatcher", "state-machine-dispatcher", "intake-mailbox",
     ];
 
@@ -41,14 +44,19 @@ internal static class ConfigurationKeys
     /// Finds the keys below <c>raft</c> that reference.conf does not have. A section with a <c>type</c>, <c>executor</c> or
     /// <c>mailbox-type</c> counts as a dispatcher or mailbox of the application, and may have any key.
     /// </summary>
-    public static ImmutableArray<UnknownKey> UnknownIn(Config config) =>
-        Unknown(config, RaftSettings.DefaultConfig(), "raft", Free)
-            .AddRange(config.HasPath("raft.servers") ? UnknownInServers(config.GetValue("raft.servers"), "raft.servers") : [])
-            .AddRange(GroupSections.Sections(config).SelectMany(static group => UnknownInGroup(group.Key, group.Value)));
-
-    private static IEnumerable<UnknownKey> UnknownInGroup(string group, HoconValue section)
+    /// <param name="config">The configuration to check.</param>
+    /// <param name="extensions">The defaults of other packages, whose keys are known too.</param>
+    public static ImmutableArray<UnknownKey> UnknownIn(Config config, Config? extensions = null)
     {
-        var known = RaftSettings.DefaultConfig().GetValue("raft").GetObject();
+        var reference = (extensions ?? Config.Empty).WithFallback(RaftSettings.DefaultConfig());
+        var known = reference.GetValue("raft").GetObject();
+        return Unknown(config, reference, "raft", Free)
+            .AddRange(config.HasPath("raft.servers") ? UnknownInServers(config.GetValue("raft.servers"), "raft.servers") : [])
+            .AddRange(GroupSections.Sections(config).SelectMany(group => UnknownInGroup(group.Key, group.Value, known)));
+    }
+
+    private static IEnumerable<UnknownKey> UnknownInGroup(string group, HoconValue section, HoconObject known)
+    {
         var own = new HoconObject();
         foreach (var (name, value) in known.Items.Where(static item => !Shared.Contains(item.Key)))
         {

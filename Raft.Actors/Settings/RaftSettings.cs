@@ -135,9 +135,6 @@ public sealed record RaftSettings
     /// <summary>Whether replicas are compared. Without snapshots an outvoted replica could not be repaired.</summary>
     internal bool AreChecksOn => Integrity.CheckInterval > TimeSpan.Zero && Snapshots.AreOn;
 
-    /// <summary>The section <c>raft.partitions</c>.</summary>
-    public PartitionSettings Partitions { get; init; } = new();
-
     /// <summary>
     /// <c>raft.restart.min-backoff</c>: the pause before a node starts again after its journal or state machine failed. It
     /// doubles with each failure that follows. Above zero; 200 ms by default.
@@ -282,7 +279,6 @@ public sealed record RaftSettings
         Snapshots.Validate();
         Watch.Validate();
         Integrity.Validate();
-        Partitions.Validate();
         Positive(RestartMinBackoff, "raft.restart.min-backoff");
         Check(
             RestartMaxBackoff >= RestartMinBackoff, "raft.restart.max-backoff", RestartMaxBackoff,

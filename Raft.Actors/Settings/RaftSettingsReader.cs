@@ -138,17 +138,6 @@ internal static class RaftSettingsReader
                 ScrubBytesPerSecond = Bytes(raft, "integrity.scrub-bytes-per-second", long.MaxValue),
                 MaxRepairs = Number(raft, "integrity.max-repairs"),
             },
-            Partitions = new PartitionSettings
-            {
-                Replicas = Number(raft, "partitions.replicas"),
-                Zone = Text(raft, "partitions.zone"),
-                Interval = Duration(raft, "partitions.interval"),
-                ReplaceAfter = Duration(raft, "partitions.replace-after"),
-                MinLeadership = Duration(raft, "partitions.min-leadership"),
-                RetireAfter = Duration(raft, "partitions.retire-after"),
-                SlotsPerMove = Number(raft, "partitions.slots-per-move"),
-                MaxBytesPerSecond = Bytes(raft, "partitions.max-bytes-per-second", long.MaxValue),
-            },
             RestartMinBackoff = Duration(raft, "restart.min-backoff"),
             RestartMaxBackoff = Duration(raft, "restart.max-backoff"),
             Dispatcher = Text(raft, "dispatcher"),
@@ -202,9 +191,11 @@ internal static class RaftSettingsReader
         }
     }
 
-    // Not HoconValue.IsArray(), which is false for an empty list.
+    // Not HoconValue.IsArray(), which is false for an empty list. The parser keeps the space in "[…] }" as a part of the value.
     private static bool IsList([NotNullWhen(true)] Hocon.HoconValue? value) =>
-        value is not null && value.Values.TrueForAll(static part => part.IsArray());
+        value is not null && value.Values.Exists(static part => part.IsArray())
+        && value.Values.TrueForAll(
+            static part => part.IsArray() || (part.IsString() && string.IsNullOrWhiteSpace(part.GetString())));
 
     private static string Field(Hocon.HoconObject server, string key, string place, string? fallback = null) =>
         server.GetKey(key)?.GetString() ?? fallback ?? throw new RaftConfigurationException($"{place}: '{key}' is missing");
@@ -234,17 +225,17 @@ internal static class RaftSettingsReader
         }
     }
 
-    private static string Text(Config raft, string key) =>
+    public static string Text(Config raft, string key) =>
         Get(raft, key, static (config, path) => config.GetString(path) ?? string.Empty);
 
-    private static TimeSpan Duration(Config raft, string key) =>
+    public static TimeSpan Duration(Config raft, string key) =>
         Get(raft, key, static (config, path) => config.GetTimeSpan(path, allowInfinite: false));
 
-    private static int Number(Config raft, string key) => Get(raft, key, static (config, path) => config.GetInt(path));
+    public static int Number(Config raft, string key) => Get(raft, key, static (config, path) => config.GetInt(path));
 
-    private static bool Flag(Config raft, string key) => Get(raft, key, static (config, path) => config.GetBoolean(path));
+    public static bool Flag(Config raft, string key) => Get(raft, key, static (config, path) => config.GetBoolean(path));
 
-    private static long Bytes(Config raft, string key, long limit)
+    public static long Bytes(Config raft, string key, long limit)
     {
         var bytes = Get(raft, key, static (config, path) => config.GetByteSize(path, 0)) ?? 0;
         RaftSettings.Check(bytes <= limit, "raft." + key, bytes, $"must not be above {limit}");

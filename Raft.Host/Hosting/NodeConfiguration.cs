@@ -73,13 +73,21 @@ internal sealed record NodeConfiguration(
 
         // The main group first. The paths without a group are its own, so that there must be one.
         var main = RaftSettings.Create(config).Group;
-        var groups = RaftSettings.GroupsOf(config).OrderBy(group => group != main)
-            .Select(group => RaftSettings.Create(config, group) with
-            {
-                ApplyOnFollower = host.WritesOnFollower == WritesOnFollower.Forward
-                    ? ApplyOnFollower.Forward
-                    : ApplyOnFollower.Redirect,
-            }).ToImmutableArray();
+        var names = RaftSettings.GroupsOf(config).OrderBy(group => group != main).ToList();
+
+        // The host decides these two for every group: it follows host.writes-on-follower, and always uses its own storage.
+        var fixedByHost = $$"""
+            apply-on-follower = {{(host.WritesOnFollower == WritesOnFollower.Forward ? "forward" : "redirect")}}
+            journal.plugin = ""
+            """;
+        var overridden = ConfigurationFactory
+            .ParseString(string.Join('\n', names.Select(name => $"raft.groups {{ {HoconText.Quote(name)} {{\n{fixedByHost}\n}} }}")))
+            .WithFallback(config);
+
+        // Read without the sections first, so that an error names the path that the operator has written.
+        names.ForEach(name => RaftSettings.Create(config, name));
+        config = overridden;
+        var groups = names.Select(name => RaftSettings.Create(config, name)).ToImmutableArray();
         if (host.LockGroups.FirstOrDefault(name => !groups.Any(group => group.Group == name)) is { } unknown)
         {
             throw new RaftConfigurationException(

@@ -4,15 +4,15 @@ using Akka;
 using Akka.Actor;
 using Raft.Actors;
 using Raft.Actors.Protocol;
-using Raft.Actors.Remoting;
 using Raft.Actors.Settings;
-using Raft.Actors.Watching;
+using Raft.Actors.Storage;
 using Raft.AspNetCore.Dashboard;
 using Raft.Collections.KeyValue;
 using Raft.Coordination;
 using Raft.Host.Hosting;
 using Raft.Host.Http;
 using Raft.Host.Telemetry;
+using Raft.Hosting;
 
 namespace Raft.Host.Running;
 
@@ -52,20 +52,12 @@ internal sealed class RunningNode
     public static async Task<RunningNode> StartAsync(NodeConfiguration configuration)
     {
         RequireFreePorts(configuration);
-        RaftRemoting.RequireCertificate(configuration.System);
         using var telemetry = new Ownership<HostTelemetry>(new HostTelemetry(configuration.Raft.ServerId.Value));
-        using var storage = new Ownership<NodeStorage>(NodeStorage.Open(configuration));
-        var system = CreateSystem(configuration, storage.Value);
-        storage.Value.ReleaseWith(system);
-        storage.HandOver();
+        var runtime = StartRuntime(configuration);
+        var system = runtime.ActorSystem;
         try
         {
-            ImmutableArray<ServedGroup> groups =
-            [
-                .. storage.Value.Groups.Select(settings => configuration.Host.LockGroups.Contains(settings.Group)
-                    ? StartLocks(system, settings)
-                    : Start(system, settings)),
-            ];
+            ImmutableArray<ServedGroup> groups = [.. runtime.Servers.Select(Serve)];
             var front = HttpFront.Build(system, HttpFrontSettings.Create(configuration), groups);
             telemetry.Value.Map(front);
             try
@@ -128,26 +120,45 @@ internal sealed class RunningNode
         }
     }
 
-    private static ServedGroup Start(ActorSystem system, RaftSettings settings)
+    private static RaftRuntime StartRuntime(NodeConfiguration configuration)
     {
-        var feed = new ChangeFeed(settings.Watch.MaxBytes);
-        var raft = RaftExtension.Get(system).Start(settings, () => new KeyValueStateMachine(feed), feed);
-        return new ServedGroup(settings.Group, raft, feed)
+        try
         {
-            History = Remember(system, settings, raft),
+            return RaftRuntime.Start(raft =>
+            {
+                raft.AddHocon(configuration.System).SystemName = configuration.Host.SystemName;
+                foreach (var group in configuration.Groups.Select(static settings => settings.Group))
+                {
+                    _ = configuration.Host.LockGroups.Contains(group)
+                        ? raft.AddGroup(group, static () => new Coordinator())
+                        : raft.AddGroup(group, static feed => new KeyValueStateMachine(feed));
+                }
+            });
+        }
+        catch (JournalInUseException inUse)
+        {
+            throw new HostStartException(inUse.Message, inUse);
+        }
+        catch (Exception failure) when (failure is not RaftConfigurationException)
+        {
+            throw new HostStartException(
+                $"the actor system at {configuration.RemoteHost}:{configuration.RemotePort} cannot start: "
+                + failure.GetBaseException().Message,
+                failure);
+        }
+    }
+
+    private static ServedGroup Serve(StartedServer server)
+    {
+        var (system, settings, raft, _) = server;
+        return new ServedGroup(settings.Group, raft, server.Changes)
+        {
+            History = system.ActorOf(
+                Props.Create(() => new HistoryActor(settings.Group, settings.ServerId, raft, TimeProvider.System)),
+                $"history-{settings.Group}"),
             SessionTimeout = settings.Sessions.Timeout,
         };
     }
-
-    private static ServedGroup StartLocks(ActorSystem system, RaftSettings settings)
-    {
-        var raft = RaftExtension.Get(system).Start(settings, static () => new Coordinator());
-        return new ServedGroup(settings.Group, raft, Feed: null) { History = Remember(system, settings, raft) };
-    }
-
-    private static IActorRef Remember(ActorSystem system, RaftSettings settings, IActorRef raft) => system.ActorOf(
-        Props.Create(() => new HistoryActor(settings.Group, settings.ServerId, raft, TimeProvider.System)),
-        $"history-{settings.Group}");
 
     private static async Task<Done> StopFrontAsync(WebApplication front, TimeSpan timeout)
     {
@@ -170,35 +181,6 @@ internal sealed class RunningNode
         // It waits for the collector.
         await Task.Run(telemetry.Dispose);
         return Done.Instance;
-    }
-
-    private static ActorSystem CreateSystem(NodeConfiguration configuration, NodeStorage storage)
-    {
-        try
-        {
-            return ActorSystem.Create(
-                configuration.Host.SystemName, storage.Apply(BootstrapSetup.Create().WithConfig(configuration.System)));
-        }
-        catch (Exception failure) when (failure is not HostStartException)
-        {
-            throw new HostStartException(
-                $"the actor system at {configuration.RemoteHost}:{configuration.RemotePort} cannot start: {Reason(failure)}",
-                failure);
-        }
-    }
-
-    // An exception of ours names the setting. The exceptions inside it say only how it was found.
-    private static string Reason(Exception failure)
-    {
-        for (var inner = failure; inner is not null; inner = inner.InnerException)
-        {
-            if (inner is RaftConfigurationException)
-            {
-                return inner.Message;
-            }
-        }
-
-        return failure.GetBaseException().Message;
     }
 
     /// <summary>Disposes its value, unless it was handed over.</summary>

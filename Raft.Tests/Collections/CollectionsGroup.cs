@@ -60,7 +60,7 @@ public sealed class CollectionsGroup : IAsyncLifetime, IDisposable
             ["Shop:Discount"] = "1",
         });
         CollectionsExample.Add(builder);
-        builder.Services.AddRaftGroup("own", static () => new CounterExample.Counter());
+        builder.Services.AddRaft(static raft => raft.AddGroup("own", static () => new CounterExample.Counter()));
         return (_hosts[server] = builder.Build()).StartAsync().WaitAsync(Patience);
     });
 

@@ -7,6 +7,7 @@ using Raft.Actors.StateMachine;
 using Raft.Actors.Watching;
 using Raft.Collections;
 using Raft.Collections.KeyValue;
+using Raft.Hosting;
 
 namespace Raft.Tests.Collections;
 
@@ -223,31 +224,14 @@ public sealed class DictionaryTests : IDisposable
         Assert.Empty((await Open<string, string>().GetAllAsync()).Value);
     }
 
-    [Fact]
-    public async Task A_dictionary_is_injected_by_its_types_only_where_they_leave_no_doubt()
-    {
-        var services = new ServiceCollection().AddKeyedSingleton("collections", _client)
-            .AddReplicatedDictionary<int, string>("d")
-            .AddReplicatedDictionary<int, int>("a")
-            .AddReplicatedDictionary<int, int>("b");
-        await using var provider = services.BuildServiceProvider();
-        Commit(("1", "one"));
-
-        Assert.Equal("one", (await provider.GetRequiredService<IReplicatedDictionary<int, string>>().GetAsync(1))!.Value);
-        Assert.NotNull(provider.GetKeyedService<IReplicatedDictionary<int, int>>("b"));
-        Assert.Contains(
-            "a, b", Assert.Throws<InvalidOperationException>(provider.GetService<IReplicatedDictionary<int, int>>).Message);
-        Assert.Throws<ArgumentException>(() => services.AddReplicatedDictionary<int, int>("a", "another"));
-    }
-
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
     public async Task A_host_starts_without_its_settings_only_if_they_are_optional(bool optional)
     {
         var builder = new HostApplicationBuilder(new HostApplicationBuilderSettings { DisableDefaults = true });
+        builder.Services.AddRaft(raft => raft.UseTemporaryServer().AddSharedSettings(builder.Configuration, "d", optional));
         builder.Services.AddKeyedSingleton("collections", _client);
-        builder.AddReplicatedConfiguration("d", optional);
         using var host = builder.Build();
         var requests = 0;
         Commit(("Shop:Banner", "Sale"));

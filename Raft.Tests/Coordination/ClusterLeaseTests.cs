@@ -11,9 +11,7 @@ using Microsoft.Extensions.Hosting;
 using Raft.Actors.Client;
 using Raft.Actors.Settings;
 using Raft.Cluster.Leases;
-using Raft.Coordination;
 using Raft.Coordination.Client;
-using Raft.Coordination.Hosting;
 using Raft.Coordination.Messages;
 using Raft.Hosting;
 using Raft.Tests.Infrastructure;
@@ -36,13 +34,8 @@ public sealed class ClusterLeaseTests : IAsyncLifetime, IDisposable
     {
         var server = $"akka.tcp://raft@127.0.0.1:{HostGroup.FreePorts(1)[0]}";
         var builder = Microsoft.Extensions.Hosting.Host.CreateEmptyApplicationBuilder(null);
-        var lease = new RaftLeaseOption
-        {
-            Group = "locks",
-            Contacts = [server],
-            RenewalInterval = TimeSpan.FromMilliseconds(500),
-        };
-        builder.Services.AddRaftServer(
+        var lease = new RaftLeaseOption { RenewalInterval = TimeSpan.FromMilliseconds(500) };
+        builder.Services.AddRaft(raft => raft.AddLocks().AddAkkaLease(lease).AddSplitBrainResolver().AddHocon(
             ConfigurationFactory.ParseString($$"""
                 raft {
                   group = locks
@@ -51,10 +44,7 @@ public sealed class ClusterLeaseTests : IAsyncLifetime, IDisposable
                   storage.directory = {{HoconText.Quote(_directory["data"])}}
                 }
                 akka.remote.dot-netty.tcp { hostname = "127.0.0.1", port = {{Address.Parse(server).Port}} }
-                """),
-            static () => new Coordinator());
-        builder.Services.AddRaftCoordination();
-        builder.Services.AddHealthChecks();
+                """)));
         builder.Services.AddAkka("app", akka => akka
             .AddHocon(
                 """
@@ -68,9 +58,7 @@ public sealed class ClusterLeaseTests : IAsyncLifetime, IDisposable
                   cluster.sharding { use-lease = "akka.coordination.lease.raft", lease-retry-interval = 200ms }
                 }
                 """,
-                HoconAddMode.Prepend)
-            .WithRaftLease(lease)
-            .WithRaftSplitBrainResolver(lease));
+                HoconAddMode.Prepend));
         _host = builder.Build();
     }
 
@@ -144,21 +132,12 @@ public sealed class ClusterLeaseTests : IAsyncLifetime, IDisposable
     [Fact]
     public async Task A_health_check_tries_the_lease_before_it_is_needed()
     {
-        var report = await _host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync();
+        var report = await _host.Services.GetRequiredService<HealthCheckService>()
+            .CheckHealthAsync(static check => check.Name.StartsWith("raft-lease", StringComparison.Ordinal));
 
         Assert.Contains("raft-lease raft", report.Entries.Keys);
         Assert.Contains("raft-lease raft-split-brain-resolver", report.Entries.Keys);
         Assert.All(report.Entries, static entry => Assert.Equal("The group gives leases", entry.Value.Description));
-    }
-
-    [Fact]
-    public async Task A_host_that_stops_gives_back_its_locks_before_it_leaves_the_group()
-    {
-        Assert.NotNull(await Coordination.AcquireAsync("door"));
-
-        await _host.Services.GetServices<IHostedService>().OfType<CoordinationService>().Single().StoppedAsync(default);
-
-        Assert.Empty((await Coordination.InspectAsync("door")).Holders);
     }
 
     /// <summary>A process that stood still may wake up when the resolver's lease is free again.</summary>

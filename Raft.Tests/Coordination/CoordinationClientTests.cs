@@ -1,6 +1,5 @@
 using Raft.Actors.Client;
 using Raft.Coordination.Client;
-using Raft.Coordination.Hosting;
 using Raft.Coordination.Messages;
 
 namespace Raft.Tests.Coordination;
@@ -164,9 +163,8 @@ public sealed class CoordinationClientTests : CoordinationTest
     {
         await using var client = ClientOf(Connect(), "a");
         await using var other = ClientOf(Connect(), "b");
-        var service = new CoordinationService(() => client);
-        var held = await service.Client.AcquireAsync("door");
-        await service.StoppedAsync(new CancellationToken(canceled: true));
+        var held = await client.AcquireAsync("door");
+        await client.StopAsync(isLeaving: false);
 
         Assert.True(held!.Lost.IsCancellationRequested);
         Assert.Null(await other.AcquireAsync("door"));

@@ -3,6 +3,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Raft.AspNetCore;
 using Raft.Collections;
+using Raft.Hosting;
 
 namespace Raft.Tests.Documentation;
 
@@ -12,7 +13,7 @@ public static class CollectionsExample
     public static void Add(IHostApplicationBuilder builder)
     {
         // docs/shared-settings.md: add
-        builder.AddReplicatedConfiguration();
+        builder.Services.AddRaft(raft => raft.AddSharedSettings(builder.Configuration));
         builder.Services.Configure<ShopOptions>(builder.Configuration.GetSection("Shop"));
 
         // docs/shared-settings.md: end

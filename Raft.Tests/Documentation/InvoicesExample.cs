@@ -1,16 +1,13 @@
 using Akka.Cluster.Hosting;
 using Akka.Cluster.Sharding;
-using Akka.Configuration;
 using Akka.Hosting;
 using Akka.Remote.Hosting;
 using Medallion.Threading;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Raft.Cluster.Leases;
-using Raft.Coordination;
 using Raft.Coordination.Client;
 using Raft.Coordination.DistributedLock;
-using Raft.Coordination.Hosting;
 using Raft.Hosting;
 
 namespace Raft.Tests.Documentation;
@@ -20,11 +17,11 @@ public static class InvoicesExample
 {
     public static IHost Build(string hocon)
     {
-        // docs/coordination.md: start
         var builder = new HostApplicationBuilder();
-        builder.Services.AddRaftClient().AddAkka("raft", akka =>
-            akka.WithRaft(ConfigurationFactory.ParseString(hocon), () => new Coordinator()));
-        builder.Services.AddRaftCoordination();
+        builder.Services.AddRaft(raft => raft.AddHocon(hocon));
+
+        // docs/coordination.md: start
+        builder.Services.AddRaft(raft => raft.AddLocks());
 
         // docs/coordination.md: package
         builder.Services.AddSingleton<IDistributedLockProvider, RaftLockProvider>();
@@ -60,17 +57,11 @@ public static class InvoicesExample
     {
         // docs/coordination.md: cluster
         string[] hosts = ["10.0.0.1", "10.0.0.2", "10.0.0.3"];
-        var lease = new RaftLeaseOption
-        {
-            Group = "locks",
-            Contacts = [.. hosts.Select(host => $"akka.tcp://raft@{host}:4053")],
-        };
-        services.AddRaftGroup("locks", () => new Coordinator());
+        var lease = new RaftLeaseOption();
+        services.AddRaft(raft => raft.AddLocks().AddAkkaLease(lease).AddSplitBrainResolver());
         services.AddAkka("app", akka => akka
             .WithRemoting(ownHost, 4054)
             .WithClustering(new ClusterOptions { SeedNodes = [.. hosts.Select(host => $"akka.tcp://app@{host}:4054")] })
-            .WithRaftLease(lease)
-            .WithRaftSplitBrainResolver(lease)
             .WithSingleton<Scheduler>(
                 "scheduler",
                 (_, _, _) => Props.Create<Scheduler>(),

@@ -1,6 +1,8 @@
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
 using Raft.Actors.Client;
+using Raft.Hosting;
 using Raft.TestKit;
-using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Documentation;
 
@@ -50,34 +52,20 @@ public sealed class PaymentsExample
 
     // docs/testing-applications.md: end
     [Fact]
-    public async Task The_counter_survives_a_restart()
+    public async Task The_application_runs_on_a_temporary_server()
     {
-        using var temporary = new TemporaryDirectory();
-        var directory = temporary.Path;
-
         // docs/testing-applications.md: process
-        var hocon = $$""""
-            raft {
-              group = counter
-              server-id = n1
-              servers = [ { id = n1, address = "akka.tcp://raft@127.0.0.1:4053" } ]
-              heartbeat-timeout = 100ms
-              election-timeout = 100ms
-              leader-lease-timeout = 50ms
-              storage.directory = """{{directory}}"""
-            }
-            akka.actor.provider = remote
-            akka.remote.dot-netty.tcp { hostname = "127.0.0.1", port = 0 }
-            """";
-        foreach (var expected in new[] { "7", "14" })
-        {
-            await using var app = HostedCounterExample.Build(hocon, "http://127.0.0.1:0");
-            await app.StartAsync();
-            using var http = new HttpClient { BaseAddress = new Uri(app.Urls.First()) };
-            using var added = await http.PostAsync("/add/7", null);
-            Assert.Equal(expected, await added.Content.ReadAsStringAsync());
-            await app.StopAsync();
-        }
+        var builder = new HostApplicationBuilder();
+        builder.Services.AddRaft(raft => raft.AddGroup("bank", () => new Bank(), typeof(Deposit), typeof(Withdraw)));
+        builder.Services.AddSingleton<Payments>();
+
+        // The test adds this to the services of the application.
+        builder.Services.AddRaft(raft => raft.UseTemporaryServer());
+
+        using var host = builder.Build();
+        await host.StartAsync();
+        Assert.Equal("refused", await host.Services.GetRequiredService<Payments>().PayAsync("bob", 2));
+        await host.StopAsync();
 
         // docs/testing-applications.md: end
     }

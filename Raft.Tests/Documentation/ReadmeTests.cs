@@ -18,7 +18,6 @@ public sealed class ReadmeTests
     [InlineData("README.md", "CounterExample.cs", "state machine")]
     [InlineData("README.md", "CounterExample.cs", "start and apply")]
     [InlineData("README.md", "HostedCounterExample.cs", "hosted")]
-    [InlineData("README.md", "HostedCounterExample.cs", "several groups")]
     [InlineData("docs/state-machines.md", "BankExample.cs", "state machine")]
     [InlineData("docs/state-machines.md", "BankExample.cs", "check")]
     [InlineData("docs/state-machines.md", "BankExample.cs", "group")]
@@ -109,20 +108,8 @@ public sealed class ReadmeTests
     public async Task The_hosted_example_runs()
     {
         using var directory = new TemporaryDirectory();
-        await using var app = HostedCounterExample.Build(HostedHocon(directory), "http://127.0.0.1:0");
-        await app.StartAsync();
-        using var http = new HttpClient { BaseAddress = new Uri(app.Urls.First()) };
-        using var added = await http.PostAsync(new Uri("add/7", UriKind.Relative), null);
-        Assert.Equal("7", await added.Content.ReadAsStringAsync());
-        Assert.Equal("7", await http.GetStringAsync(new Uri("", UriKind.Relative)));
-        await app.StopAsync();
-    }
-
-    [Fact]
-    public async Task The_example_with_several_groups_runs()
-    {
-        using var directory = new TemporaryDirectory();
-        await using var app = HostedCounterExample.BuildSeveral(HostedHocon(directory), "http://127.0.0.1:0");
+        await using var app = HostedCounterExample.Build(
+            ["--environment=Development", "--urls=http://127.0.0.1:0", $"--Raft:Storage:Directory={directory.Path}"]);
         await app.StartAsync();
         using var http = new HttpClient { BaseAddress = new Uri(app.Urls.First()) };
         using var added = await http.PostAsync(new Uri("add/7", UriKind.Relative), null);
@@ -156,7 +143,6 @@ public sealed class ReadmeTests
 
     private static string HostedHocon(TemporaryDirectory directory, int port) => $$"""
         raft {
-          group = counter
           server-id = n1
           servers = [ { id = n1, address = "akka.tcp://raft@127.0.0.1:{{port}}" } ]
           heartbeat-timeout = 100ms

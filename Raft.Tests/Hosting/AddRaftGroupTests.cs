@@ -60,7 +60,7 @@ public sealed class AddRaftGroupTests
         using var log = new AwaitedLog("cannot reach", Patience);
         using var loggers = new LoggerFactory([log]);
         using var system = ActorSystem.Create(
-            "logging", OwnSystemServer.SetupOf("akka.loglevel = WARNING", new Akka.Hosting.Logging.LoggerFactorySetup(loggers)));
+            "logging", PreparedServers.SetupOf("akka.loglevel = WARNING", new Akka.Hosting.Logging.LoggerFactorySetup(loggers)));
 
         foreach (var peer in new[] { "n2", "n2", "n2", "n3" })
         {
@@ -88,9 +88,9 @@ public sealed class AddRaftGroupTests
     {
         var builder = Microsoft.Extensions.Hosting.Host.CreateEmptyApplicationBuilder(null);
         builder.Configuration.AddConfiguration(RaftConfigurationTests.Of(settings));
-        builder.Services
-            .AddRaftGroup("north", static () => new Echo("north"), typeof(Greeting))
-            .AddRaftGroup("south", static _ => new Echo("south"));
+        builder.Services.AddRaft(static raft => raft
+            .AddGroup("north", static () => new Echo("north"), typeof(Greeting))
+            .AddGroup("south", static _ => new Echo("south")));
         return builder.Build();
     }
 

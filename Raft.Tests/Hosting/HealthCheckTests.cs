@@ -1,8 +1,6 @@
 using Akka.Configuration;
-using Akka.Hosting;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
-using Raft.Actors.Node;
 using Raft.Actors.Settings;
 using Raft.Hosting;
 using Raft.Tests.Documentation;
@@ -18,9 +16,8 @@ public sealed class HealthCheckTests
     {
         using var directory = new TemporaryDirectory();
         var builder = Microsoft.Extensions.Hosting.Host.CreateApplicationBuilder();
-        builder.Services.AddHealthChecks();
-        builder.Services.AddAkka("raft", (akka, _) => akka
-            .WithRaft(
+        builder.Services.AddRaft(raft => raft
+            .AddHocon(
                 ConfigurationFactory.ParseString($$"""
                     raft {
                       group = counter
@@ -31,9 +28,9 @@ public sealed class HealthCheckTests
                       storage.directory = {{HoconText.Quote(directory.Path)}}
                     }
                     akka { actor.provider = remote, loglevel = OFF, remote.dot-netty.tcp { hostname = "127.0.0.1", port = 0 } }
-                    """),
-                static () => new CounterExample.Counter())
-            .WithRaftHealthChecks(options: new RaftHealthOptions { MinFreeBytes = long.MaxValue }));
+                    """))
+            .AddGroup("counter", static () => new CounterExample.Counter())
+            .ConfigureHealthChecks(new RaftHealthOptions { MinFreeBytes = long.MaxValue }));
         using var host = builder.Build();
         await host.StartAsync();
         var checks = host.Services.GetRequiredService<HealthCheckService>();
@@ -42,17 +39,16 @@ public sealed class HealthCheckTests
 
         Assert.Equal(
             [
-                ("raft-disk", HealthStatus.Degraded), ("raft-integrity", HealthStatus.Healthy),
-                ("raft-live", HealthStatus.Healthy), ("raft-ready", HealthStatus.Unhealthy),
-                ("raft-replication", HealthStatus.Healthy), ("raft-snapshots", HealthStatus.Healthy),
+                ("disk", HealthStatus.Degraded), ("integrity", HealthStatus.Healthy), ("live", HealthStatus.Healthy),
+                ("ready", HealthStatus.Unhealthy), ("replication", HealthStatus.Healthy), ("snapshots", HealthStatus.Healthy),
             ],
-            alone.Entries.Select(static entry => (entry.Key, entry.Value.Status)).Order());
+            alone.Entries.Select(static entry => (entry.Key["raft-counter-".Length..], entry.Value.Status)).Order());
 
-        var server = host.Services.GetRequiredService<IRequiredActor<RaftNode>>().ActorRef;
+        var server = host.Services.GetRequiredService<RaftRuntime>().GetServer("counter");
         await server.GracefulStop(TimeSpan.FromSeconds(20));
 
         var stopped = await checks.CheckHealthAsync(static check => check.Tags.Contains("live"));
-        Assert.Equal(HealthStatus.Unhealthy, stopped.Entries["raft-live"].Status);
+        Assert.Equal(HealthStatus.Unhealthy, stopped.Entries["raft-counter-live"].Status);
         await host.StopAsync();
     }
 }

@@ -20,10 +20,10 @@ public sealed class HostedClientTests
         """;
 
     [Fact]
-    public async Task A_worker_outside_the_group_reaches_it_by_WithRaftClient()
+    public async Task A_worker_outside_the_group_reaches_it_through_the_injected_actor()
     {
         using var directory = new TemporaryDirectory();
-        using var server = Build(akka => akka.WithRaft(
+        using var server = Build(
             ConfigurationFactory.ParseString($$"""
                 raft {
                   group = counter
@@ -31,28 +31,32 @@ public sealed class HostedClientTests
                   servers = [ { id = n1, address = "akka.tcp://raft@127.0.0.1:1" } ]
                   storage.directory = {{HoconText.Quote(directory.Path)}}
                 }
-                """ + Remoting),
-            static () => new CounterExample.Counter()));
+                """ + Remoting));
         await server.StartAsync();
         var address = ((ExtendedActorSystem)server.Services.GetRequiredService<ActorSystem>()).Provider.DefaultAddress.ToString();
-        using var worker = Build(akka => akka
-            .AddHocon(ConfigurationFactory.ParseString(Remoting), HoconAddMode.Prepend)
-            .WithRaftClient(new RaftClientSettings { Group = "counter", Contacts = [address] }));
+        using var worker = Build(
+            $$"""raft { client-only = on, servers = [{ id = n1, address = "{{address}}" }] }""" + $"\n{Remoting}");
         await worker.StartAsync();
 
-        var actor = worker.Services.GetRequiredService<IRequiredActor<RaftClient>>();
+        var actor = worker.Services.GetRequiredService<IRequiredActor<CounterExample.Counter>>();
         Assert.IsType<LeaderInfo>(await actor.ActorRef.Ask<object>(new ClientRequest(new GetLeader()), TimeSpan.FromSeconds(20)));
+        var applied = await actor.ActorRef.Ask<Applied>(new Apply(BitConverter.GetBytes(2)), TimeSpan.FromSeconds(20));
+        Assert.Equal(2L, applied.Result);
         var counter = worker.Services.GetRequiredService<IRaftGroup<byte[], long>>();
-        Assert.Equal(3, await counter.ApplyAsync(BitConverter.GetBytes(3), TimeSpan.FromSeconds(30)));
-        Assert.Equal(3, await counter.ReadAsync<long>(ReadOnlyMemory<byte>.Empty));
+        Assert.Equal(5, await counter.ApplyAsync(BitConverter.GetBytes(3), TimeSpan.FromSeconds(30)));
+        Assert.Equal(5, await counter.ReadAsync<long>(ReadOnlyMemory<byte>.Empty));
         await worker.StopAsync();
         await server.StopAsync();
     }
 
-    private static IHost Build(Action<AkkaConfigurationBuilder> configure)
+    private static IHost Build(Config hocon)
     {
         var builder = Microsoft.Extensions.Hosting.Host.CreateApplicationBuilder();
-        builder.Services.AddRaftClient().AddAkka("raft", (akka, _) => configure(akka));
+        builder.Services
+            .AddAkka("raft", akka => akka.AddHocon(hocon, HoconAddMode.Prepend))
+            .AddRaft(static raft => raft
+                .UseApplicationActorSystem("raft")
+                .AddGroup("counter", static () => new CounterExample.Counter()));
         return builder.Build();
     }
 }

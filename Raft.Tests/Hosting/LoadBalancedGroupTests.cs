@@ -10,7 +10,6 @@ using Raft.AspNetCore;
 using Raft.Collections;
 using Raft.Hosting;
 using Raft.Partitions;
-using Raft.Partitions.Hosting;
 using Raft.Tests.Documentation;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Partitions;
@@ -186,10 +185,10 @@ public sealed class LoadBalancedGroupTests(LoadBalancedGroupTests.Deployment dep
                 $"Storage:Directory={_directory.Path}",
                 "Partitions:Interval=200ms",
                 "Hocon=akka.loglevel = OFF"));
-            builder.Services.AddRouting()
-                .AddRaftPartitions("notes", 1, () => new Notebook { Signature = $"n{server}" }, Notebook.Types)
-                .AddRaftGroup("counter", static () => new CounterExample.Counter())
-                .AddReplicatedDictionary<string, string>("days");
+            builder.Services.AddRouting().AddRaft(raft => raft
+                .AddPartitionedGroup("notes", 1, () => new Notebook { Signature = $"n{server}" }, Notebook.Types)
+                .AddGroup("counter", static () => new CounterExample.Counter())
+                .AddDictionary<string, string>("days"));
             builder.Services.AddAuthorizationBuilder()
                 .AddPolicy("all", static policy => policy.RequireAssertion(static _ => true));
             var application = _servers[server] = builder.Build();

@@ -64,7 +64,8 @@ public sealed class ManyGroupsTests(ITestOutputHelper output) : IAsyncLifetime, 
                 ["Raft:Servers"] = string.Join(',', _ports[..3].Select(static (port, k) => $"n{k + 1}@127.0.0.1:{port}")),
                 ["Raft:Storage:Directory"] = _directory.Path,
             });
-            Array.ForEach(Groups, group => builder.Services.AddRaftGroup(group, static () => new Notebook(), Notebook.Types));
+            builder.Services.AddRaft(
+                static raft => Array.ForEach(Groups, group => raft.AddGroup(group, static () => new Notebook(), Notebook.Types)));
             builder.Services.AddAuthorizationBuilder().AddPolicy("all", static all => all.RequireAssertion(static _ => true));
             _applications.Add(builder.Build());
             _applications[i].Urls.Add($"http://127.0.0.1:{_ports[3 + i]}");
@@ -85,7 +86,7 @@ public sealed class ManyGroupsTests(ITestOutputHelper output) : IAsyncLifetime, 
     private static async Task AwaitAllAsync(List<WebApplication> applications, Func<RaftStatus, bool> holds, int inARow = 1)
     {
         using var patience = new CancellationTokenSource(Patience);
-        var servers = applications.SelectMany(static application => HostedServers.Of(application.Services)).ToList();
+        var servers = applications.SelectMany(static one => one.Services.GetRequiredService<RaftRuntime>().Servers).ToList();
         for (var held = 0; held < inARow; await Task.Delay(100))
         {
             var all = await Task.WhenAll(servers.Select(static server => server.Actor.Ask<object>(new GetStatus(), Patience)));

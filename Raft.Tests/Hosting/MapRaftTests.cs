@@ -14,11 +14,9 @@ using Microsoft.Extensions.DependencyInjection;
 using Raft.Actors.Client;
 using Raft.Actors.StateMachine;
 using Raft.AspNetCore;
-using Raft.Coordination;
 using Raft.Coordination.Client;
-using Raft.Coordination.Hosting;
 using Raft.Hosting;
-using Raft.Persistence.Hosting;
+using Raft.Persistence;
 using Raft.Tests.Documentation;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Processes;
@@ -104,9 +102,9 @@ public sealed class MapRaftTests(MapRaftTests.Shop shop) : IClassFixture<MapRaft
     }
 
     [Fact]
-    public async Task It_serves_each_group_in_whichever_way_it_was_added()
+    public async Task Status_lists_the_groups_of_all_features()
     {
-        string[] groups = ["counter", "entities", "fragile", "in-akka", "locks", "own"];
+        string[] groups = ["counter", "entities", "fragile", "locks", "orders"];
         var main = await shop.ReadAsync("/raft/status");
 
         Assert.Equal("counter", (string?)main["group"]);
@@ -129,6 +127,23 @@ public sealed class MapRaftTests(MapRaftTests.Shop shop) : IClassFixture<MapRaft
         await using var held = await locks.AcquireAsync(name, TimeSpan.FromMinutes(1));
 
         Assert.Equal(held!.Token, (long)Assert.Single((await shop.ReadAsync(path))["holders"]!.AsArray())!["token"]!);
+    }
+
+    [Fact]
+    public async Task Partitioned_locks_over_HTTP_exclude_those_of_the_client()
+    {
+        using var partitioned = new Shop(lockPartitions: 4);
+        await partitioned.InitializeAsync();
+        var locks = partitioned.App.Services.GetRequiredService<CoordinationClient>();
+        foreach (var name in new[] { "a", "b/c", "invoices" })
+        {
+            await using var held = await locks.AcquireAsync(name, TimeSpan.FromMinutes(1));
+            Assert.Equal(409, (await partitioned.SendAsync("writer", "POST", $"/raft/locks/{name}")).Status);
+            Assert.Equal(200, (await partitioned.SendAsync("writer", "POST", $"/raft/locks/{name}-2?ttl-ms=60000")).Status);
+            Assert.Null(await locks.AcquireAsync($"{name}-2"));
+        }
+
+        await partitioned.DisposeAsync();
     }
 
     [Fact]
@@ -167,18 +182,21 @@ public sealed class MapRaftTests(MapRaftTests.Shop shop) : IClassFixture<MapRaft
         private readonly TemporaryDirectory _directory = new();
 
         public Shop()
+            : this(lockPartitions: 0)
+        {
+        }
+
+        internal Shop(int lockPartitions)
         {
             var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
             builder.WebHost.UseKestrelCore().ConfigureKestrel(static kestrel => kestrel.Listen(IPAddress.Loopback, 0));
             builder.Configuration.AddConfiguration(Settings("counter"));
-            builder.Services.AddRouting()
-                .AddRaftGroup("locks", static () => new Coordinator()).AddRaftCoordination("locks")
-                .AddRaftGroup("counter", static () => new CounterExample.Counter())
-                .AddRaftGroup("fragile", static () => new Fragile())
-                .AddRaftServer(RaftConfiguration.Read(Section("own")), static () => new CounterExample.Counter())
-                .AddAkka("shop", akka => akka
-                    .WithRaft(RaftConfiguration.Read(Section("in-akka"), "shop"), static () => new CounterExample.Counter())
-                    .WithRaftPersistence(Section("entities")));
+            builder.Services.AddRouting().AddAkka("shop", static _ => { }).AddRaft(raft => raft
+                .AddLocks(partitions: lockPartitions)
+                .AddGroup("counter", static () => new CounterExample.Counter())
+                .AddGroup("fragile", static () => new Fragile())
+                .AddPartitionedGroup("orders", 2, static () => new CounterExample.Counter())
+                .AddPersistence());
             builder.Services.AddDataProtection().PersistKeysToFileSystem(new DirectoryInfo(_directory["keys"]));
             builder.Services.AddAuthentication().AddCookie();
             builder.Services.AddAuthorizationBuilder()
@@ -194,8 +212,6 @@ public sealed class MapRaftTests(MapRaftTests.Shop shop) : IClassFixture<MapRaft
             App.MapGet("/Account/Login", static () => Results.Text("<form></form>", "text/html")).AllowAnonymous();
             App.MapGet("/login/{role}", static (string role) =>
                 Results.SignIn(new(new ClaimsIdentity([new Claim(ClaimTypes.Role, role)], "test")))).AllowAnonymous();
-
-            IConfigurationSection Section(string group) => Settings(group).GetSection("Raft");
 
             IConfigurationRoot Settings(string group) => RaftConfigurationTests.Of(
                 $"Group={group}", "ServerId=n1", $"Servers:n1=127.0.0.1:{HostGroup.FreePorts(1)[0]}",

@@ -10,7 +10,7 @@ using Raft.Tests.Processes;
 
 namespace Raft.Tests.Hosting;
 
-/// <summary>A server in an actor system of its own (<c>AddRaftServer</c>).</summary>
+/// <summary>A server in an actor system of its own.</summary>
 public sealed class OwnSystemServerTests
 {
     [Fact]
@@ -29,7 +29,7 @@ public sealed class OwnSystemServerTests
         IHost Create(string setting)
         {
             var builder = new HostApplicationBuilder();
-            builder.Services.AddRaftServer(
+            builder.Services.AddRaft(raft => AddGroup(raft).AddHocon(
                 ConfigurationFactory.ParseString($$"""
                     {{setting}}
                     raft {
@@ -39,8 +39,7 @@ public sealed class OwnSystemServerTests
                       storage.directory = {{HoconText.Quote(directory["data"])}}
                     }
                     akka.remote.dot-netty.tcp { hostname = "127.0.0.1", port = {{port}} }
-                    """),
-                static () => new RecordingStateMachine([]));
+                    """)));
             return builder.Build();
         }
     }
@@ -63,10 +62,12 @@ public sealed class OwnSystemServerTests
             akka { loglevel = OFF, actor.provider = remote }
             """);
         var builder = new HostApplicationBuilder();
-        _ = hasOwnSystem
-            ? builder.Services.AddRaftServer(config, static () => new RecordingStateMachine([]))
-            : builder.Services.AddRaftClient().AddAkka("ledger", akka =>
-                akka.WithRaft(config, static () => new RecordingStateMachine([])));
+        builder.Services.AddRaft(raft => AddGroup(raft).AddHocon(config));
+        if (!hasOwnSystem)
+        {
+            builder.Services.AddRaft(static raft => raft.UseApplicationActorSystem("ledger")).AddAkka("ledger", static _ => { });
+        }
+
         using var host = builder.Build();
         await host.StartAsync();
 
@@ -89,12 +90,13 @@ public sealed class OwnSystemServerTests
     public async Task A_server_that_has_no_address_anywhere_is_refused()
     {
         var builder = new HostApplicationBuilder();
-        builder.Services.AddRaftServer(
-            ConfigurationFactory.ParseString("raft { group = g, server-id = n4 }"), static () => new RecordingStateMachine([]));
+        builder.Services.AddRaft(static raft => AddGroup(raft).AddHocon("raft.server-id = n4"));
         using var host = builder.Build();
 
         var refusal = await Assert.ThrowsAsync<RaftConfigurationException>(() => host.StartAsync());
 
         Assert.Contains("raft.servers has no address of server 'n4'", refusal.Message, StringComparison.Ordinal);
     }
+
+    private static RaftBuilder AddGroup(RaftBuilder raft) => raft.AddGroup("g", static () => new RecordingStateMachine([]));
 }

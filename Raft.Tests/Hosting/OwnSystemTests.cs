@@ -1,6 +1,5 @@
 using System.Net;
 using System.Net.Sockets;
-using Akka.Configuration;
 using Akka.Hosting;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -30,7 +29,7 @@ public sealed class OwnSystemTests
         using var stop = new CancellationTokenSource();
         var serving = ServeAsync();
         using var host = Microsoft.Extensions.Hosting.Host.CreateDefaultBuilder().ConfigureServices(
-            services => services.AddAkka("raft", akka =>
+            services => services.AddAkka("raft", (akka, provider) =>
         {
             akka.AddHocon(
                 $$"""
@@ -49,32 +48,26 @@ public sealed class OwnSystemTests
                 }
                 """,
                 HoconAddMode.Prepend);
-            if (hasServer)
-            {
-                // It asks the other server whether it is empty, again and again.
-                akka.WithRaft(
-                    ConfigurationFactory.ParseString($$"""
-                        raft {
-                          group = g
-                          server-id = n1
-                          servers = [
-                            { id = n1, address = "akka.ssl.tcp://raft@127.0.0.1:1" }
-                            { id = n2, address = "akka.ssl.tcp://raft@{{peer.LocalEndpoint}}" }
-                          ]
-                          storage.directory = {{HoconText.Quote(directory["data"])}}
-                        }
-                        """),
-                    static () => new RecordingStateMachine([]));
-            }
-            else
-            {
-                akka.WithRaftClient(
-                    new RaftClientSettings { Group = "g", Contacts = [$"akka.ssl.tcp://raft@{peer.LocalEndpoint}"] });
-            }
+
+            // A server asks the other one whether it is empty, again and again.
+            akka.WithRaft(provider, raft => raft
+                .UseApplicationActorSystem("raft")
+                .AddGroup("g", static () => new RecordingStateMachine([]))
+                .AddHocon($$"""
+                    raft {
+                      client-only = {{(hasServer ? "off" : "on")}}
+                      server-id = n1
+                      servers = [
+                        { id = n1, address = "akka.ssl.tcp://raft@127.0.0.1:1" }
+                        { id = n2, address = "akka.ssl.tcp://raft@{{peer.LocalEndpoint}}" }
+                      ]
+                      storage.directory = {{HoconText.Quote(directory["data"])}}
+                    }
+                    """));
         })).Build();
         await host.StartAsync();
         var system = host.Services.GetRequiredService<ActorSystem>();
-        var client = new RaftClient(host.Services.GetRequiredService<IRequiredActor<RaftClient>>().ActorRef);
+        var client = RaftRuntime.Of(system).GetClient("g");
 
         // It is tried again and again, and the system goes on.
         await Assert.ThrowsAsync<RaftRequestException>(() => client.ReadAsync("q", timeout: TimeSpan.FromSeconds(4)));

@@ -5,7 +5,6 @@ using Microsoft.Extensions.DependencyInjection;
 using Raft.Actors.Client;
 using Raft.Actors.Settings;
 using Raft.Actors.Storage;
-using Raft.Coordination;
 using Raft.Hosting;
 using Raft.Tests.Documentation;
 
@@ -17,7 +16,7 @@ public sealed class RaftConfigurationTests
     [Fact]
     public void Each_setting_of_reference_conf_has_a_key()
     {
-        var all = Leaves("raft", RaftSettings.DefaultConfig().GetValue("raft")).ToArray();
+        var all = Leaves("raft", RuntimeSettings.Reference.WithFallback(RaftSettings.DefaultConfig()).GetValue("raft")).ToArray();
         var config = Read([.. all.Select(static one => $"{one.Path[5..].Replace("-", "").Replace('.', ':')}={one.Text}")]);
 
         Assert.InRange(all.Length, 100, 1000);
@@ -33,7 +32,7 @@ public sealed class RaftConfigurationTests
     public void The_JSON_and_the_HOCON_of_the_page_say_the_same()
     {
         using var json = new MemoryStream(System.Text.Encoding.UTF8.GetBytes(Block("json")));
-        var config = RaftConfiguration.Read(new ConfigurationBuilder().AddJsonStream(json).Build().GetSection("Raft"));
+        var config = Read(new ConfigurationBuilder().AddJsonStream(json).Build());
 
         Assert.Equal(RaftSettings.Create(Block("hocon"), "locks"), RaftSettings.Create(config, "locks"));
 
@@ -93,13 +92,13 @@ public sealed class RaftConfigurationTests
     [InlineData("Types:0=No.Such, Thing", "Raft:Types: there is no type")]
     [InlineData("Tls:Certificate=/no/such.pfx", "Raft:Tls:Certificate = '/no/such.pfx'")]
     [InlineData("Tls:Authority=authority.pem", "Raft:Tls:Certificate = '': name the .pfx file")]
-    [InlineData("Hocon=raft.prevote = on", "Raft:Hocon: ")]
-    [InlineData("ClientOnly=true", "Raft:Address = '': say where")]
+    [InlineData("Hocon=raft.prevote = on", "In HOCON, 'raft.prevote is no setting")]
+    [InlineData("ClientOnly=true", "Raft:Address: not set; say where")]
     public void A_wrong_setting_stops_the_start_and_names_its_path(string setting, string expected)
     {
         using var services = new ServiceCollection().AddLogging()
             .AddSingleton<IConfiguration>(Of("ServerId=n1", "Servers:n1=127.0.0.1:0", setting))
-            .AddRaftGroup("eu.locks", static () => new Coordinator())
+            .AddRaft(static raft => raft.AddLocks("eu.locks"))
             .BuildServiceProvider();
 
         var wrong = Assert.Throws<RaftConfigurationException>(services.GetRequiredService<RaftClient>);
@@ -110,5 +109,8 @@ public sealed class RaftConfigurationTests
     internal static IConfigurationRoot Of(params string[] settings) =>
         new ConfigurationBuilder().AddCommandLine([.. settings.Select(static setting => $"Raft:{setting}")]).Build();
 
-    private static Config Read(params string[] settings) => RaftConfiguration.Read(Of(settings).GetSection("Raft"));
+    private static Config Read(params string[] settings) => Read(Of(settings));
+
+    private static Config Read(IConfigurationRoot root) =>
+        new SectionReader(root.GetSection("Raft"), "raft", ["stock", "locks"], RuntimeSettings.Reference, Config.Empty).Read();
 }

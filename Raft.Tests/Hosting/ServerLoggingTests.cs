@@ -1,11 +1,7 @@
-using Akka.Configuration;
 using Akka.Event;
 using Akka.Hosting;
 using Microsoft.Extensions.Configuration;
-using Raft.Actors.Settings;
 using Raft.Hosting;
-using Raft.Persistence;
-using Raft.Persistence.Hosting;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Persistence.Plugin;
 using Raft.Tests.Processes;
@@ -19,39 +15,27 @@ public sealed class ServerLoggingTests : IDisposable
     private readonly RecordedLog _log = new();
     private readonly string _endpoint = $"127.0.0.1:{HostGroup.FreePorts(1)[0]}";
 
-    private RaftOptions Server => new()
-    {
-        ServerId = "a",
-        Servers = new Dictionary<string, string> { ["a"] = $"akka.tcp://raft@{_endpoint}" },
-        Directory = _directory.Path,
-    };
-
     public void Dispose() => _directory.Dispose();
 
     [Theory]
-    [InlineData("WithRaftPersistence")]
-    [InlineData("AddRaftServer")]
-    [InlineData("AddRaftGroup")]
-    public async Task A_server_in_a_host_without_a_logging_provider_logs_to_the_application(string registration)
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_server_in_a_host_without_a_logging_provider_logs_to_the_application(bool usesWithRaft)
     {
         var builder = Microsoft.Extensions.Hosting.Host.CreateEmptyApplicationBuilder(new());
         builder.Configuration.AddInMemoryCollection(
             [new("Raft:ServerId", "a"), new("Raft:Servers", $"a@{_endpoint}"), new("Raft:Storage:Directory", _directory.Path)]);
-        builder.Services.AddAkka("application", akka =>
+        builder.Services.AddAkka("application", (akka, provider) =>
         {
             akka.AddHocon(RecordedLog.Hocon, HoconAddMode.Prepend).AddSetup(_log);
-            if (registration == "WithRaftPersistence")
+            if (usesWithRaft)
             {
-                akka.WithRaftPersistence(Server);
+                akka.WithRaft(provider, static raft => raft.AddLocks());
             }
         });
-        if (registration == "AddRaftServer")
+        if (!usesWithRaft)
         {
-            builder.Services.AddRaftServer(Server.ToConfig("default"), static () => new RecordingStateMachine([]));
-        }
-        else if (registration == "AddRaftGroup")
-        {
-            builder.Services.AddRaftGroup("logged", static () => new RecordingStateMachine([]));
+            builder.Services.AddRaft(static raft => raft.AddLocks());
         }
 
         using var host = builder.Build();
@@ -64,32 +48,13 @@ public sealed class ServerLoggingTests : IDisposable
     [Fact]
     public async Task Warnings_reach_the_console_while_the_application_has_not_started()
     {
-        var setup = OwnSystemServer.SetupOf(
+        var setup = PreparedServers.SetupOf(
             $"akka.stdout-logger-class = \"{typeof(RecordedConsole).AssemblyQualifiedName}\"", new ApplicationLog());
         using var system = ActorSystem.Create("waiting", setup);
 
         system.Log.Warning(RecordedConsole.Awaited);
 
         await ((RecordedConsole)system.Settings.StdoutLogger).Seen.Task.WaitAsync(TimeSpan.FromSeconds(30));
-    }
-
-    [Fact]
-    public async Task The_entity_server_without_a_host_logs_to_the_application()
-    {
-        var config = ConfigurationFactory.ParseString($$"""
-            {{RecordedLog.Hocon}}
-            akka.persistence.raft.system.raft {
-              server-id = a
-              servers = [{ id = a, address = "akka.tcp://raft@{{_endpoint}}" }]
-              storage.directory = {{HoconText.Quote(_directory.Path)}}
-            }
-            """).WithFallback(RaftPersistence.Defaults);
-        await using var application =
-            new Application(ActorSystem.Create("application", BootstrapSetup.Create().WithConfig(config).And(_log)));
-
-        RaftPersistence.Get(application.System);
-
-        await ExpectServerLogAsync();
     }
 
     private Task ExpectServerLogAsync() =>

@@ -4,7 +4,6 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Raft.Actors.Client;
 using Raft.Actors.Settings;
-using Raft.Actors.Storage;
 using Raft.Hosting;
 using Raft.Tests.Documentation;
 using Raft.Tests.Infrastructure;
@@ -26,26 +25,15 @@ public sealed class SeveralGroupsTests
     public async Task Two_groups_with_settings_and_journals_of_their_own_are_injected_by_name()
     {
         using var directory = new TemporaryDirectory();
-        using var host = Build(akka => akka
-            .AddHocon(Remoting, HoconAddMode.Prepend)
-            .AddHocon(
-                ConfigurationFactory.ParseString($$"""
-                    raft {
-                      server-id = n1
-                      servers = [ { id = n1, address = "akka.tcp://raft@127.0.0.1:1" } ]
-                      storage.directory = {{HoconText.Quote(directory["slow"])}}
-                      groups.ledger.storage.journal = sql
-                    }
-                    """),
-                HoconAddMode.Prepend)
-            .WithRaft("ledger", static () => new CounterExample.Counter())
-            .WithRaft("locks", static () => new CounterExample.Counter(), new RaftOptions
-            {
-                Directory = directory["fast"],
-                Journal = JournalKind.Segments,
-                HeartbeatTimeout = TimeSpan.FromMilliseconds(400),
-                LeaderLeaseTimeout = TimeSpan.FromMilliseconds(200),
-            }));
+        using var host = Build($$"""
+            raft {
+              server-id = n1
+              servers = [ { id = n1, address = "akka.tcp://raft@127.0.0.1:1" } ]
+              storage.directory = {{HoconText.Quote(directory["slow"])}}
+              groups.ledger.storage.journal = sql
+              groups.locks { storage.directory = {{HoconText.Quote(directory["fast"])}}, heartbeat-timeout = 500ms }
+            }
+            """);
         await host.StartAsync();
         await host.Services.GetRequiredService<Worker>().Done.WaitAsync(Patience);
         Assert.Equal(4, await Group(host, "locks").ApplyAsync(BitConverter.GetBytes(4), Patience));
@@ -53,14 +41,12 @@ public sealed class SeveralGroupsTests
         Assert.True(File.Exists(directory["slow", "ledger", "n1", "journal.db"]));
         Assert.True(Directory.Exists(directory["fast", "locks", "n1"]));
         Assert.False(File.Exists(directory["fast", "locks", "n1", "journal.db"]));
-        var missing = Assert.Throws<InvalidOperationException>(() => Group(host, "ledgr"));
-        Assert.Contains("group 'ledgr', only of ledger, locks", missing.Message, StringComparison.Ordinal);
+        var missing = Assert.Throws<InvalidOperationException>(
+            () => host.Services.GetRequiredService<RaftRuntime>().GetClient("ledgr"));
+        Assert.Contains("group 'ledgr', only ledger, locks", missing.Message, StringComparison.Ordinal);
 
         var address = ((ExtendedActorSystem)host.Services.GetRequiredService<ActorSystem>()).Provider.DefaultAddress.ToString();
-        using var outside = Build(akka => akka
-            .AddHocon(Remoting, HoconAddMode.Prepend)
-            .WithRaftClient("ledger", [address])
-            .WithRaftClient("locks", [address]));
+        using var outside = Build($$"""raft { client-only = on, servers = [{ id = n1, address = "{{address}}" }] }""");
         await outside.StartAsync();
         await outside.Services.GetRequiredService<Worker>().Done.WaitAsync(Patience);
         Assert.Equal(6, await Group(outside, "ledger").ReadAsync<long>(ReadOnlyMemory<byte>.Empty));
@@ -72,12 +58,16 @@ public sealed class SeveralGroupsTests
     private static IRaftGroup<byte[], long> Group(IHost host, string group) =>
         host.Services.GetRequiredKeyedService<IRaftGroup<byte[], long>>(group);
 
-    private static IHost Build(Action<AkkaConfigurationBuilder> configure)
+    private static IHost Build(Config hocon)
     {
         var builder = Microsoft.Extensions.Hosting.Host.CreateApplicationBuilder();
         builder.Services.AddSingleton<Worker>().AddHostedService(static provider => provider.GetRequiredService<Worker>());
-        builder.Services.AddRaftClient("ledger").AddRaftClient("locks").AddRaftClient("ledgr");
-        builder.Services.AddAkka("raft", (akka, _) => configure(akka));
+        builder.Services.AddRaft(raft => raft
+            .UseApplicationActorSystem("raft")
+            .AddHocon(hocon)
+            .AddGroup("ledger", static () => new CounterExample.Counter())
+            .AddGroup("locks", static () => new CounterExample.Counter()));
+        builder.Services.AddAkka("raft", static akka => akka.AddHocon(Remoting, HoconAddMode.Prepend));
         return builder.Build();
     }
 

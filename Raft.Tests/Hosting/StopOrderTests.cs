@@ -4,9 +4,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Raft.Actors.Settings;
 using Raft.Actors.Storage;
-using Raft.Coordination;
 using Raft.Coordination.Client;
-using Raft.Coordination.Hosting;
 using Raft.Hosting;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Processes;
@@ -18,15 +16,15 @@ public sealed class StopOrderTests
 {
     public enum Order
     {
-        ClientThenSystem,
-        SystemThenClient,
+        RaftThenAkka,
+        AkkaThenRaft,
         OwnSystem,
     }
 
     [Theory]
-    [InlineData(Order.ClientThenSystem, false)]
-    [InlineData(Order.ClientThenSystem, true)]
-    [InlineData(Order.SystemThenClient, false)]
+    [InlineData(Order.RaftThenAkka, false)]
+    [InlineData(Order.RaftThenAkka, true)]
+    [InlineData(Order.AkkaThenRaft, false)]
     [InlineData(Order.OwnSystem, false)]
     public async Task The_group_is_there_until_all_services_have_stopped_and_all_locks_are_given_back(Order order, bool atOnce)
     {
@@ -71,7 +69,7 @@ public sealed class StopOrderTests
             Order.OwnSystem, stopsAllAtOnce: false, directory.Path, HostGroup.FreePorts(1)[0],
             "akka.coordinated-shutdown.phases.actor-system-terminate.timeout = 1ms");
         await host.StartAsync();
-        var system = host.Services.GetRequiredService<OwnSystemServer>().Running.System;
+        var system = host.Services.GetRequiredService<RaftRuntime>().ActorSystem;
         var stopped = new TaskCompletionSource();
 
         // Stands for a slow disk. A stop that does not wait ends it early.
@@ -101,17 +99,19 @@ public sealed class StopOrderTests
             options => options.ServicesStopConcurrently = stopsAllAtOnce);
         builder.Services.AddSingleton<LastWords>();
         builder.Services.AddHostedService(static provider => provider.GetRequiredService<LastWords>());
-        builder.Services.AddRaftCoordination();
         _ = order switch
         {
-            Order.ClientThenSystem => AddAkka(builder.Services.AddRaftClient()),
-            Order.SystemThenClient => AddAkka(builder.Services).AddRaftClient(),
-            _ => builder.Services.AddRaftServer(config, static () => new Coordinator()),
+            Order.RaftThenAkka => AddAkka(AddRaft(builder.Services)),
+            Order.AkkaThenRaft => AddRaft(AddAkka(builder.Services)),
+            _ => builder.Services.AddRaft(raft => raft.AddHocon(config).AddLocks("g")),
         };
         return builder.Build();
 
+        static IServiceCollection AddRaft(IServiceCollection services) =>
+            services.AddRaft(static raft => raft.UseApplicationActorSystem("raft").AddLocks("g"));
+
         IServiceCollection AddAkka(IServiceCollection services) =>
-            services.AddAkka("raft", akka => akka.WithRaft(config, static () => new Coordinator()));
+            services.AddAkka("raft", akka => akka.AddHocon(config, HoconAddMode.Prepend));
     }
 
     private sealed class LastWords(CoordinationClient coordination) : IHostedService

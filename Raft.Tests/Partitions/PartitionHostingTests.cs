@@ -8,13 +8,9 @@ using Raft.Actors.Client;
 using Raft.Actors.Settings;
 using Raft.Actors.StateMachine;
 using Raft.Collections;
-using Raft.Collections.KeyValue;
-using Raft.Coordination;
 using Raft.Coordination.Client;
-using Raft.Coordination.Hosting;
 using Raft.Hosting;
 using Raft.Partitions;
-using Raft.Partitions.Hosting;
 using Raft.Partitions.Model;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Processes;
@@ -30,9 +26,8 @@ public sealed class PartitionHostingTests : IAsyncLifetime, IDisposable
     private readonly TemporaryDirectory _directory = new();
     private readonly int[] _ports = HostGroup.FreePorts(4);
     private readonly List<IHost> _hosts = [];
-    private PartitionClient? _patient;
 
-    private PartitionClient Client => _patient ?? _hosts[0].Services.GetRequiredService<PartitionClient>();
+    private PartitionClient Client => _hosts[0].Services.GetRequiredService<PartitionClient>();
 
     [Fact]
     public async Task A_state_is_split_and_a_replica_leaves_and_comes_back_and_all_start_again()
@@ -70,13 +65,15 @@ public sealed class PartitionHostingTests : IAsyncLifetime, IDisposable
               storage.directory = {{HoconText.Quote(_directory["data"])}}, partitions.interval = 200ms
             }
             """;
-        await StartAllAsync(1, services => services.AddPartitionClient("counts").AddAkka("raft", akka => akka
-            .AddHocon(hocon, HoconAddMode.Prepend).WithRaftPartitions("counts", 4, static () => new Counters())));
+        await StartAllAsync(1, services => services
+            .AddAkka("raft", akka => akka.AddHocon(hocon, HoconAddMode.Prepend))
+            .AddRaft(static raft => raft
+                .UseApplicationActorSystem("raft").AddPartitionedGroup("counts", 4, static () => new Counters())));
 
         await CountAsync(1);
         var refusal = await Assert.ThrowsAsync<RaftRequestException>(() => Client.MergeAsync(1, 99));
         Assert.Equal(Outcome.NotDone, refusal.Outcome);
-        Assert.Null(_hosts[0].Services.GetKeyedService<RaftClient>("counts"));
+        Assert.Throws<InvalidOperationException>(() => _hosts[0].Services.GetKeyedService<RaftClient>("counts"));
     }
 
     [Fact]
@@ -138,9 +135,8 @@ public sealed class PartitionHostingTests : IAsyncLifetime, IDisposable
     public async Task The_map_does_not_acknowledge_the_command_of_an_application()
     {
         await StartAllAsync(1, AddPartitions);
-        var (system, settings, _, _) = HostedServers.Of(_hosts[0].Services).First();
-        var contacts = ListeningAddress.ContactsOf(system, settings);
-        var client = RaftClient.Start(system, new() { Group = "counts", Contacts = contacts }, "stray");
+        var runtime = _hosts[0].Services.GetRequiredService<RaftRuntime>();
+        var client = RaftClient.Start(runtime.ActorSystem, runtime.ClientSettingsOf("counts"), "stray");
 
         foreach (var command in new object[] { new Count("a"), "a"u8.ToArray() })
         {
@@ -157,7 +153,7 @@ public sealed class PartitionHostingTests : IAsyncLifetime, IDisposable
         var refusal = Assert.Throws<InvalidOperationException>(_hosts[0].Services.GetService<IRaftGroup<Count, int>>);
 
         Assert.Contains("inject PartitionClient", refusal.Message);
-        Assert.Null(_hosts[0].Services.GetKeyedService<RaftClient>("counts"));
+        Assert.Throws<InvalidOperationException>(() => _hosts[0].Services.GetKeyedService<RaftClient>("counts"));
     }
 
     [Fact]
@@ -186,9 +182,8 @@ public sealed class PartitionHostingTests : IAsyncLifetime, IDisposable
     [Fact]
     public async Task A_dictionary_keeps_its_versions_transactions_and_watchers_while_its_slot_moves()
     {
-        await StartAllAsync(1, static services => services
-            .AddRaftPartitions("collections", 2, static changes => new KeyValueStateMachine(changes))
-            .AddReplicatedDictionary<string, int>("prices"));
+        await StartAllAsync(1, static services =>
+            services.AddRaft(static raft => raft.AddDictionary<string, int>("prices", partitions: 2)));
         await AwaitAsync(static map => !map.Owners.IsEmpty && map.Partitions.All(static partition => partition.IsFounded));
         using var patience = new CancellationTokenSource(Patience);
         var prices = _hosts[0].Services.GetRequiredService<IReplicatedDictionary<string, int>>();
@@ -225,7 +220,7 @@ public sealed class PartitionHostingTests : IAsyncLifetime, IDisposable
     public async Task A_watcher_of_a_slot_waits_for_a_command_and_does_not_poll()
     {
         await StartAllAsync(1, static services =>
-            services.AddRaftPartitions("collections", 1, static changes => new KeyValueStateMachine(changes)));
+            services.AddRaft(static raft => raft.AddDictionary<string, int>("prices", partitions: 1)));
         var slot = Client.For("prices");
         var now = await slot.RequestAsync<ChangesRead>(new ReadChanges(0, default), Patience);
         var briefly = new ReadChanges(now.Next, default) { Wait = TimeSpan.FromMilliseconds(500) };
@@ -240,8 +235,7 @@ public sealed class PartitionHostingTests : IAsyncLifetime, IDisposable
     public async Task A_lock_stays_with_its_holder_while_its_slot_moves_and_tokens_go_on_rising()
     {
         var settings = new CoordinationSettings { TimeToLive = TimeSpan.FromMinutes(5) };
-        await StartAllAsync(1, services =>
-            services.AddRaftPartitions("locks", 2, static () => new Coordinator()).AddRaftCoordination("locks", settings));
+        await StartAllAsync(1, services => services.AddRaft(raft => raft.AddLocks(settings: settings, partitions: 2)));
         var mine = _hosts[0].Services.GetRequiredService<CoordinationClient>();
         await using var theirs = new CoordinationClient(Client.For, settings);
         await Task.WhenAll(Enumerable.Range(0, 100).Select(_ => Client.For("lane-25").ApplyAsync(new byte[1], Patience)));
@@ -270,19 +264,20 @@ public sealed class PartitionHostingTests : IAsyncLifetime, IDisposable
     public void Dispose() => _directory.Dispose();
 
     private static void AddGroup(IServiceCollection services) =>
-        services.AddRaftGroup("counts", static () => new Counters(), typeof(Count));
+        services.AddRaft(static raft => raft.AddGroup("counts", static () => new Counters(), typeof(Count)));
 
     private static void AddPartitions(IServiceCollection services) =>
-        services.AddRaftPartitions("counts", 1, static () => new Counters(), typeof(Count));
+        services.AddRaft(static raft => raft.AddPartitionedGroup("counts", 1, static () => new Counters(), typeof(Count)));
 
     // The injected client gives the map ten seconds, and elections on a busy machine may take longer.
     private async Task StartFourAsync(Certificates authority)
     {
         authority.WriteAuthority(_directory["authority.pem"]);
-        await StartAllAsync(4, AddPartitions, authority);
-        var (system, settings, _, _) = HostedServers.Of(_hosts[0].Services).First();
-        _patient = PartitionClient.Start(
-            system, new() { Group = "counts", Contacts = ListeningAddress.ContactsOf(system, settings), Timeout = Patience });
+        await StartAllAsync(
+            4,
+            static services => AddPartitions(
+                services.AddRaft(static raft => raft.ConfigureClients(static client => client with { Timeout = Patience }))),
+            authority);
     }
 
     private async Task StartAllAsync(int servers, Action<IServiceCollection> add, Certificates? authority = null)

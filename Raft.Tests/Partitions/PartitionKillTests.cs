@@ -8,7 +8,6 @@ using Raft.Actors.Client;
 using Raft.AspNetCore;
 using Raft.Hosting;
 using Raft.Partitions;
-using Raft.Partitions.Hosting;
 using Raft.Partitions.Model;
 using Raft.Tests.Processes;
 
@@ -52,9 +51,8 @@ public sealed class PartitionKillTests(ITestOutputHelper output) : IDisposable
         await application.StartAsync();
         try
         {
-            var running = application.Services.GetRequiredService<OwnSystemServer>().Running;
-            var client = running.Clients[Name];
-            _client = PartitionClient.Start(client.System!, client.Settings with { Timeout = Patience });
+            var runtime = application.Services.GetRequiredService<RaftRuntime>();
+            _client = PartitionClient.Start(runtime.ActorSystem, runtime.ClientSettingsOf(Name) with { Timeout = Patience });
             await AwaitAsync("begun", static map => map.Partitions.Count(static one => one.IsFounded) == 16);
             var writers = Task.WhenAll(Enumerable.Range(0, Writers).Select(writer => Task.Run(() => WriteAsync(writer))));
             var rounds = Environment.GetEnvironmentVariable("RAFT_TEST_PARTITION_ROUNDS") ?? "1";
@@ -89,7 +87,7 @@ public sealed class PartitionKillTests(ITestOutputHelper output) : IDisposable
     }
 
     private static void AddNotes(IServiceCollection services) =>
-        services.AddRaftPartitions(Name, 16, static () => new Notebook(), Notebook.Types);
+        services.AddRaft(static raft => raft.AddPartitionedGroup(Name, 16, static () => new Notebook(), Notebook.Types));
 
     private void StartServers()
     {

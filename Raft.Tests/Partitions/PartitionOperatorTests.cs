@@ -7,8 +7,8 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Logging;
 using PuppeteerSharp;
 using Raft.AspNetCore;
+using Raft.Hosting;
 using Raft.Partitions;
-using Raft.Partitions.Hosting;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Processes;
 
@@ -105,7 +105,7 @@ public sealed class PartitionOperatorTests(ITestOutputHelper output) : IAsyncLif
             ["Raft:Partitions:SlotsPerMove"] = "256",
             ["Raft:Partitions:RetireAfter"] = "1h",
         });
-        builder.Services.AddRaftPartitions("notes", 2, () => new Notebook(_mayChange.Wait), Notebook.Types);
+        builder.Services.AddRaft(raft => raft.AddPartitionedGroup("notes", 2, () => new Notebook(_mayChange.Wait), Notebook.Types));
         builder.Services.AddAuthorizationBuilder().AddPolicy("all", static policy => policy.RequireAssertion(static _ => true));
         _application = builder.Build();
         _application.Urls.Add(Url);

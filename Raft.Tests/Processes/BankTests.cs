@@ -3,6 +3,7 @@ using System.Diagnostics;
 using System.Text.Json;
 using Akka.Persistence.Query;
 using Raft.Actors.Client;
+using Raft.Hosting;
 using Raft.Persistence;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Persistence.Plugin;
@@ -26,8 +27,8 @@ public sealed class BankTests : IDisposable
     private const string ShortLog = "snapshots { interval = 1s, threshold-entries = 100, trailing-entries = 100 }";
 
     private const string Scrubbing = """
-        system.raft.integrity { scrub-interval = 1s, scrub-bytes-per-second = 64MiB, max-repairs = 100 }
-        system.raft.storage.segment-size = 64KiB
+        integrity { scrub-interval = 1s, scrub-bytes-per-second = 64MiB, max-repairs = 100 }
+        storage.segment-size = 64KiB
         """;
 
     private static readonly TimeSpan PatiencePerStep = TimeSpan.FromMinutes(3);
@@ -74,14 +75,14 @@ public sealed class BankTests : IDisposable
         var kills = int.TryParse(Environment.GetEnvironmentVariable("RAFT_TEST_BANK_KILLS"), out var wanted) ? wanted : 2;
         var random = new Random(TestSeed.Value);
         Array.ForEach(_processes, static process => process.Start());
-        await using var auditor = new Application(null, $$"""
-            akka { actor.provider = remote, remote.dot-netty.tcp { hostname = 127.0.0.1, port = 0 } }
-            akka.persistence.raft {
-              contacts = {{JsonSerializer.Serialize(_branches.Select(AddressOf))}}
-              partitions = {{Partitions}}
-              system.akka.remote.dot-netty.tcp.hostname = 127.0.0.1
-            }
-            """);
+        await using var auditor = new Application(
+            $$"""
+            raft.client-only = on
+            raft.servers = [{{string.Join(", ", _branches.Select(ServerOf))}}]
+            test.partitions = {{Partitions}}
+            akka { loglevel = OFF, remote.dot-netty.tcp.hostname = 127.0.0.1 }
+            """,
+            "akka { actor.provider = remote, remote.dot-netty.tcp { hostname = 127.0.0.1, port = 0 } }");
 
         // Sharding's own events are among all events. They need its serializer, and those of Akka.Remote.
         auditor.System.Settings.InjectTopLevelFallback(Akka.Cluster.Sharding.ClusterSharding.DefaultConfig());
@@ -158,10 +159,11 @@ public sealed class BankTests : IDisposable
     internal static int RunBranch(string file)
     {
         var branches = JsonSerializer.Deserialize<Branch[]>(File.ReadAllText(file))!;
-        var settings = $"partitions = {Partitions}, system.raft.{ShortLog}\n{Scrubbing}\n";
-        branches[0].Build(branches[1..], $"akka.persistence.raft {{ {settings} }}").Run();
+        branches[0].Build(branches[1..], $"raft {{ {ShortLog}\n{Scrubbing}\n}}", Partitions).Run();
         return 0;
     }
+
+    private static string ServerOf(Branch branch) => $"{{ id = {branch.Id}, address = \"{AddressOf(branch)}\" }}";
 
     private static string AddressOf(Branch branch) => $"akka.tcp://raft@{branch.Host}:{branch.RaftPort}";
 
@@ -225,7 +227,7 @@ public sealed class BankTests : IDisposable
         async Task<RaftStatus[]> CheckAsync()
         {
             var settings = new RaftClientSettings { Group = group, Contacts = [.. _branches.Select(AddressOf)] };
-            var system = RaftPersistence.Get(auditor.System).ActorSystem;
+            var system = RaftRuntime.Of(auditor.System).ActorSystem;
             var client = RaftClient.Start(system, settings with { Timeout = PatiencePerStep }, $"verify-{Guid.NewGuid():N}");
             while (true)
             {
@@ -254,7 +256,7 @@ public sealed class BankTests : IDisposable
     /// <summary>Waits until a server votes, and its log begins after an index.</summary>
     private async Task<RaftStatus> StatusAsync(Application auditor, Branch branch, string group, long index)
     {
-        var system = (ExtendedActorSystem)RaftPersistence.Get(auditor.System).ActorSystem;
+        var system = (ExtendedActorSystem)RaftRuntime.Of(auditor.System).ActorSystem;
         var server = system.Provider.ResolveActorRef($"{AddressOf(branch)}/user/raft-{group}");
         while (true)
         {

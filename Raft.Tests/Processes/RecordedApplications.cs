@@ -7,6 +7,7 @@ using Microsoft.Extensions.Hosting;
 using Raft.Actors.Client;
 using Raft.AspNetCore;
 using Raft.Collections;
+using Raft.Hosting;
 using Raft.Persistence;
 using Raft.Persistence.Migration;
 using Raft.Tests.Infrastructure;
@@ -90,7 +91,7 @@ internal static class RecordedApplications
         await HoldsAsync(fresh.System);
     }
 
-    private static async Task HoldsAsync(EntitySystem server)
+    private static async Task HoldsAsync(EntityProcess server)
     {
         await using var application = new Application(server);
         var ann = await application.StartAsync("ann");
@@ -105,7 +106,7 @@ internal static class RecordedApplications
 
     private static string StateOf(TemporaryDirectory directory) => directory["entities", "one", "state"];
 
-    private static EntitySystem StartEntities(TemporaryDirectory directory) => LoneServer.Start(directory.Path, Address);
+    private static EntityProcess StartEntities(TemporaryDirectory directory) => LoneServer.Start(directory.Path, Address);
 
     private static async Task WithCollectionsAsync(TemporaryDirectory directory, Func<IServiceProvider, RaftClient, Task> work)
     {
@@ -114,7 +115,8 @@ internal static class RecordedApplications
             DisableDefaults = true,
             Args = ["Raft:ServerId=one", $"Raft:Servers:one={Address}", $"Raft:Storage:Directory={directory.Path}"],
         });
-        builder.AddReplicatedConfiguration().Services.AddDataProtection().SetApplicationName("shop").PersistKeysToRaft();
+        builder.Services.AddRaft(raft => raft.AddSharedSettings(builder.Configuration));
+        builder.Services.AddDataProtection().SetApplicationName("shop").PersistKeysToRaft();
         using var host = builder.Build();
         await host.StartAsync().WaitAsync(EntityGroup.Patience);
         try

@@ -5,7 +5,6 @@ using Raft.Collections;
 using Raft.Collections.KeyValue;
 using Raft.Hosting;
 using Raft.Partitions;
-using Raft.Partitions.Hosting;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Processes;
@@ -67,12 +66,12 @@ internal static class RecordedPartitions
                 "Raft:Partitions:Interval=300ms", "Raft:Partitions:SlotsPerMove=256",
             ],
         });
-        builder.Services.AddRaftPartitions("stock", 1, static () => new KeyValueStateMachine());
+        builder.Services.AddRaft(static raft => raft.AddPartitionedGroup("stock", 1, static () => new KeyValueStateMachine()));
         using var host = builder.Build();
         await host.StartAsync();
         try
         {
-            var system = HostedServers.Of(host.Services).First().System;
+            var system = host.Services.GetRequiredService<RaftRuntime>().ActorSystem;
             await work(system, host.Services.GetRequiredService<PartitionClient>());
         }
         finally

@@ -2,9 +2,7 @@ using System.Diagnostics;
 using Akka.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
-using Raft.Coordination;
 using Raft.Coordination.Client;
-using Raft.Coordination.Hosting;
 using Raft.Hosting;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Processes.Applications;
@@ -68,7 +66,7 @@ public sealed class ResolverLeaseTests(ITestOutputHelper output)
     private static IHost BuildGroup(string address, string directory)
     {
         var builder = new HostApplicationBuilder();
-        builder.Services.AddRaftCoordination().AddRaftServer(
+        builder.Services.AddRaft(raft => raft.AddLocks().AddHocon(
             ConfigurationFactory.ParseString($$"""
                 raft {
                   group = locks
@@ -77,8 +75,7 @@ public sealed class ResolverLeaseTests(ITestOutputHelper output)
                   storage.directory = "{{directory}}"
                 }
                 akka.loglevel = WARNING
-                """),
-            static () => new Coordinator());
+                """)));
         return builder.Build();
     }
 

@@ -2,7 +2,6 @@ using Akka.Configuration;
 using Akka.Hosting;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
-using Raft.Actors.Client;
 using Raft.Actors.Remoting;
 using Raft.Actors.Serialization;
 using Raft.Hosting;
@@ -16,12 +15,10 @@ namespace Raft.Tests.Remoting;
 /// </summary>
 public sealed class RaftRemotingTests
 {
-    private static readonly RaftClientSettings Client = new() { Group = "g", Contacts = ["akka.tcp://raft@127.0.0.1:1"] };
-
     [Fact]
     public async Task Remoting_has_defaults_with_which_a_group_heals()
     {
-        var remote = await RemoteAsync(static akka => akka.WithRaftClient(Client));
+        var remote = await RemoteAsync(static (akka, provider) => WithClient(akka, provider));
         Assert.False(remote.GetBoolean("use-passive-connections", true));
         Assert.Equal(TimeSpan.FromMilliseconds(500), remote.GetTimeSpan("retry-gate-closed-for"));
         Assert.Equal(TimeSpan.FromSeconds(10), remote.GetTimeSpan("transport-failure-detector.acceptable-heartbeat-pause"));
@@ -33,9 +30,9 @@ public sealed class RaftRemotingTests
     public async Task The_applications_settings_of_remoting_stay(bool before)
     {
         const string own = "akka.remote.use-passive-connections = on";
-        var remote = await RemoteAsync(akka => _ = before
-            ? akka.AddHocon(own, HoconAddMode.Prepend).WithRaftClient(Client)
-            : akka.WithRaftClient(Client).AddHocon(own, HoconAddMode.Prepend));
+        var remote = await RemoteAsync((akka, provider) => _ = before
+            ? WithClient(akka.AddHocon(own, HoconAddMode.Prepend), provider)
+            : WithClient(akka, provider).AddHocon(own, HoconAddMode.Prepend));
         Assert.True(remote.GetBoolean("use-passive-connections"));
         Assert.Equal(TimeSpan.FromMilliseconds(500), remote.GetTimeSpan("retry-gate-closed-for"));
     }
@@ -77,19 +74,24 @@ public sealed class RaftRemotingTests
     public void A_fallback_behind_the_defaults_counts() =>
         Assert.True(RaftRemoting.Defaults.WithFallback("raft.tls.insecure = on").GetBoolean("raft.tls.insecure"));
 
-    private static async Task<Config> RemoteAsync(Action<AkkaConfigurationBuilder> configure)
+    private static async Task<Config> RemoteAsync(Action<AkkaConfigurationBuilder, IServiceProvider> configure)
     {
         using var host = Microsoft.Extensions.Hosting.Host.CreateDefaultBuilder().ConfigureServices(
-            services => services.AddAkka("raft", akka =>
+            services => services.AddAkka("raft", (akka, provider) =>
         {
             akka.AddHocon(
                 "akka { actor.provider = remote, remote.dot-netty.tcp { hostname = \"127.0.0.1\", port = 0 } }",
                 HoconAddMode.Prepend);
-            configure(akka);
+            configure(akka, provider);
         })).Build();
         await host.StartAsync();
         var remote = host.Services.GetRequiredService<ActorSystem>().Settings.Config.GetConfig("akka.remote");
         await host.StopAsync();
         return remote;
     }
+
+    private static AkkaConfigurationBuilder WithClient(AkkaConfigurationBuilder akka, IServiceProvider provider) => akka.WithRaft(
+        provider,
+        static raft => raft.UseApplicationActorSystem("raft").AddLocks().AddHocon(
+            """raft { client-only = on, servers = [{ id = n1, address = "akka.tcp://raft@127.0.0.1:1" }] }"""));
 }

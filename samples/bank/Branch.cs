@@ -8,7 +8,7 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Raft.Hosting;
-using Raft.Persistence.Hosting;
+using Raft.Persistence;
 
 namespace ShardedBank;
 
@@ -29,21 +29,26 @@ public sealed record Branch(string Id, string Host, int ClusterPort, int RaftPor
 
     public Uri Http => new($"http://{Host}:{HttpPort}");
 
-    public WebApplication Build(IReadOnlyList<Branch> all, string hocon = "")
+    private string RaftAddress => $"akka.tcp://raft@{Host}:{RaftPort}";
+
+    /// <summary>The settings of this branch's Raft server. An application would have them in appsettings.json.</summary>
+    public string RaftSettings(IReadOnlyList<Branch> all) => $$"""
+        raft.server-id = {{Id}}
+        raft.servers = [{{string.Join(", ", all.Select(static one => $"{{ id = {one.Id}, address = \"{one.RaftAddress}\" }}"))}}]
+        raft.storage.directory = data
+        """;
+
+    public WebApplication Build(IReadOnlyList<Branch> all, string hocon = "raft {}", int partitions = 0)
     {
         var builder = WebApplication.CreateSlimBuilder();
         builder.WebHost.UseUrls(Http.ToString());
         builder.Logging.SetMinimumLevel(LogLevel.Warning);
-        builder.Services.AddHealthChecks();
+
+        // This call replaces a database.
+        builder.Services.AddRaft(raft => raft.AddHocon(RaftSettings(all)).AddHocon(hocon).AddPersistence(partitions: partitions));
         builder.Services.AddAkka("bank", akka => akka
             .ConfigureLoggers(static loggers => loggers.ClearLoggers().AddLoggerFactory())
-            .AddHocon($"{Times}\n{hocon}", HoconAddMode.Prepend)
-            .WithRaftPersistence(new RaftOptions // This call stands in the place of a database.
-            {
-                ServerId = Id,
-                Servers = all.ToDictionary(static one => one.Id, static one => $"akka.tcp://raft@{one.Host}:{one.RaftPort}"),
-                Directory = "data",
-            })
+            .AddHocon(Times, HoconAddMode.Prepend)
             .WithRemoting(Host, ClusterPort)
             .WithClustering(new ClusterOptions
             {

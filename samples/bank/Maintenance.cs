@@ -4,6 +4,7 @@ using Akka.Persistence.Query;
 using Akka.Persistence.Sql;
 using Akka.Persistence.Sql.Query;
 using Microsoft.Data.Sqlite;
+using Raft.Hosting;
 using Raft.Persistence;
 using Raft.Persistence.Client;
 using Raft.Persistence.Migration;
@@ -18,14 +19,6 @@ public sealed class Maintenance(Branch here, IReadOnlyList<Branch> all)
         bank 1|2|3 server        runs only this branch's server. Start all three so for the next two commands.
         bank 1|2|3 restore FILE  fills new servers from a backup.
         bank 1|2|3 import FILE   copies the accounts from a SQLite file of Akka.Persistence.Sql.
-        """;
-
-    private Config Client => $$"""
-        akka.loglevel = WARNING
-        akka.persistence.raft {
-          contacts = [{{string.Join(", ", all.Select(AddressOf))}}]
-          system.akka.remote.dot-netty.tcp.hostname = "{{here.Host}}"
-        }
         """;
 
     /// <summary>Returns the exit code.</summary>
@@ -49,31 +42,28 @@ public sealed class Maintenance(Branch here, IReadOnlyList<Branch> all)
         }
     }
 
-    private static string AddressOf(Branch branch) => $"\"akka.tcp://raft@{branch.Host}:{branch.RaftPort}\"";
-
     private static int Fail(string message)
     {
         Console.Error.WriteLine(message);
         return 1;
     }
 
+    private RaftRuntime StartClient() => RaftRuntime.Start(raft => raft
+        .AddHocon(here.RaftSettings(all))
+        .AddHocon($"raft.client-only = on, akka.loglevel = WARNING, akka.remote.dot-netty.tcp.hostname = \"{here.Host}\"")
+        .AddPersistence());
+
     private async Task<int> ServeAsync()
     {
-        await using var server = EntitySystem.Start($$"""
-            akka.persistence.raft.system.raft {
-              server-id = {{here.Id}}
-              servers = [{{string.Join(", ", all.Select(static one => $"{{ id = {one.Id}, address = {AddressOf(one)} }}"))}}]
-              storage.directory = data
-            }
-            """);
+        await using var server = RaftRuntime.Start(raft => raft.AddHocon(here.RaftSettings(all)).AddPersistence());
         await server.ActorSystem.WhenTerminated;
         return 0;
     }
 
-    private async Task<int> ReportAsync(Func<EntitySystem, Task<BackupReport>> work)
+    private async Task<int> ReportAsync(Func<EntityStore, Task<BackupReport>> work)
     {
-        await using var group = EntitySystem.Start(Client);
-        Console.WriteLine(await work(group));
+        await using var client = StartClient();
+        Console.WriteLine(await work(RaftPersistence.Get(client)));
         return 0;
     }
 
@@ -90,6 +80,7 @@ public sealed class Maintenance(Branch here, IReadOnlyList<Branch> all)
 
         // Akka.Remote brings serializers that the branches use, such as the one for strings.
         Config plugins = $"""
+            akka.loglevel = WARNING
             akka.actor.provider = remote
             akka.remote.dot-netty.tcp.hostname = 127.0.0.1
             akka.remote.dot-netty.tcp.port = 0
@@ -101,7 +92,9 @@ public sealed class Maintenance(Branch here, IReadOnlyList<Branch> all)
 
         // Sharding's own entities remember which accounts run. Their events need its serializer.
         var defaults = SqlPersistence.DefaultConfiguration.WithFallback(ClusterSharding.DefaultConfig());
-        using var system = ActorSystem.Create("import", plugins.WithFallback(Client).WithFallback(defaults));
+        await using var client = StartClient();
+        var setup = BootstrapSetup.Create().WithConfig(plugins.WithFallback(defaults)).And(client);
+        using var system = ActorSystem.Create("import", setup);
         var queries = PersistenceQuery.Get(system).ReadJournalFor<SqlReadJournal>(SqlReadJournal.Identifier);
         var options = new ImportOptions("akka.persistence.journal.sql", "akka.persistence.snapshot-store.sql", queries)
         {

@@ -1,6 +1,5 @@
 using Akka.Actor;
 using Akka.Configuration;
-using Akka.Hosting;
 using Raft.Actors.Client;
 using Raft.Actors.Protocol;
 using Raft.Actors.Remoting;
@@ -28,7 +27,7 @@ async Task<int> ServeAsync(string server)
     var builder = WebApplication.CreateBuilder();
     builder.WebHost.UseUrls($"http://127.0.0.1:507{server}");
     builder.Logging.SetMinimumLevel(LogLevel.Warning);
-    builder.Services.AddRaftClient().AddAkka("raft", akka => akka.WithRaft(config, () => new Book()));
+    builder.Services.AddRaft(raft => raft.AddHocon(config).AddGroup("ledger", () => new Book()));
 
     var app = builder.Build();
     app.MapPost("/deposits", (Deposit deposit, IRaftGroup<object, Receipt> book) => BookAsync(book, deposit));

@@ -28,16 +28,23 @@ internal sealed class ApplicationGroups
     {
         _groups = new(() =>
         {
-            var servers = HostedServers.Of(services)
+            var application = services.GetService<ActorSystem>();
+            var runtime = services.GetService<RaftRuntime>()
+                ?? (application is null ? null : RaftRuntime.Locate(application)?.Invoke());
+
+            // The application's own actor system may have servers of RaftExtension.Start too.
+            var servers = new[] { runtime?.ActorSystem, application }.OfType<ActorSystem>().Distinct()
+                .Where(static system => system.HasExtension<RaftExtension>())
+                .SelectMany(static system => RaftExtension.Get(system).Servers)
                 .OrderBy(static server => server.System.Settings.Config.GetString("raft.group") != server.Settings.Group)
                 .ToArray();
             var process = new ServedProcess(
                 [.. servers.Select(static server => server.Settings.Group)], context => access.MayAsync(context, Role.Operate))
             {
                 MaySeeReasons = context => access.MayAsync(context, Role.Read),
-                IsPartitioned = group => services.GetKeyedService<PartitionClient>(group) is not null,
+                IsPartitioned = group => runtime?.Builder.FindGroup(group) is { IsPartitioned: true },
             };
-            return [.. servers.Select(server => Serve(server, process))];
+            return [.. servers.Select(server => Serve(server, process, runtime))];
         });
 
         // The dashboard also shows what happened before anybody looked.
@@ -49,13 +56,11 @@ internal sealed class ApplicationGroups
 
     public GroupEndpoints EndpointsOf(HttpContext context) => GroupOf(context).Endpoints;
 
-    public PartitionEndpoints PartitionsOf(HttpContext context)
+    public PartitionEndpoints PartitionsOf(HttpContext context) => GroupOf(context) switch
     {
-        var group = GroupOf(context).Server.Settings.Group;
-        return context.RequestServices.GetKeyedService<PartitionClient>(group) is { } client
-            ? new PartitionEndpoints(client, Settings)
-            : throw NotFound($"group '{group}' is not of AddRaftPartitions or AddPartitionClient; name another by groups/NAME");
-    }
+        { Partitions: { } partitions } => new PartitionEndpoints(partitions, Settings),
+        var other => throw NotFound($"group '{other.Server.Settings.Group}' is not partitioned; name another by groups/NAME"),
+    };
 
     public ActorSystem SystemOf(HttpContext context) => GroupOf(context).Server.System;
 
@@ -71,15 +76,15 @@ internal sealed class ApplicationGroups
             throw Starting();
         }
 
-        return meant.RemoveAll(static group => group.Server.StateMachineType() != typeof(Coordinator)) switch
+        return meant.RemoveAll(static group => !group.HasLocks) switch
         {
             [var only] => only.Locks,
-            [] => throw NotFound("there are no locks here; they take a group whose state machine is a Coordinator"),
+            [] => throw NotFound("there are no locks here; add them by AddLocks"),
             _ => throw NotFound("several groups give out locks; name one, as in groups/NAME/locks/…"),
         };
     }
 
-    private static Group Serve(StartedServer server, ServedProcess process)
+    private static Group Serve(StartedServer server, ServedProcess process, RaftRuntime? runtime)
     {
         var (system, settings, actor, _) = server;
         var gateway = new RaftGateway(system, settings.Group, actor, Settings)
@@ -88,7 +93,18 @@ internal sealed class ApplicationGroups
         };
         var history = system.ActorOf(
             Props.Create(() => new HistoryActor(settings.Group, settings.ServerId, actor, TimeProvider.System)));
-        return new(server, new GroupEndpoints(system, gateway, history, Settings, process), new LockEndpoints(gateway, Settings));
+        var endpoints = new GroupEndpoints(system, gateway, history, Settings, process);
+        if (runtime is null || !process.IsPartitioned(settings.Group))
+        {
+            return new(server, endpoints, new LockEndpoints(gateway, Settings));
+        }
+
+        var partitions = runtime.GetPartitionClient(settings.Group);
+        return new(server, endpoints, new LockEndpoints(partitions, Settings))
+        {
+            Partitions = partitions,
+            HasPartitionedLocks = runtime.Builder.Locks?.Group == settings.Group,
+        };
     }
 
     private static RequestRefusedException Starting() =>
@@ -99,7 +115,14 @@ internal sealed class ApplicationGroups
     private Group GroupOf(HttpContext context) => context.Request.RouteValues[Parameter] is string name
         ? All.FirstOrDefault(group => group.Server.Settings.Group == name)
             ?? throw NotFound($"this process has no server of a group '{RequestTarget.Shortened(name)}'; status names its groups")
-        : All.FirstOrDefault() ?? throw NotFound("this process has no server of any group; add one by services.AddRaftGroup(…)");
+        : All.FirstOrDefault() ?? throw NotFound("this process has no server of any group; add one in services.AddRaft(…)");
 
-    private sealed record Group(StartedServer Server, GroupEndpoints Endpoints, LockEndpoints Locks);
+    private sealed record Group(StartedServer Server, GroupEndpoints Endpoints, LockEndpoints Locks)
+    {
+        public PartitionClient? Partitions { get; init; }
+
+        public bool HasPartitionedLocks { get; init; }
+
+        public bool HasLocks => HasPartitionedLocks || Server.StateMachineType() == typeof(Coordinator);
+    }
 }

@@ -3,6 +3,7 @@ using Microsoft.AspNetCore.DataProtection;
 using Microsoft.AspNetCore.DataProtection.KeyManagement;
 using Raft.AspNetCore.DataProtection;
 using Raft.Collections;
+using Raft.Hosting;
 
 namespace Raft.AspNetCore;
 
@@ -15,23 +16,23 @@ public static class RaftDataProtectionExtensions
     /// </summary>
     /// <param name="builder">What <c>AddDataProtection()</c> returns.</param>
     /// <param name="name">The dictionary's name.</param>
-    /// <param name="group">The group that holds it; see <see cref="CollectionsHostingExtensions"/>.</param>
+    /// <param name="group">The group that holds it, which this call adds to the builder of <c>AddRaft</c>.</param>
     /// <exception cref="ArgumentException">The name is not allowed, or is that of a dictionary in another group.</exception>
     public static IDataProtectionBuilder PersistKeysToRaft(
         this IDataProtectionBuilder builder,
         string name = "data-protection",
-        string group = CollectionsHostingExtensions.DefaultGroup)
+        string group = RaftBuilder.DefaultDictionaryGroup)
     {
         ArgumentNullException.ThrowIfNull(builder);
         var services = builder.Services;
-        CollectionsHostingExtensions.AddByName<Guid, string>(services, name, group);
+        services.AddRaft(raft => raft.AddKeyedDictionary<Guid, string>(name, group));
         services.AddOptions<KeyManagementOptions>().Configure<IServiceProvider>((options, provider) => options.XmlRepository =
             new DictionaryXmlRepository(provider.GetRequiredKeyedService<IReplicatedDictionary<Guid, string>>(name)));
         services.AddSingleton<XmlKeyManager>().AddSingleton<WatchfulKeyManager>();
         services.AddSingleton<IKeyManager>(static provider => provider.GetRequiredService<WatchfulKeyManager>());
         DecryptableKeyResolver.AddTo(services);
         services.AddSingleton<KeyChangeFilter>();
-        CollectionsHostingExtensions.Follow(services, name, group, holdsUpStart: false, static (provider, copy, stopping) =>
+        services.AddDictionaryFollower(name, group, delaysStart: false, static (provider, copy, stopping) =>
             provider.GetRequiredService<KeyChangeFilter>()
                 .Update(copy.Entries.Select(static entry => Encoding.UTF8.GetString(entry.Value.Span)))
                 ? provider.GetRequiredService<WatchfulKeyManager>().RefreshAsync(provider.GetDataProtector("Raft"), stopping)

@@ -10,7 +10,7 @@ public static class RaftResourceExtensions
 {
     /// <summary>
     /// Runs a project several times on this machine, as the resources <c>{name}-1</c>, <c>{name}-2</c>, … with the server ids
-    /// <c>n1</c>, <c>n2</c>, … They are the servers of all groups that the project adds by <c>services.AddRaftGroup</c>. Their
+    /// <c>n1</c>, <c>n2</c>, … They are the servers of all groups that the project adds by <c>services.AddRaft</c>. Their
     /// data is in <c>data/{name}</c> beside the app host's project. A server that was healthy and dies starts again.
     /// </summary>
     /// <typeparam name="TProject">The project. Its launch profile is not used: all servers would ask for its ports.</typeparam>

@@ -7,6 +7,7 @@ using Akka.Configuration;
 using Akka.Event;
 using Akka.Remote;
 using Akka.Remote.Transport;
+using Raft.Actors.LogLines;
 using Raft.Actors.Remoting.Sockets.Tls;
 using Raft.Actors.Remoting.Sockets.Troubles;
 
@@ -29,7 +30,7 @@ public sealed class SocketTransport : Transport
     // By reference: handles are equal by their addresses.
     private readonly ConcurrentDictionary<SocketConnection, bool> _connections = new(ReferenceEqualityComparer.Instance);
     private readonly Newcomers _newcomers = new();
-    private readonly TroubleLedger _ledger = new(TimeProvider.System);
+    private readonly LineLimit<(string Peer, string Reason)> _warnings = new(TimeProvider.System);
     private readonly TlsLayer? _tls;
     private readonly ILoggingAdapter _log;
     private readonly SocketFactory _sockets;
@@ -216,7 +217,7 @@ public sealed class SocketTransport : Transport
     internal void Works(SocketConnection connection)
     {
         var remote = connection.RemoteAddress;
-        if (_ledger.IsMended(remote.ToString()))
+        if (_warnings.Forget(warning => warning.Peer == remote.ToString()))
         {
             _log.Info("{0} with {1} works again", _tls is null ? "the connection" : "TLS", NameOf(remote));
         }
@@ -316,7 +317,7 @@ public sealed class SocketTransport : Transport
 
     private void Tell(string peer, string text, string? kind = null)
     {
-        if (!_isShutDown && _ledger.IsNews(peer, kind ?? text))
+        if (!_isShutDown && _warnings.IsTold((peer, kind ?? text), out _))
         {
             _log.Warning(text);
         }

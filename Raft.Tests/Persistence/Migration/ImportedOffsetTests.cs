@@ -95,7 +95,7 @@ public sealed class ImportedOffsetTests : IAsyncLifetime, IDisposable
 
     private async Task<EntityGroup[]> StartAsync(params int[] partitions)
     {
-        EntityGroup[] groups = [.. partitions.Select(static count => new EntityGroup(1, $"partitions = {count}"))];
+        EntityGroup[] groups = [.. partitions.Select(static count => new EntityGroup(1, string.Empty, count))];
         _groups.AddRange(groups);
         await Task.WhenAll(groups.Select(static group => group.InitializeAsync()));
         return groups;

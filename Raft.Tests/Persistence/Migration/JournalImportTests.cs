@@ -123,7 +123,8 @@ public sealed class JournalImportTests
             """);
         return ActorSystem.Create(
             "import",
-            BootstrapSetup.Create().WithConfig(config.WithFallback(SqlPersistence.DefaultConfiguration)).And(server.System));
+            BootstrapSetup.Create().WithConfig(config.WithFallback(SqlPersistence.DefaultConfiguration))
+                .And(server.System.Runtime));
     }
 
     private static async Task FillAsync(ActorSystem system)

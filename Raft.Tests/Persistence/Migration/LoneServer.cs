@@ -1,7 +1,7 @@
 using Raft.Actors.Settings;
-using Raft.Persistence;
 using Raft.Persistence.Messages;
 using Raft.Tests.Infrastructure;
+using Raft.Tests.Persistence.Plugin;
 using Raft.Tests.Processes;
 
 namespace Raft.Tests.Persistence.Migration;
@@ -15,12 +15,12 @@ internal sealed class LoneServer : IAsyncDisposable
 
     public string StateDirectory => Directory["entities", "one", "state"];
 
-    public EntitySystem System { get; }
+    public EntityProcess System { get; }
 
-    public static EntitySystem Start(string directory, string address) => EntitySystem.Start($$"""
-        akka.loglevel = OFF
-        akka.persistence.raft { page-bytes = 4KiB, write-timeout = 80s, read-timeout = 80s, system.akka.stdout-loglevel = OFF }
-        akka.persistence.raft.system.raft {
+    public static EntityProcess Start(string directory, string address) => EntityProcess.Start($$"""
+        akka { loglevel = OFF, stdout-loglevel = OFF }
+        raft {
+          persistence { page-bytes = 4KiB, write-timeout = 80s, read-timeout = 80s }
           server-id = one
           servers = [{ id = one, address = "akka.tcp://raft@{{address}}" }]
           storage.directory = {{HoconText.Quote(directory)}}

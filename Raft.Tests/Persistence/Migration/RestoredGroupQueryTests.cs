@@ -19,10 +19,10 @@ public sealed class RestoredGroupQueryTests
     public async Task Running_queries_fail_after_a_restore_and_new_ones_work(int partitions)
     {
         using var backups = new TemporaryDirectory();
-        using var directories = new EntityGroup(1, $"partitions = {partitions}, resend-after = 200ms");
+        using var directories = new EntityGroup(1, "persistence.resend-after = 200ms", partitions);
         await directories.InitializeAsync();
         await using var group = directories;
-        await using var application = new Application(null, group.Contacts);
+        await using var application = new Application(group.Contacts);
         var queries = application.Queries;
         var entity = await application.StartAsync("order");
         await entity.WriteAsync(Events(1));
@@ -71,10 +71,10 @@ public sealed class RestoredGroupQueryTests
     [InlineData(2)]
     public async Task A_backpressured_query_fails_after_its_group_has_started_again_empty(int partitions)
     {
-        using var directories = new EntityGroup(1, $"partitions = {partitions}, resend-after = 200ms");
+        using var directories = new EntityGroup(1, "persistence.resend-after = 200ms", partitions);
         await directories.InitializeAsync();
         await using var group = directories;
-        await using var application = new Application(null, group.Contacts);
+        await using var application = new Application(group.Contacts);
         await (await application.StartAsync("order")).WriteAsync(Events(10));
         var stream = application.Queries.EventsByPersistenceId("order", 0, long.MaxValue)
             .Select(static element => (object)element)

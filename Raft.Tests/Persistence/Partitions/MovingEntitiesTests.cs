@@ -13,12 +13,14 @@ namespace Raft.Tests.Persistence.Partitions;
 public sealed class MovingEntitiesTests : IAsyncLifetime, IDisposable
 {
     // The logs are so short that a new replica needs the state.
-    private readonly EntityGroup _group = new(4, """
-        partitions = 4
-        max-waiting-bytes = 1MiB
-        system.raft.partitions.interval = 300ms
-        system.raft.snapshots { threshold-bytes = 16KiB, trailing-bytes = 0, trailing-entries = 0 }
-        """);
+    private readonly EntityGroup _group = new(
+        4,
+        """
+        persistence.max-waiting-bytes = 1MiB
+        partitions.interval = 300ms
+        snapshots { threshold-bytes = 16KiB, trailing-bytes = 0, trailing-entries = 0 }
+        """,
+        partitions: 4);
 
     public Task InitializeAsync() => _group.InitializeAsync();
 
@@ -29,7 +31,7 @@ public sealed class MovingEntitiesTests : IAsyncLifetime, IDisposable
     [Fact]
     public async Task No_write_fails_and_no_event_is_seen_twice_while_replicas_move_and_servers_restart()
     {
-        await using var application = new Application(null, _group.Contacts);
+        await using var application = new Application(_group.Contacts);
         var (client, seen) = (RaftPersistence.Get(application.System), new ConcurrentQueue<EventEnvelope>());
         var projection = application.Queries.AllEvents(Offset.NoOffset()).RunForeach(seen.Enqueue, application.System);
         var entities = await Task.WhenAll(Enumerable.Range(0, 16).Select(number => application.StartAsync($"{number}")));

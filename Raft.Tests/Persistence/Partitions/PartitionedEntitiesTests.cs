@@ -19,9 +19,9 @@ namespace Raft.Tests.Persistence.Partitions;
 /// <summary>Three partitions on one server. Three, because their slots do not come out even.</summary>
 public sealed class ThreePartitions : IAsyncLifetime, IDisposable
 {
-    public const string Settings = "partitions = 3, system.raft.partitions.interval = 100ms";
+    public const string Settings = "partitions.interval = 100ms";
 
-    public EntityGroup Group { get; } = new(1, Settings);
+    public EntityGroup Group { get; } = new(1, Settings, partitions: 3);
 
     public Task InitializeAsync() => Group.InitializeAsync();
 
@@ -30,7 +30,7 @@ public sealed class ThreePartitions : IAsyncLifetime, IDisposable
     public void Dispose() => Group.Dispose();
 }
 
-/// <summary>Entities, queries, backups and copies with <c>akka.persistence.raft.partitions</c>.</summary>
+/// <summary>Entities, queries, backups and copies with <c>AddPersistence(partitions: …)</c>.</summary>
 public sealed class PartitionedEntitiesTests(ThreePartitions partitions) : IClassFixture<ThreePartitions>
 {
     private readonly EntityGroup _group = partitions.Group;
@@ -60,7 +60,7 @@ public sealed class PartitionedEntitiesTests(ThreePartitions partitions) : IClas
         await apples.WriteAsync("c");
         await apples.DeleteAsync(2);
 
-        await using var other = new Application(null, _group.Contacts);
+        await using var other = new Application(_group.Contacts);
         Assert.Equal([new string('s', 10_000), "c"], await other.RecoverAsync("apples"));
         var states = await Task.WhenAll(
             _group[0].Groups.All.Select(static one => one.ReadAsync<EntityState>(new ReadEntity("apples"))));
@@ -103,7 +103,7 @@ public sealed class PartitionedEntitiesTests(ThreePartitions partitions) : IClas
     [Fact]
     public async Task A_query_fails_at_an_event_that_it_cannot_read()
     {
-        await using var group = await StartAsync(ThreePartitions.Settings);
+        await using var group = await StartAsync(partitions: 3);
         await (await group.Application.StartAsync("one")).WriteAsync(Named.Unreadable);
 
         await Assert.ThrowsAsync<RaftPersistenceException>(
@@ -136,7 +136,7 @@ public sealed class PartitionedEntitiesTests(ThreePartitions partitions) : IClas
     [InlineData(4)]
     public async Task A_process_with_another_number_of_partitions_reaches_none(int count)
     {
-        await using var wrong = EntitySystem.Start($"{_group.Contacts}\nakka.persistence.raft.partitions = {count}");
+        await using var wrong = EntityProcess.Start($"{_group.Contacts}\ntest.partitions = {count}");
         var write = new AppendEvents([new EntityWrite("pears", "writer", 0, [new EventData(1, 0, 1, "", "", new byte[1], [])])]);
 
         await Task.WhenAll(wrong.Groups.All.Select(group => Assert.ThrowsAsync<RaftPersistenceException>(
@@ -150,8 +150,8 @@ public sealed class PartitionedEntitiesTests(ThreePartitions partitions) : IClas
     public async Task Servers_that_differ_in_their_partitions_form_no_group()
     {
         using var group = new EntityGroup(2, string.Empty);
-        await using var plain = EntitySystem.Start(group.ConfigOf(0));
-        await using var partitioned = EntitySystem.Start(WithPartitions(2, group.ConfigOf(1)));
+        await using var plain = EntityProcess.Start(group.ConfigOf(0));
+        await using var partitioned = EntityProcess.Start(WithPartitions(2, group.ConfigOf(1)));
 
         var verdicts = await Task.WhenAll(new[] { plain, partitioned }.Select(static server => Record.ExceptionAsync(
             () => server.Client.RequestAsync<Applied>(new Apply(new byte[1]), TimeSpan.FromSeconds(5)))));
@@ -174,12 +174,12 @@ public sealed class PartitionedEntitiesTests(ThreePartitions partitions) : IClas
     [InlineData(2, 3)]
     public async Task A_server_does_not_start_beside_its_data_of_another_number_of_partitions(int before, int now)
     {
-        await using var group = await StartAsync($"{ThreePartitions.Settings}, partitions = {before}");
+        await using var group = await StartAsync(before);
         await (await group.Application.StartAsync("one")).WriteAsync("kept");
         await group[0].DisposeAsync();
 
-        var refusal = Assert.Throws<RaftConfigurationException>(() => EntitySystem.Start(WithPartitions(now, group.ConfigOf(0))));
-        Assert.Contains($"akka.persistence.raft.partitions = {before}, and now it is {now}", refusal.Message);
+        var refusal = Assert.Throws<RaftConfigurationException>(() => EntityProcess.Start(WithPartitions(now, group.ConfigOf(0))));
+        Assert.Contains($"AddPersistence(partitions: {before}), and now it is {now}", refusal.Message);
 
         group.Start(0);
         await using var again = new Application(group[0]);
@@ -194,13 +194,13 @@ public sealed class PartitionedEntitiesTests(ThreePartitions partitions) : IClas
         string[] files = [directory["3.db"], directory["1.db"], directory["2.db"]];
         var written = await Task.WhenAll(Enumerable.Range(1, 3).Select(id =>
             EntityBackup.WriteAsync(_group[0], _group.StateDirectoryOf(0, $"entities-3.p{id}"), directory[$"{id}.db"])));
-        await using var group = await StartAsync(ThreePartitions.Settings);
+        await using var group = await StartAsync(partitions: 3);
         await using var whole = new LoneServer();
 
         await RefusedAsync(group[0], files[..2], "No file has group 'entities-3' (partition 2)");
         await RefusedAsync(group[0], [.. files, files[0]], "is the second backup of group 'entities-3' (partition 3)");
         await RefusedAsync(whole.System, files[..1], "has a partition with 341 of the 1,024 slots");
-        await using var used = await StartAsync(ThreePartitions.Settings);
+        await using var used = await StartAsync(partitions: 3);
         await (await used.Application.StartAsync("apples")).WriteAsync("in partition 3");
         await EntityBackup.WriteAsync(used[0], used.StateDirectoryOf(0, "entities-3.p2"), directory["other.db"]);
         await RefusedAsync(group[0], [.. files[..2], directory["other.db"]], "is from other servers");
@@ -212,7 +212,7 @@ public sealed class PartitionedEntitiesTests(ThreePartitions partitions) : IClas
         Assert.Equal(await _application.RecoverAsync(ids[0]), await group.Application.RecoverAsync(ids[0]));
         Assert.Equal(await EventsAsync(_application), await EventsAsync(group.Application));
 
-        static async Task RefusedAsync(EntitySystem target, string[] some, string words) => Assert.Contains(
+        static async Task RefusedAsync(EntityProcess target, string[] some, string words) => Assert.Contains(
             words, (await Assert.ThrowsAsync<RaftPersistenceException>(() => EntityBackup.RestoreAsync(target, some))).Message);
 
         static async Task<IEnumerable<string>> EventsAsync(Application application) =>
@@ -224,9 +224,9 @@ public sealed class PartitionedEntitiesTests(ThreePartitions partitions) : IClas
     [Fact]
     public async Task A_copy_takes_entities_from_one_group_into_partitions_and_back()
     {
-        await using var first = await StartAsync(string.Empty);
-        await using var second = await StartAsync(ThreePartitions.Settings);
-        await using var third = await StartAsync(string.Empty);
+        await using var first = await StartAsync(partitions: 0);
+        await using var second = await StartAsync(partitions: 3);
+        await using var third = await StartAsync(partitions: 0);
         var ids = await WriteAsync(first.Application, "copied");
         var shortened = await first.Application.StartAsync(ids[0]);
         await shortened.SaveAsync(new string('s', 10_000));
@@ -255,13 +255,13 @@ public sealed class PartitionedEntitiesTests(ThreePartitions partitions) : IClas
     }
 
     private static Config WithPartitions(int count, Config config) =>
-        ConfigurationFactory.ParseString($"akka.persistence.raft.partitions = {count}").WithFallback(config);
+        ConfigurationFactory.ParseString($"test.partitions = {count}").WithFallback(config);
 
     private static string NameOf(EventEnvelope envelope) => $"{envelope.PersistenceId} {envelope.SequenceNr}";
 
-    private static async Task<EntityGroup> StartAsync(string settings)
+    private static async Task<EntityGroup> StartAsync(int partitions)
     {
-        var group = new EntityGroup(1, settings);
+        var group = new EntityGroup(1, ThreePartitions.Settings, partitions);
         await group.InitializeAsync();
         return group;
     }

@@ -49,7 +49,7 @@ public sealed class AkkaFeatureTests(EntityGroup group)
     [Fact]
     public async Task A_batch_may_be_larger_than_a_command()
     {
-        await using var client = new Application(null, group.Contacts);
+        await using var client = new Application(group.Contacts);
         int[] sizes = [600_000, 1_048_000, 1, 600_000];
 
         await (await client.StartAsync(_id)).DoAsync<string>(actor =>

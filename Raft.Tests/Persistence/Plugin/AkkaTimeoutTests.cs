@@ -7,8 +7,8 @@ using Akka.Event;
 using Akka.Hosting;
 using Akka.Persistence.Delivery;
 using Microsoft.Extensions.DependencyInjection;
+using Raft.Hosting;
 using Raft.Persistence;
-using Raft.Persistence.Hosting;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Persistence.Plugin;
@@ -20,10 +20,15 @@ public sealed class AkkaTimeoutTests
     private const string Queue = "akka.reliable-delivery.producer-controller.durable-queue.request-timeout";
     private const string Recovery = "akka.persistence.journal.raft.recovery-event-timeout";
 
+    private const string Client = """
+        raft { client-only = on, servers = [{ id = a, address = "akka.tcp://raft@127.0.0.1:1" }] }
+        akka { loglevel = OFF, stdout-loglevel = OFF, remote.dot-netty.tcp.hostname = 127.0.0.1 }
+        """;
+
     [Fact]
     public async Task The_defaults_let_sharding_and_the_durable_queue_outlast_a_write()
     {
-        await using var application = new Application(entities: null);
+        await using var application = new Application(Client);
         var system = application.System;
         system.Settings.InjectTopLevelFallback(ClusterSharding.DefaultConfig().WithFallback(ClusterSingleton.DefaultConfig()));
         var producer = ProducerController.Settings.Create(system);
@@ -35,7 +40,7 @@ public sealed class AkkaTimeoutTests
             ShardingProducerController.Settings.Create(system).ProducerControllerSettings.DurableQueueRequestTimeout,
         ];
 
-        var writeTimeout = system.Settings.Config.GetTimeSpan("akka.persistence.raft.write-timeout");
+        var writeTimeout = RaftPersistence.Get(system).Groups.Settings.WriteTimeout;
         Assert.All(timeouts, timeout => Assert.True(timeout > writeTimeout, $"{timeout}"));
         Assert.Equal(10, producer.DurableQueueRetryAttempts);
     }
@@ -44,7 +49,7 @@ public sealed class AkkaTimeoutTests
     public async Task One_setting_of_the_durable_queue_leaves_its_other_defaults()
     {
         await using var application = new Application(
-            null, "akka.reliable-delivery.producer-controller.event-sourced-durable-queue.keep-n-snapshots = 5");
+            Client, "akka.reliable-delivery.producer-controller.event-sourced-durable-queue.keep-n-snapshots = 5");
 
         var settings = EventSourcedProducerQueue.Settings.Create(application.System);
 
@@ -53,15 +58,17 @@ public sealed class AkkaTimeoutTests
 
     [Theory]
     [InlineData("", 30, 30, 0)]
-    [InlineData("akka.persistence.raft { write-timeout = 40s, read-timeout = 45s }", 55, 55, 55)]
+    [InlineData("raft.persistence { write-timeout = 40s, read-timeout = 45s }", 55, 55, 55)]
     [InlineData($"{Sharding} = 7s, {Queue} = 90s", 7, 90, 0)]
-    [InlineData("akka.persistence { raft.read-timeout = 45s, journal-plugin-fallback.recovery-event-timeout = 99s }", 55, 55, 0)]
+    [InlineData(
+        "raft.persistence.read-timeout = 45s, akka.persistence.journal-plugin-fallback.recovery-event-timeout = 99s", 55, 55, 0)]
     public void Hosting_raises_the_defaults_of_Akka_and_keeps_explicit_values(string hocon, int sharding, int queue, int recovery)
     {
+        using var provider = new ServiceCollection().AddLogging().BuildServiceProvider();
         var builder = new AkkaConfigurationBuilder(new ServiceCollection(), "application")
             .AddHocon($"akka.loglevel = OFF\n{hocon}", HoconAddMode.Prepend)
             .AddHocon(ClusterSharding.DefaultConfig(), HoconAddMode.Append)
-            .WithRaftPersistenceClient(["akka.tcp://raft@127.0.0.1:1"], "127.0.0.1");
+            .WithRaft(provider, raft => raft.AddHocon(Client).AddHocon($"akka.loglevel = OFF\n{hocon}").AddPersistence());
 
         // A key that is left unset reads as 0.
         Assert.Equal(
@@ -83,13 +90,10 @@ public sealed class AkkaTimeoutTests
         var config = ConfigurationFactory.ParseString($$"""
             {{RecordedLog.Hocon}}
             {{(key is null ? string.Empty : $"{key} = 4s")}}
-            akka.persistence.raft {
-              contacts = ["akka.tcp://raft@127.0.0.1:1"]
-              system.akka { loglevel = OFF, stdout-loglevel = OFF, remote.dot-netty.tcp.hostname = 127.0.0.1 }
-            }
             """).WithFallback(RaftPersistence.Defaults).WithFallback(ClusterSharding.DefaultConfig());
-        await using var application =
-            new Application(ActorSystem.Create("application", BootstrapSetup.Create().WithConfig(config).And(log)));
+        await using var entities = EntityProcess.Start(Client);
+        await using var application = new Application(
+            ActorSystem.Create("application", BootstrapSetup.Create().WithConfig(config).And(log).And(entities.Runtime)));
 
         RaftPersistence.Get(application.System);
         application.System.Log.Info("started");

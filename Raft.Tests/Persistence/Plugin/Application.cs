@@ -36,11 +36,28 @@ internal sealed class Application(ActorSystem system) : IAsyncDisposable
         }
         """;
 
-    /// <summary>Starts one. Without a given system of entities, the HOCON says where the group is.</summary>
-    public Application(EntitySystem? entities, string hocon = "")
-        : this(ActorSystem.Create("application", SetupOf(entities, hocon)))
+    private readonly EntityProcess? _own;
+
+    /// <summary>Starts one beside a running process.</summary>
+    public Application(EntityProcess entities, string hocon = "")
+        : this(Create(entities.Runtime, hocon))
     {
     }
+
+    /// <summary>Starts one whose plugins use a store with injected faults.</summary>
+    public Application(EntityStore store)
+        : this(Create(new EntityStore.Override(store), string.Empty))
+    {
+    }
+
+    /// <summary>Starts one with a runtime of its own, which the HOCON configures.</summary>
+    public Application(string runtime, string hocon = "")
+        : this(EntityProcess.Start(runtime), hocon, isOwner: true)
+    {
+    }
+
+    private Application(EntityProcess entities, string hocon, bool isOwner)
+        : this(entities, hocon) => _own = isOwner ? entities : null;
 
     public ActorSystem System => system;
 
@@ -64,15 +81,18 @@ internal sealed class Application(ActorSystem system) : IAsyncDisposable
     public Task<IImmutableList<T>> AllAsync<T>(Source<T, NotUsed> query) =>
         query.RunWith(Sink.Seq<T>(), system).WaitAsync(EntityGroup.Patience);
 
-    public async ValueTask DisposeAsync() => await system.Terminate();
+    public async ValueTask DisposeAsync()
+    {
+        await system.Terminate();
+        await (_own?.DisposeAsync() ?? ValueTask.CompletedTask);
+    }
 
     private static string NameOf<T>() => $"{typeof(T).FullName}, Raft.Tests";
 
-    private static ActorSystemSetup SetupOf(EntitySystem? entities, string hocon)
+    private static ActorSystem Create(Setup entities, string hocon)
     {
         var config = ConfigurationFactory.ParseString($"{Settings}\n{hocon}").WithFallback(RaftPersistence.Defaults);
-        var setup = ActorSystemSetup.Create(BootstrapSetup.Create().WithConfig(config));
-        return entities is null ? setup : setup.And(entities);
+        return ActorSystem.Create("application", BootstrapSetup.Create().WithConfig(config).And(entities));
     }
 }
 

@@ -1,6 +1,5 @@
 using Akka.Configuration;
 using Raft.Actors.Settings;
-using Raft.Persistence;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Processes;
 
@@ -21,11 +20,11 @@ public sealed class EntityGroup : IAsyncLifetime, IDisposable
     // Small pages, so that nearly every read has several.
     private const string Common = """
         akka { loglevel = OFF, stdout-loglevel = OFF }
-        akka.persistence.raft { page-bytes = 4KiB, write-timeout = 80s, read-timeout = 80s, system.akka.stdout-loglevel = OFF }
+        raft.persistence { page-bytes = 4KiB, write-timeout = 80s, read-timeout = 80s }
         """;
 
     private readonly TemporaryDirectory _directory = new();
-    private readonly EntitySystem[] _servers;
+    private readonly EntityProcess[] _servers;
     private readonly string _settings;
 
     public EntityGroup()
@@ -34,10 +33,12 @@ public sealed class EntityGroup : IAsyncLifetime, IDisposable
     }
 
     /// <param name="servers">How many servers it has.</param>
-    /// <param name="settings">Settings of <c>akka.persistence.raft</c>.</param>
-    internal EntityGroup(int servers, string settings)
+    /// <param name="settings">Settings below <c>raft</c>.</param>
+    /// <param name="partitions">The number of partitions; 0: one group.</param>
+    internal EntityGroup(int servers, string settings, int partitions = 0)
     {
-        (_servers, _settings) = (new EntitySystem[servers], $"{Common}\nakka.persistence.raft {{\n{settings}\n}}");
+        _servers = new EntityProcess[servers];
+        _settings = $"{Common}\ntest.partitions = {partitions}\nraft {{\n{settings}\n}}";
         Addresses = [.. HostGroup.FreePorts(servers).Select(static port => $"akka.tcp://raft@127.0.0.1:{port}")];
     }
 
@@ -46,15 +47,15 @@ public sealed class EntityGroup : IAsyncLifetime, IDisposable
     /// <summary>The configuration of a process without a server.</summary>
     public string Contacts => $$"""
         {{_settings}}
-        akka.persistence.raft {
-          contacts = [{{string.Join(", ", Addresses.Select(static address => $"\"{address}\""))}}]
-          system.akka.remote.dot-netty.tcp.hostname = 127.0.0.1
-        }
+        raft { client-only = on, servers = [{{Servers}}] }
+        akka.remote.dot-netty.tcp.hostname = 127.0.0.1
         """;
 
     internal Application Application { get; private set; } = null!;
 
-    public EntitySystem this[int server] => _servers[server];
+    private string Servers => string.Join(", ", Addresses.Select(static (at, id) => $"{{ id = {id}, address = \"{at}\" }}"));
+
+    public EntityProcess this[int server] => _servers[server];
 
     public static async Task EventuallyAsync(Func<bool> holds)
     {
@@ -67,16 +68,16 @@ public sealed class EntityGroup : IAsyncLifetime, IDisposable
 
     public Config ConfigOf(int server) => $$"""
         {{_settings}}
-        akka.persistence.raft.system.raft {
+        raft {
           server-id = {{server}}
-          servers = [{{string.Join(", ", Addresses.Select(static (address, id) => $"{{ id = {id}, address = \"{address}\" }}"))}}]
+          servers = [{{Servers}}]
           storage.directory = {{HoconText.Quote(_directory[$"{server}"])}}
         }
         """;
 
     public string StateDirectoryOf(int server, string group) => _directory[$"{server}", group, $"{server}", "state"];
 
-    public void Start(int server) => _servers[server] = EntitySystem.Start(ConfigOf(server));
+    public void Start(int server) => _servers[server] = EntityProcess.Start(ConfigOf(server));
 
     /// <summary>Deletes the data of a server that has stopped.</summary>
     public void Wipe(int server) => Directory.Delete(_directory[$"{server}"], recursive: true);

@@ -10,7 +10,7 @@ public sealed class FailoverTests(EntityGroup group) : IClassFixture<EntityGroup
     [Fact]
     public async Task No_write_fails_and_a_projection_sees_each_event_once()
     {
-        await using var application = new Application(null, group.Contacts);
+        await using var application = new Application(group.Contacts);
         var seen = new ConcurrentQueue<EventEnvelope>();
         var projection = application.Queries.AllEvents(Offset.NoOffset()).RunForeach(seen.Enqueue, application.System);
         var entities = await Task.WhenAll(Enumerable.Range(0, 8).Select(number => application.StartAsync($"{number}")));

@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using Akka.Actor.Dsl;
-using Akka.Configuration;
 using Raft.Actors.Client;
 using Raft.Persistence.Client;
 using Raft.Persistence.Messages;
@@ -14,16 +13,15 @@ internal sealed class FaultyWay : IAsyncDisposable
     private readonly RaftClient _client;
 
     /// <param name="group">The group.</param>
-    /// <param name="settings">Settings of <c>akka.persistence.raft</c>.</param>
+    /// <param name="settings">Settings of <c>raft.persistence</c>.</param>
     public FaultyWay(EntityGroup group, string settings = "")
     {
         _group = group;
         var system = (ExtendedActorSystem)group[1].ActorSystem;
-        var own = new EntitySettings(ConfigurationFactory.ParseString(
-            $"{group.Contacts}\nakka.persistence.raft {{\nresend-after = 200ms\n{settings}\n}}"));
+        var own = group[1].SettingsWith($"resend-after = 200ms\n{settings}");
         var way = system.ActorOf(actor => actor.Receive<IRaftRequest>(
             static request => request is not GetStatus, (request, context) => _ = PassAsync(request, context.Sender)));
-        var client = new RaftClientSettings { Group = own.Group, Contacts = own.Contacts, AttemptTimeout = own.ResendAfter };
+        var client = new RaftClientSettings { Group = own.Group, Contacts = [.. group.Addresses], AttemptTimeout = own.ResendAfter };
         _client = new RaftClient(system.ActorOf(RaftClientActor.Props(client, _ => way, seed: 1)));
         var servers = group.Addresses.Select(address => system.Provider.ResolveActorRef($"{address}/user/raft-entities"));
         Application = new Application(group[1].With(new EntityClient(own, _client, [.. servers], system.Scheduler)));

@@ -1,8 +1,8 @@
 using System.Collections.Concurrent;
 using System.Diagnostics.Metrics;
-using Akka.Configuration;
 using Akka.Hosting;
 using Akka.Persistence;
+using Akka.Persistence.Query;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
@@ -12,7 +12,6 @@ using Raft.Actors.Settings;
 using Raft.Hosting;
 using Raft.Persistence;
 using Raft.Persistence.Client;
-using Raft.Persistence.Hosting;
 using Raft.Tests.Documentation;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Processes;
@@ -27,11 +26,13 @@ public sealed class PersistenceHostingTests : IDisposable
 
     public void Dispose() => _directory.Dispose();
 
-    [Fact]
-    public async Task Entities_write_until_the_end_and_are_there_after_a_restart()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Entities_write_until_the_end_and_are_there_after_a_restart(bool usesWithRaft)
     {
         var large = new string('x', 3_000_000);
-        using (var first = await StartAsync(akka => akka.WithRaftPersistence(Server(_addresses[0]))))
+        using (var first = await StartAsync(raft => raft.AddHocon(Server(_addresses[0])).AddPersistence(), usesWithRaft))
         {
             var entity = await ApplicationOf(first).StartAsync("ann");
             await entity.SaveAsync(large);
@@ -43,8 +44,13 @@ public sealed class PersistenceHostingTests : IDisposable
             await first.StopAsync();
         }
 
-        using var server = await StartAsync(akka => akka.WithRaftPersistence(Server(_addresses[0])));
-        using var client = await StartAsync(akka => akka.WithRaftPersistenceClient(_addresses[..1], "127.0.0.1"));
+        using var server = await StartAsync(raft => raft.AddHocon(Server(_addresses[0])).AddPersistence(), usesWithRaft);
+        using var client = await StartAsync(
+            raft => raft
+                .AddHocon(Server(_addresses[0]))
+                .AddHocon("raft.client-only = on, akka.remote.dot-netty.tcp.hostname = 127.0.0.1")
+                .AddPersistence(),
+            usesWithRaft);
 
         Assert.Equal([large, "last words"], await ApplicationOf(client).RecoverAsync("ann"));
         using var patience = new CancellationTokenSource(EntityGroup.Patience);
@@ -60,14 +66,14 @@ public sealed class PersistenceHostingTests : IDisposable
     [Fact]
     public async Task A_group_without_a_leader_fails_its_own_entities_and_nothing_else()
     {
-        using var host = await StartAsync(
-            akka => akka
-                .AddHocon("akka.persistence.raft { write-timeout = 2s, read-timeout = 2s }", HoconAddMode.Prepend)
-                .AddHocon("akka.actor.provider = remote", HoconAddMode.Prepend)
-                .WithRaft("beside", static () => new RecordingStateMachine([]), Server(_addresses[2]))
-                .WithRaftPersistence(Server(_addresses[..2]), isDefaultPlugin: false),
-            services => services.AddRaftClient("beside").AddRaftServer(
-                Server(_addresses[3]).ToConfig("default"), static () => new RecordingStateMachine([])));
+        using var host = await StartAsync(raft => raft
+            .AddHocon(Server(_addresses[0]))
+            .AddHocon($$"""
+                raft.persistence { write-timeout = 2s, read-timeout = 2s }
+                raft.groups.entities.servers = [{{Servers(_addresses[..2])}}]
+                """)
+            .AddGroup("beside", static () => new RecordingStateMachine([]))
+            .AddPersistence(isDefaultPlugin: false));
         var application = ApplicationOf(host);
         var (writer, reader) = (new Letters(application), new Letters(application));
         var journal = application.Plugins.JournalFor(RaftPersistence.JournalPlugin);
@@ -78,17 +84,20 @@ public sealed class PersistenceHostingTests : IDisposable
         var ofStore = application.Plugins.SnapshotStoreFor(RaftPersistence.SnapshotPlugin)
             .Ask<SnapshotStoreHealthCheckResponse>(new CheckSnapshotStoreHealth(default), EntityGroup.Patience);
         var readiness = ReadinessAsync(host);
+        var akkaProbe = host.Services.GetRequiredService<HealthCheckService>()
+            .CheckHealthAsync(static check => check.Tags.Contains("persistence") && check.Tags.Contains("journal"));
 
         await (await application.StartAsync("in Akka's default journal", Recovery.None)).WriteAsync("a");
         await host.Services.GetRequiredService<RaftClient>().ApplyAsync(new byte[1], EntityGroup.Patience);
-        await host.Services.GetRequiredKeyedService<RaftClient>("beside").ApplyAsync(new byte[1], EntityGroup.Patience);
         Assert.False(Assert.IsType<RaftPersistenceException>((await writer.NextAsync<WriteMessagesFailed>()).Cause).IsConflict);
         Assert.Contains("Group 'entities'", (await reader.NextAsync<ReplayMessagesFailure>()).Cause.Message);
         Assert.Equal(PersistenceHealthStatus.Unhealthy, (await ofJournal).Result.Status);
         Assert.Equal(PersistenceHealthStatus.Unhealthy, (await ofStore).Result.Status);
         Assert.Equal(
             ["raft-entities-ready Unhealthy", "raft-persistence Unhealthy"],
-            (await readiness).Entries.Select(static entry => $"{entry.Key} {entry.Value.Status}").Order());
+            (await readiness).Entries.Where(static entry => entry.Key != "raft-beside-ready")
+                .Select(static entry => $"{entry.Key} {entry.Value.Status}").Order());
+        Assert.Equal(HealthStatus.Unhealthy, (await akkaProbe).Status);
         await host.StopAsync();
     }
 
@@ -107,9 +116,7 @@ public sealed class PersistenceHostingTests : IDisposable
         listener.SetMeasurementEventCallback<long>(Record);
         listener.SetMeasurementEventCallback<double>(Record);
         listener.Start();
-        using var host = await StartAsync(akka => akka
-            .AddHocon("akka.persistence.raft.system.raft.group = measured", HoconAddMode.Prepend)
-            .WithRaftPersistence(Server(_addresses[0])));
+        using var host = await StartAsync(static raft => raft.UseTemporaryServer().AddPersistence(group: "measured"));
 
         var (one, twin) = (await ApplicationOf(host).StartAsync("ann"), await ApplicationOf(host).StartAsync("ann"));
         await one.WriteAsync("a", "b");
@@ -135,27 +142,70 @@ public sealed class PersistenceHostingTests : IDisposable
         }
     }
 
+    [Fact]
+    public async Task Journal_builder_adds_adapters_and_health_checks_to_the_Raft_journal()
+    {
+        using var host = await StartAsync(static raft => raft.UseTemporaryServer().AddPersistence(
+            static journal => journal.AddEventAdapter<WordsAdapter>("words", [typeof(Words)]).WithHealthCheck(name: "own")));
+        var application = ApplicationOf(host);
+
+        await (await application.StartAsync("ann")).WriteAsync(new Words("red green"));
+
+        var tagged = await application.AllAsync(application.Queries.CurrentEventsByTag("red", Offset.NoOffset()));
+        Assert.Equal(["word red", "word green"], tagged.Select(static envelope => envelope.Event));
+        var report = await host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync(static one => one.Name == "own");
+        Assert.Equal(HealthStatus.Healthy, Assert.Single(report.Entries).Value.Status);
+        await host.StopAsync();
+    }
+
+    /// <summary>Version 0.1 gave entities a port of their own, and that address is in the group's log.</summary>
+    [Fact]
+    public async Task Entities_survive_a_move_of_all_servers_to_another_port()
+    {
+        foreach (var (addresses, expected) in new[] { (_addresses[..2], 1), (_addresses[2..], 2) })
+        {
+            var servers = Enumerable.Range(0, 2)
+                .Select(id => EntityProcess.Start($"{Server(addresses)}\nraft.server-id = {id}\nakka.loglevel = OFF"))
+                .ToList();
+            await using (var application = new Application(servers[0]))
+            {
+                await (await application.StartAsync("ann")).WriteAsync("written");
+                Assert.Equal(expected, (await application.RecoverAsync("ann")).Length);
+            }
+
+            await Task.WhenAll(servers.Select(static server => server.DisposeAsync().AsTask()));
+        }
+    }
+
     [Theory]
-    [InlineData("", "system.raft.server-id = '': set either")]
-    [InlineData("lanes = 0", "raft.lanes = '0'")]
-    [InlineData("lanes = many", "raft.lanes = 'many'")]
-    [InlineData("lane = 2", "the nearest is akka.persistence.raft.lanes")]
-    [InlineData("write-timeout = 1s", "resend-after = '1000 ms'")]
-    [InlineData("page-bytes = 1MiB", "page-bytes = '1048576'")]
-    [InlineData("contacts = [nowhere]", "contacts = 'nowhere'")]
-    [InlineData("contacts = [\"akka.tcp://raft@a:1\"]", "tcp.hostname = ''")]
-    [InlineData("system.raft { server-id = a, heartbeat-timeout = 0s }", "(below akka.persistence.raft.system)")]
+    [InlineData("raft.persistence.lanes = 0", "raft.persistence.lanes = '0'")]
+    [InlineData("raft.persistence.lanes = many", "raft.persistence.lanes = 'many'")]
+    [InlineData("raft.persistence.lane = 2", "the nearest is raft.persistence.lanes")]
+    [InlineData("raft.persistence.write-timeout = 1s", "resend-after = '1000 ms'")]
+    [InlineData("raft.persistence.page-bytes = 1MiB", "page-bytes = '1048576'")]
+    [InlineData("raft.intake.max-command-bytes = 32KiB", "entities need at least 64KiB")]
+    [InlineData("raft.client-only = on", "tcp.hostname and .port: not set")]
+    [InlineData("akka.persistence.raft.contacts = []", "use Raft:Servers together with Raft:ClientOnly")]
+    [InlineData("akka.persistence.raft.partitions = 4", "use AddPersistence(partitions: …)")]
+    [InlineData("akka.persistence.raft.write-timeout = 9s", "use raft.persistence.write-timeout")]
     public void A_wrong_setting_stops_the_start(string setting, string expected) => Assert.Contains(
         expected,
-        Assert.Throws<RaftConfigurationException>(
-            () => EntitySystem.Start(ConfigurationFactory.ParseString($"akka.persistence.raft {{\n{setting}\n}}"))).Message);
+        Assert.Throws<RaftConfigurationException>(() => EntityProcess.Start($"{Server(_addresses[0])}\n{setting}")).Message);
+
+    [Fact]
+    public async Task Old_server_settings_in_the_application_stop_the_start() => Assert.StartsWith(
+        "akka.persistence.raft.system was removed in version 0.2; use the Raft builder's own settings, such as Raft:ServerId",
+        (await Assert.ThrowsAsync<RaftConfigurationException>(() => StartAsync(
+            static raft => raft.UseTemporaryServer().AddPersistence(),
+            hocon: "akka.persistence.raft.system.raft.server-id = a"))).Message,
+        StringComparison.Ordinal);
 
     private static Application ApplicationOf(IHost host) => new(host.Services.GetRequiredService<ActorSystem>());
 
     private static Task<HealthReport> ReadinessAsync(IHost host) =>
         host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync(static check => check.Tags.Contains("ready"));
 
-    private static async Task<IHost> StartAsync(Action<AkkaConfigurationBuilder> akka, Action<IServiceCollection>? more = null)
+    private static async Task<IHost> StartAsync(Action<RaftBuilder> raft, bool usesWithRaft = false, string hocon = "")
     {
         const string Settings = """
             akka { loglevel = OFF, stdout-loglevel = OFF, coordinated-shutdown.default-phase-timeout = 90s }
@@ -163,17 +213,28 @@ public sealed class PersistenceHostingTests : IDisposable
             """;
         var builder = new HostApplicationBuilder();
         builder.Logging.ClearProviders();
-        builder.Services.AddAkka("raft", system => akka(system.AddHocon(Settings, HoconAddMode.Prepend))).AddHealthChecks();
-        more?.Invoke(builder.Services);
+        if (!usesWithRaft)
+        {
+            builder.Services.AddRaft(raft);
+        }
+
+        builder.Services.AddHealthChecks();
+        builder.Services.AddAkka("application", (akka, provider) =>
+        {
+            akka.AddHocon($"{Settings}\n{hocon}", HoconAddMode.Prepend);
+            if (usesWithRaft)
+            {
+                akka.WithRaft(provider, raft);
+            }
+        });
         var host = builder.Build();
         await host.StartAsync();
         return host;
     }
 
-    private RaftOptions Server(params string[] addresses) => new()
-    {
-        ServerId = "0",
-        Servers = addresses.Index().ToDictionary(static server => $"{server.Index}", static server => server.Item),
-        Directory = _directory.Path,
-    };
+    private static string Servers(string[] addresses) =>
+        string.Join(", ", addresses.Select(static (address, id) => $"{{ id = {id}, address = \"{address}\" }}"));
+
+    private string Server(params string[] addresses) =>
+        $"raft {{ server-id = 0, servers = [{Servers(addresses)}], storage.directory = {HoconText.Quote(_directory.Path)} }}";
 }

@@ -10,9 +10,9 @@ public sealed class QueryMembershipTests(EntityGroup group) : IClassFixture<Enti
     public async Task A_live_query_is_woken_by_other_members_after_its_only_contact_has_stopped()
     {
         // The periodic probe, every five times resend-after, must not be what wakes the query.
-        await using var reader = new Application(null, $$"""
+        await using var reader = new Application($$"""
             {{group.Contacts}}
-            akka.persistence.raft { contacts = ["{{group.Addresses[2]}}"], resend-after = 20s }
+            raft { servers = [{ id = 2, address = "{{group.Addresses[2]}}" }], persistence.resend-after = 20s }
             """);
         var seen = new ConcurrentQueue<EventEnvelope>();
         var projection = reader.Queries.AllEvents(Offset.NoOffset()).RunForeach(seen.Enqueue, reader.System);

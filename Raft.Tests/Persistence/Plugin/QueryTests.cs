@@ -189,7 +189,7 @@ public sealed class QueryTests(EntityGroup group) : IAsyncLifetime
     public async Task A_live_query_continues_although_no_polled_server_responds()
     {
         var system = group[1].ActorSystem;
-        var settings = new EntitySettings($"{group.Contacts}\nakka.persistence.raft.resend-after = 100ms");
+        var settings = group[1].SettingsWith("resend-after = 100ms");
         var client = new EntityClient(settings, group[1].Client, [system.DeadLetters], system.Scheduler);
         await using var application = new Application(group[1].With(client));
         await WriteAsync(1);

@@ -4,9 +4,7 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
-using Raft.Coordination;
 using Raft.Coordination.Client;
-using Raft.Coordination.Hosting;
 using Raft.Hosting;
 
 namespace Raft.Tests.Processes.Applications;
@@ -22,7 +20,7 @@ internal static class InvoiceApplication
     /// <param name="ports">Where the servers listen for one another.</param>
     /// <param name="http">Where it listens for invoices.</param>
     /// <param name="directory">Its directory.</param>
-    /// <param name="hasOwnSystem">Whether the server has an actor system of its own (<c>AddRaftServer</c>).</param>
+    /// <param name="hasOwnSystem">Whether the server has an actor system of its own.</param>
     public static HostOptions Options(int number, int[] ports, Uri http, string directory, bool hasOwnSystem)
     {
         var servers = string.Join(", ", ports.Select(
@@ -51,14 +49,11 @@ internal static class InvoiceApplication
         builder.Services.AddHostedService<InvoiceService>();
 
         // A busy machine may take longer over the start of three processes than a request may take, and the service would fail.
-        builder.Services.AddRaftCoordination(settings: new CoordinationSettings { RequestTimeout = TimeSpan.FromMinutes(1) });
-        if (config.GetBoolean("application.own-system"))
+        var settings = new CoordinationSettings { RequestTimeout = TimeSpan.FromMinutes(1) };
+        builder.Services.AddRaft(raft => raft.AddHocon(config).AddLocks("invoices", settings));
+        if (!config.GetBoolean("application.own-system"))
         {
-            builder.Services.AddRaftServer(config, static () => new Coordinator());
-        }
-        else
-        {
-            builder.Services.AddRaftClient().AddAkka("raft", akka => akka.WithRaft(config, static () => new Coordinator()));
+            builder.Services.AddRaft(static raft => raft.UseApplicationActorSystem("raft")).AddAkka("raft", static _ => { });
         }
 
         var app = builder.Build();

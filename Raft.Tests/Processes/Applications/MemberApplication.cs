@@ -4,7 +4,7 @@ using Akka.Configuration;
 using Akka.Hosting;
 using Microsoft.Extensions.Hosting;
 using Raft.Cluster.Leases;
-using Raft.Coordination.Hosting;
+using Raft.Hosting;
 
 namespace Raft.Tests.Processes.Applications;
 
@@ -40,12 +40,14 @@ internal static class MemberApplication
     public static async Task<int> RunAsync(string file)
     {
         var config = ConfigurationFactory.ParseString(await File.ReadAllTextAsync(file));
-        var lease = new RaftLeaseOption { Group = "locks", Contacts = [config.GetString("application.group")] };
         var builder = new HostApplicationBuilder();
+        builder.Services.AddRaft(raft => raft.AddLocks().AddSplitBrainResolver().AddHocon($$"""
+            raft { client-only = on, servers = [{ id = n1, address = "{{config.GetString("application.group")}}" }] }
+            akka { loglevel = WARNING, remote.dot-netty.tcp.hostname = 127.0.0.1 }
+            """));
         builder.Services.AddAkka("app", akka => akka
             .AddHocon(config, HoconAddMode.Prepend)
             .WithClustering(new ClusterOptions { SeedNodes = [config.GetString("application.seed")] })
-            .WithRaftSplitBrainResolver(lease)
             .WithActors(static (system, _) => system.ActorOf(Props.Create(static () => new MemberCount()))));
         await builder.Build().RunAsync();
         return Environment.ExitCode;

@@ -5,8 +5,6 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Raft.Actors.Client;
 using Raft.Cluster.Leases;
-using Raft.Coordination;
-using Raft.Coordination.Hosting;
 using Raft.Hosting;
 
 namespace Raft.Tests.Processes.Members;
@@ -25,11 +23,8 @@ internal static class ClusterMember
     public static async Task<int> RunAsync(string file)
     {
         var config = ConfigurationFactory.ParseString(await File.ReadAllTextAsync(file));
-        var builder = Microsoft.Extensions.Hosting.Host.CreateEmptyApplicationBuilder(null);
-        builder.Services.AddRaftServer(config, static () => new Coordinator());
-        using var server = builder.Build();
-        await server.StartAsync();
-        _ = TellLeaderAsync(server.Services.GetRequiredService<RaftClient>());
+        await using var server = RaftRuntime.Start(raft => raft.AddHocon(config).AddLocks());
+        _ = TellLeaderAsync(server.GetClient(RaftBuilder.DefaultLockGroup));
         for (var life = 1; ; life++)
         {
             Console.WriteLine($"life {life}");
@@ -52,19 +47,17 @@ internal static class ClusterMember
 
     private static IHost BuildMember(Config config, IEnumerable<string> seeds)
     {
-        var lease = new RaftLeaseOption
-        {
-            Group = "locks",
-            Contacts = config.GetStringList("member.servers"),
-            TimeToLive = TimeSpan.FromSeconds(5),
-            RenewalInterval = TimeSpan.FromSeconds(1),
-        };
+        var lease = new RaftLeaseOption { TimeToLive = TimeSpan.FromSeconds(5), RenewalInterval = TimeSpan.FromSeconds(1) };
         var builder = Microsoft.Extensions.Hosting.Host.CreateEmptyApplicationBuilder(null);
+        builder.Services.AddRaft(raft => raft
+            .AddHocon(config)
+            .AddHocon("raft.client-only = on, akka.loglevel = WARNING, akka.remote.dot-netty.tcp.port = 0")
+            .AddLocks()
+            .AddAkkaLease(lease)
+            .AddSplitBrainResolver());
         builder.Services.AddAkka("app", akka => akka
             .AddHocon(config.GetConfig("member.app"), HoconAddMode.Prepend)
-            .WithClustering(new ClusterOptions { SeedNodes = [.. seeds] })
-            .WithRaftLease(lease)
-            .WithRaftSplitBrainResolver(lease));
+            .WithClustering(new ClusterOptions { SeedNodes = [.. seeds] }));
         return builder.Build();
     }
 

@@ -39,7 +39,6 @@ internal sealed record MemberConfiguration
         member {
           begins = {{(Begins ? "on" : "off")}}
           works = {{(Works ? "on" : "off")}}
-          servers = [{{Each(Numbers(), of => $"\"akka.tcp://raft@{Server(of)}\"")}}]
           own = ["akka.tcp://app@{{App(Number)}}"]
           others = [{{Each(Numbers().Where(of => of != Number), of => $"\"akka.tcp://app@{App(of)}\"")}}]
           app.akka {

@@ -1,5 +1,4 @@
 using Akka.Configuration;
-using Akka.Hosting;
 using Microsoft.Extensions.Hosting;
 using Raft.Actors.StateMachine;
 using Raft.Hosting;
@@ -29,7 +28,7 @@ internal static class ShopServer
     {
         var config = ConfigurationOf(release).WithFallback(ConfigurationFactory.ParseString(await File.ReadAllTextAsync(file)));
         var builder = Microsoft.Extensions.Hosting.Host.CreateApplicationBuilder();
-        builder.Services.AddRaftClient().AddAkka("raft", akka => akka.WithRaft(config, () => Machine(release)));
+        builder.Services.AddRaft(raft => raft.AddHocon(config).AddGroup(config.GetString("raft.group"), () => Machine(release)));
         await builder.Build().RunAsync();
         return 0;
     }

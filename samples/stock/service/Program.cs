@@ -2,14 +2,13 @@ using OpenTelemetry;
 using Raft.Actors.Client;
 using Raft.Actors.Protocol;
 using Raft.AspNetCore;
-using Raft.Coordination;
-using Raft.Coordination.Hosting;
 using Raft.Hosting;
 using Samples.Stock;
 
 var builder = WebApplication.CreateBuilder(args);
-builder.Services.AddRaftGroup("stock", () => new Warehouse(), typeof(StockCommand), typeof(Receipt));
-builder.Services.AddRaftGroup("locks", () => new Coordinator()).AddRaftCoordination("locks");
+builder.Services.AddRaft(raft => raft
+    .AddGroup("stock", () => new Warehouse(), typeof(StockCommand), typeof(Receipt))
+    .AddLocks());
 builder.Services.AddHostedService<NightlyJob>();
 
 // Without a collector the exporter would hold up the end of the process.

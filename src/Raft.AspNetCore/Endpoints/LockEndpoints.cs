@@ -4,6 +4,7 @@ using Raft.AspNetCore.Gateway;
 using Raft.AspNetCore.Requests;
 using Raft.Coordination.Client;
 using Raft.Coordination.Messages;
+using Raft.Partitions;
 using Done = Raft.Coordination.Messages.Done;
 
 namespace Raft.AspNetCore.Endpoints;
@@ -12,7 +13,7 @@ namespace Raft.AspNetCore.Endpoints;
 /// Locks and counters for whoever speaks HTTP: <c>/locks/{name}</c> and <c>/counters/{name}</c>. A holder's time counts from when
 /// it sent its last successful request. Therefore nothing here renews a lock for it.
 /// </summary>
-internal sealed class LockEndpoints(RaftGateway gateway, EndpointSettings settings)
+internal sealed class LockEndpoints
 {
     /// <summary>The routes' parameter with the name.</summary>
     public const string NameParameter = "resource";
@@ -21,6 +22,18 @@ internal sealed class LockEndpoints(RaftGateway gateway, EndpointSettings settin
     private const long PlaceIsKept = 10_000;
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
+
+    private readonly Func<HttpContext, Deadline, ICoordinationGroup> _groupOf;
+    private readonly EndpointSettings _settings;
+
+    public LockEndpoints(RaftGateway gateway, EndpointSettings settings) => (_groupOf, _settings) =
+        ((context, deadline) => new LockGroup(gateway, context.Connection.RemoteIpAddress, deadline), settings);
+
+    /// <summary>Serves partitioned locks. Each request goes to the slot in which the C# client looks for that name.</summary>
+    public LockEndpoints(PartitionClient partitions, EndpointSettings settings) => (_groupOf, _settings) = (
+        (context, deadline) => new PartitionedLockGroup(
+            partitions.For(CoordinationClient.PartitionKeyOf(LockRequest.NameIn(Target(context)))), deadline),
+        settings);
 
     public static void Map(IEndpointRouteBuilder routes, Func<HttpContext, LockEndpoints> of)
     {
@@ -54,20 +67,20 @@ internal sealed class LockEndpoints(RaftGateway gateway, EndpointSettings settin
         _ => throw new NotSupportedException(answer.GetType().Name),
     };
 
-    private async Task AnswerAsync(HttpContext context, Func<HttpContext, LockGroup, Task> answer)
+    private async Task AnswerAsync(HttpContext context, Func<HttpContext, ICoordinationGroup, Task> answer)
     {
         try
         {
-            var deadline = Deadline.After(settings.RequestTimeout);
-            await answer(context, new LockGroup(gateway, context.Connection.RemoteIpAddress, deadline));
+            var deadline = Deadline.After(_settings.RequestTimeout);
+            await answer(context, _groupOf(context, deadline));
         }
         catch (GatewayFailureException failure)
         {
-            await FailureAnswer.WriteAsync(context, failure.Answer, settings);
+            await FailureAnswer.WriteAsync(context, failure.Answer, _settings);
         }
     }
 
-    private async Task InspectAsync(HttpContext context, LockGroup group)
+    private async Task InspectAsync(HttpContext context, ICoordinationGroup group)
     {
         var asked = LockRequest.Read(Target(context), static () => string.Empty);
         var found = await group.InspectAsync(asked.Name, context.RequestAborted);
@@ -82,7 +95,7 @@ internal sealed class LockEndpoints(RaftGateway gateway, EndpointSettings settin
     /// Takes the lock, or a place in line. A client that repeats the request with the owner's name keeps its lock or its place.
     /// A claim that it has begun under another name ends with it, as nobody could ask for that again.
     /// </summary>
-    private async Task AcquireAsync(HttpContext context, LockGroup group)
+    private async Task AcquireAsync(HttpContext context, ICoordinationGroup group)
     {
         var wanted = LockRequest.Read(Target(context), NewOwner, "owner", "ttl-ms", "wait-ms", "permits", "value");
         var (owner, life, isHeld) = (wanted.Claim.Owner, 0L, false);
@@ -116,15 +129,15 @@ internal sealed class LockEndpoints(RaftGateway gateway, EndpointSettings settin
     /// unchanged, and its replicas must agree with ours. Both commands are sent at once, so they usually share one write.
     /// </summary>
     /// <returns>A refusal, or the earlier incarnation. If the two differ, that one has expired and gets no lock.</returns>
-    private async Task<CoordinationAnswer> EnterTwiceAsync(LockGroup group, Enter enter, CancellationToken aborted)
+    private async Task<CoordinationAnswer> EnterTwiceAsync(ICoordinationGroup group, Enter enter, CancellationToken aborted)
     {
         var results = await Task.WhenAll(
-            group.ApplyAsync(enter, settings.RequestTimeout, aborted), group.ApplyAsync(enter, settings.RequestTimeout, aborted));
+            group.ApplyAsync(enter, _settings.RequestTimeout, aborted), group.ApplyAsync(enter, _settings.RequestTimeout, aborted));
         return results.MinBy(static result => (result as Entered)?.Life ?? 0)!;
     }
 
     /// <returns>Whether the client was told that it has the lock.</returns>
-    private async Task<bool> AcquireAsync(HttpContext context, LockGroup group, LockRequest wanted, long life)
+    private async Task<bool> AcquireAsync(HttpContext context, ICoordinationGroup group, LockRequest wanted, long life)
     {
         var (name, claim, aborted) = (wanted.Name, wanted.Claim, context.RequestAborted);
         var acquire = new Acquire(
@@ -133,12 +146,12 @@ internal sealed class LockEndpoints(RaftGateway gateway, EndpointSettings settin
         // The lock must be worth having when the answer comes, and the answer must come in time.
         var patience = Deadline.After(wanted.Wait)
             .AtMost(TimeSpan.FromMilliseconds(wanted.TimeToLive) / 2)
-            .AtMost(settings.RequestTimeout / 2)
+            .AtMost(_settings.RequestTimeout / 2)
             .AtMost(TimeSpan.FromMilliseconds(PlaceIsKept) / 2);
         var line = new WaitingLine(group, TimeProvider.System, PollInterval);
         while (true)
         {
-            switch (await group.ApplyAsync(acquire, settings.RequestTimeout, aborted))
+            switch (await group.ApplyAsync(acquire, _settings.RequestTimeout, aborted))
             {
                 case Granted granted:
                     if (wanted.Value is { } value
@@ -175,11 +188,11 @@ internal sealed class LockEndpoints(RaftGateway gateway, EndpointSettings settin
     }
 
     /// <summary>The lock is taken by now, so a refusal of this command must not tell the client that nothing was done.</summary>
-    private async Task<CoordinationAnswer> ProclaimAsync(LockGroup group, Proclaim proclaim, CancellationToken aborted)
+    private async Task<CoordinationAnswer> ProclaimAsync(ICoordinationGroup group, Proclaim proclaim, CancellationToken aborted)
     {
         try
         {
-            return await group.ApplyAsync(proclaim, settings.RequestTimeout, aborted);
+            return await group.ApplyAsync(proclaim, _settings.RequestTimeout, aborted);
         }
         catch (GatewayFailureException failure)
         {
@@ -196,13 +209,13 @@ internal sealed class LockEndpoints(RaftGateway gateway, EndpointSettings settin
     /// </summary>
     private async Task EndAsync(HttpContext context, Leave leave)
     {
-        var deadline = Deadline.After(settings.RequestTimeout);
+        var deadline = Deadline.After(_settings.RequestTimeout);
         while (deadline.Remaining > TimeSpan.Zero)
         {
             try
             {
-                var group = new LockGroup(gateway, context.Connection.RemoteIpAddress, deadline);
-                await group.ApplyAsync(leave, settings.RequestTimeout, CancellationToken.None);
+                var group = _groupOf(context, deadline);
+                await group.ApplyAsync(leave, _settings.RequestTimeout, CancellationToken.None);
                 return;
             }
             catch (GatewayFailureException)
@@ -212,11 +225,11 @@ internal sealed class LockEndpoints(RaftGateway gateway, EndpointSettings settin
         }
     }
 
-    private async Task RenewAsync(HttpContext context, LockGroup group)
+    private async Task RenewAsync(HttpContext context, ICoordinationGroup group)
     {
         var held = LockRequest.Read(Target(context), NoOwner, "owner", "token");
         var keep = new KeepAlive(held.Claim.Owner, Token: held.Token > 0 ? held.Token : throw NoToken());
-        var answer = await group.ApplyAsync(keep, settings.RequestTimeout, context.RequestAborted);
+        var answer = await group.ApplyAsync(keep, _settings.RequestTimeout, context.RequestAborted);
         await (answer is KeptAlive alive
             ? DoneAsync(context, new { held.Owner, held.Token, TimeToLiveMs = alive.TimeToLive })
             : RefusedAsync(context, answer));
@@ -226,11 +239,11 @@ internal sealed class LockEndpoints(RaftGateway gateway, EndpointSettings settin
     /// Releases the hold that has this token. Without a token it only leaves the queue, because a delayed request must not end a
     /// later hold of the same owner.
     /// </summary>
-    private async Task ReleaseAsync(HttpContext context, LockGroup group)
+    private async Task ReleaseAsync(HttpContext context, ICoordinationGroup group)
     {
         var held = LockRequest.Read(Target(context), NoOwner, "owner", "token");
         var release = new Release(held.Name, held.Claim.Owner, held.Claim.Ticket, held.Token);
-        var answer = await group.ApplyAsync(release, settings.RequestTimeout, context.RequestAborted);
+        var answer = await group.ApplyAsync(release, _settings.RequestTimeout, context.RequestAborted);
         await (answer switch
         {
             Done => DoneAsync(context, new { Outcome = JsonAnswer.Text(Outcome.Done) }),
@@ -242,7 +255,7 @@ internal sealed class LockEndpoints(RaftGateway gateway, EndpointSettings settin
         });
     }
 
-    private async Task CountAsync(HttpContext context, LockGroup group)
+    private async Task CountAsync(HttpContext context, ICoordinationGroup group)
     {
         var target = Target(context);
         target.Allow("add");
@@ -254,7 +267,7 @@ internal sealed class LockEndpoints(RaftGateway gateway, EndpointSettings settin
         }
 
         var name = LockRequest.NameIn(target);
-        var answer = await group.ApplyAsync(new Add(name, delta), settings.RequestTimeout, context.RequestAborted);
+        var answer = await group.ApplyAsync(new Add(name, delta), _settings.RequestTimeout, context.RequestAborted);
         await (answer is Counted counted ? DoneAsync(context, new { counted.Value }) : RefusedAsync(context, answer));
     }
 }

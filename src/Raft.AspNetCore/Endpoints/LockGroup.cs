@@ -1,4 +1,5 @@
 using System.Net;
+using Raft.Actors.Client;
 using Raft.Actors.Protocol;
 using Raft.AspNetCore.Gateway;
 using Raft.AspNetCore.Requests;
@@ -30,6 +31,32 @@ internal sealed class LockGroup(RaftGateway gateway, IPAddress? client, Deadline
     private static ReadOnlySpan<byte> Carried(GatewayAnswer answer) => answer is GatewayAnswer.Carried carried
         ? carried.Result.Span
         : throw new GatewayFailureException(answer);
+}
+
+/// <summary>The slot of a partitioned group that holds one lock, as one HTTP request sees it.</summary>
+internal sealed class PartitionedLockGroup(RaftClient slot, Deadline deadline) : ICoordinationGroup
+{
+    private readonly CoordinationGroup _group = new(slot);
+
+    /// <exception cref="GatewayFailureException">The command was not applied, or that is not known.</exception>
+    public Task<CoordinationAnswer> ApplyAsync(CoordinationCommand command, TimeSpan timeout, CancellationToken cancellation) =>
+        TranslateAsync(_group.ApplyAsync(command, deadline.AtMost(timeout).Remaining, cancellation));
+
+    /// <exception cref="GatewayFailureException">There was no response.</exception>
+    public Task<ResourceInfo> InspectAsync(string name, CancellationToken cancellation) =>
+        TranslateAsync(_group.InspectAsync(name, cancellation));
+
+    private static async Task<T> TranslateAsync<T>(Task<T> request)
+    {
+        try
+        {
+            return await request;
+        }
+        catch (RaftRequestException failed)
+        {
+            throw new GatewayFailureException(new GatewayAnswer.Failed(failed.Failure));
+        }
+    }
 }
 
 /// <summary>Raft refused a request, or does not know its outcome.</summary>

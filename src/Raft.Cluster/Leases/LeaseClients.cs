@@ -6,6 +6,7 @@ using Akka.Cluster.SBR;
 using Akka.Coordination;
 using Raft.Actors.Client;
 using Raft.Coordination.Client;
+using Raft.Hosting;
 
 namespace Raft.Cluster.Leases;
 
@@ -37,7 +38,7 @@ internal sealed class LeaseClients : IExtension
     /// <exception cref="Actors.Settings.RaftConfigurationException">A setting is wrong.</exception>
     public Func<CoordinationClient> ClientOf(LeaseSettings settings)
     {
-        var group = LeaseGroup.Read(settings, _system.Settings.Config);
+        var group = LeaseGroup.Read(settings, _system.Settings.Config, hasRuntime: RaftRuntime.Locate(_system) is not null);
         var client = _clients.GetOrAdd(group, _ => new Lazy<CoordinationClient>(() => Start(group)));
         return () => client.Value;
     }
@@ -67,6 +68,11 @@ internal sealed class LeaseClients : IExtension
         }
 
         var own = _system.Provider.DefaultAddress.ToString();
+        if (group.UsesRuntime())
+        {
+            return RaftRuntime.Of(_system).CreateLockClient(group.ToSettings(own));
+        }
+
         var client = RaftClient.Start(
             _system,
             new RaftClientSettings { Group = group.Name, Contacts = group.ContactsFrom(own), Timeout = group.OperationTimeout },

@@ -10,8 +10,7 @@ namespace Raft.Cluster.Leases;
 
 /// <summary>The group that keeps a lease, and how: what a lease's section in HOCON says.</summary>
 /// <param name="Name">The group's name.</param>
-/// <param name="Contacts">Addresses of its servers, separated by spaces; empty if this actor system has a server of its
-/// own.</param>
+/// <param name="Contacts">Addresses of its servers, separated by spaces; empty for the locks of the Raft builder.</param>
 /// <param name="TimeToLive">When others get what a dead process held.</param>
 /// <param name="RenewalInterval">How often it is renewed.</param>
 /// <param name="OperationTimeout">How long an answer may take.</param>
@@ -24,21 +23,25 @@ internal sealed record LeaseGroup(
     TimeSpan OperationTimeout,
     double MaxClockDrift)
 {
+    public bool UsesRuntime() => Contacts.Length == 0;
+
     /// <param name="settings">The lease's settings.</param>
     /// <param name="system">The configuration of the actor system, which may have a server of the group.</param>
+    /// <param name="hasRuntime">Whether a Raft builder's locks hold a lease that names neither a group nor contacts.</param>
     /// <exception cref="RaftConfigurationException">A setting is wrong.</exception>
-    public static LeaseGroup Read(LeaseSettings settings, Config system)
+    public static LeaseGroup Read(LeaseSettings settings, Config system, bool hasRuntime = false)
     {
         var lease = settings.LeaseConfig;
         var times = settings.TimeoutSettings;
         var name = lease.GetString("group", string.Empty);
         var contacts = lease.GetStringList("contacts", []);
-        var own = system.GetString("raft.server-id", string.Empty).Length > 0
+        var usesRuntime = hasRuntime && name.Length == 0 && contacts.Count == 0;
+        var own = !usesRuntime && system.GetString("raft.server-id", string.Empty).Length > 0
             ? name.Length > 0 ? RaftSettings.Create(system, name) : RaftSettings.Create(system)
             : null;
-        if (contacts.Count == 0)
+        if (contacts.Count == 0 && !usesRuntime)
         {
-            contacts = own is null
+            contacts = own is not { InitialConfiguration.IsEmpty: false }
                 ? throw new RaftConfigurationException(
                     $"Lease '{settings.LeaseName}': contacts = []: list addresses of the group's servers, such as "
                     + "akka.tcp://raft@10.0.0.1:4053")
@@ -82,7 +85,7 @@ internal sealed record LeaseGroup(
     };
 
     /// <summary>A dead leader must be noticed, and another one elected; and the first election may fail.</summary>
-    private static void CheckTimes(string lease, TimeSpan operationTimeout, RaftSettings group)
+    public static void CheckTimes(string lease, TimeSpan operationTimeout, RaftSettings group)
     {
         var election = 2 * (group.HeartbeatTimeout + group.ElectionTimeout);
         if (operationTimeout < election)

@@ -3,13 +3,12 @@ using System.Text;
 using Akka.Actor.Setup;
 using Akka.Hosting;
 using Akka.Hosting.Coordination;
-using Raft.Coordination;
 
 namespace Raft.Cluster.Leases;
 
 /// <summary>
 /// A lease kept by a Raft group, for <c>LeaseImplementation</c> of Akka.Cluster.Hosting's singletons, shards and split brain
-/// resolver. Give it to <see cref="LeaseExtensions.WithRaftLease"/> too, which adds its settings.
+/// resolver. Give it to <see cref="LeaseExtensions.AddAkkaLease"/> too, which adds its settings.
 /// </summary>
 /// <param name="name">Tells several sets of settings apart; the HOCON is at <c>akka.coordination.lease.{name}</c>.</param>
 public sealed class RaftLeaseOption(string name = "raft") : LeaseOptionBase
@@ -19,14 +18,6 @@ public sealed class RaftLeaseOption(string name = "raft") : LeaseOptionBase
 
     /// <inheritdoc />
     public override Type Class => typeof(RaftLease);
-
-    /// <summary><c>group</c>: the group, whose state machine is a <see cref="Coordinator"/>. Null: this actor system's own, or
-    /// <c>default</c>.</summary>
-    public string? Group { get; set; }
-
-    /// <summary><c>contacts</c>: addresses of the group's servers, such as <c>akka.tcp://raft@10.0.0.1:4053</c>. Empty: those of
-    /// <c>raft.servers</c>, if this actor system has a server of the group.</summary>
-    public IEnumerable<string> Contacts { get; set; } = [];
 
     /// <summary><c>heartbeat-timeout</c>: when others get what a dead process held.</summary>
     public TimeSpan TimeToLive { get; set; } = TimeSpan.FromSeconds(15);
@@ -48,12 +39,6 @@ public sealed class RaftLeaseOption(string name = "raft") : LeaseOptionBase
         var text = new StringBuilder(ConfigPath).Append(" {\n");
         text.Append("lease-class = \"").Append(typeof(RaftLease).FullName).Append(", ")
             .Append(typeof(RaftLease).Assembly.GetName().Name).Append("\"\n");
-        if (Group is not null)
-        {
-            text.Append("group = \"").Append(Group).Append("\"\n");
-        }
-
-        text.Append("contacts = [").AppendJoin(", ", Contacts.Select(static contact => $"\"{contact}\"")).Append("]\n");
         Add("heartbeat-timeout", TimeToLive);
         Add("heartbeat-interval", RenewalInterval);
         Add("lease-operation-timeout", OperationTimeout);

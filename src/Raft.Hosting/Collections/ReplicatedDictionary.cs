@@ -21,14 +21,9 @@ public sealed class ReplicatedDictionary<TKey, TValue> : IReplicatedDictionary<T
     /// <exception cref="ArgumentException">The name is not allowed.</exception>
     /// <exception cref="NotSupportedException">The type of the keys or of the values is not; the message says why.</exception>
     public ReplicatedDictionary(RaftClient client, string name)
-        : this(client, new DictionaryFormat<TKey, TValue>(name))
-    {
-    }
-
-    internal ReplicatedDictionary(RaftClient client, DictionaryFormat<TKey, TValue> format)
     {
         ArgumentNullException.ThrowIfNull(client);
-        (_store, _format) = (new KeyValueClient(client), format);
+        (_store, _format) = (new KeyValueClient(client), new DictionaryFormat<TKey, TValue>(name));
     }
 
     /// <inheritdoc />

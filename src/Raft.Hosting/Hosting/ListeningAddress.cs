@@ -8,16 +8,12 @@ internal static class ListeningAddress
 {
     public const string Tcp = "akka.remote.dot-netty.tcp";
 
+    /// <summary>The two settings in error messages.</summary>
+    public const string HostAndPort = $"{Tcp}.hostname and .port";
+
     /// <summary>This server's address in <c>raft.servers</c>; null if it is not there, such as one that is added later.</summary>
     public static Address? Of(RaftSettings settings) =>
         settings.InitialConfiguration.Find(settings.ServerId) is { } own ? Address.Parse(own.Address) : null;
-
-    /// <summary>The contacts of a client beside a server, which is first: it needs no connection and knows who leads.</summary>
-    public static ImmutableArray<string> ContactsOf(ActorSystem system, RaftSettings settings) =>
-    [
-        .. settings.InitialConfiguration.Servers.Select(static server => server.Address)
-            .Prepend(((ExtendedActorSystem)system).Provider.DefaultAddress.ToString()).Distinct(),
-    ];
 
     /// <summary>Whether a configuration says where Akka.Remote listens.</summary>
     public static bool IsIn(Config config) => Has(config, "hostname") || Has(config, "port");

@@ -14,19 +14,16 @@ namespace Raft.Hosting;
 /// </summary>
 /// <param name="root">The section.</param>
 /// <param name="systemName">Completes addresses that are only host and port.</param>
-/// <param name="groups">The groups that the process has; null: any that the section names.</param>
-internal sealed partial class SectionReader(IConfigurationSection root, string systemName, IReadOnlyList<string>? groups)
+/// <param name="groups">The groups that the process has.</param>
+/// <param name="reference">The defaults of the packages beyond Raft.Actors.</param>
+/// <param name="hocon">The application's HOCON, which the section overrides.</param>
+internal sealed partial class SectionReader(
+    IConfigurationSection root, string systemName, IReadOnlyList<string> groups, Config reference, Config hocon)
 {
     private const string Tcp = ListeningAddress.Tcp;
 
-    /// <summary>The settings of HOCON, and those of the process, which reference.conf does not have.</summary>
-    private static readonly HoconObject Reference = ConfigurationFactory
-        .ParseString("""raft { address = "", listen = "", hocon = "", client-only = off }""")
-        .WithFallback("""raft.tls { certificate = "", password = "" }""")
-        .WithFallback(RaftSettings.DefaultConfig()).GetValue("raft").GetObject();
-
-    private static readonly string[] OfProcess =
-        ["address", "listen", "hocon", "client-only", "tls.certificate", "tls.password"];
+    /// <summary>The keys that only the section has. They are shorthands for settings of Akka.NET.</summary>
+    private static readonly string[] Shorthands = ["address", "listen", "hocon", "tls.certificate", "tls.password"];
 
     /// <summary>The settings whose values are words, which .NET writes with a capital.</summary>
     private static readonly string[] Words =
@@ -35,23 +32,24 @@ internal sealed partial class SectionReader(IConfigurationSection root, string s
         "storage.provider", "storage.journal",
     ];
 
-    private readonly Config _beside = TlsOf(root.GetSection("Tls"))
-        .WithFallback(HoconOf(root.GetSection("Hocon")).WithFallback("akka.actor.provider = remote"));
+    private readonly HoconObject _reference = ConfigurationFactory
+        .ParseString(string.Join('\n', Shorthands.Select(static key => $"raft.{key} = \"\"")))
+        .WithFallback(reference).WithFallback(RaftSettings.DefaultConfig()).GetValue("raft").GetObject();
 
-    /// <summary>Whether the process runs no server, and only sends to those of others.</summary>
-    public bool IsClientOnly => root.GetSection("ClientOnly") is { Value: not null } given && Flag(given) == "on";
+    private readonly Config _beside =
+        TlsOf(root.GetSection("Tls")).Over(HoconOf(root.GetSection("Hocon"))).Over(hocon);
 
     /// <exception cref="RaftConfigurationException">A key or the form of a value is wrong.</exception>
     public Config Read()
     {
-        var config = ConfigurationFactory.ParseString($"raft {Section(root, Reference, string.Empty, isOfGroup: false)}")
+        var config = ConfigurationFactory.ParseString($"raft {Section(root, _reference, string.Empty, isOfGroup: false)}")
             .WithFallback(_beside);
         return Listening(config).WithFallback(config);
     }
 
-    /// <summary>A message of the library, with the paths of HOCON as those of the section.</summary>
-    public string InOwnWords(string message) => HoconPath().Replace(
-        message.Replace($"{Tcp}.hostname and .port", "raft.address", StringComparison.Ordinal)
+    /// <summary>Replaces the HOCON paths in an error message by those of the section.</summary>
+    public string ToSectionPaths(string message) => HoconPath().Replace(
+        message.Replace(ListeningAddress.HostAndPort, "raft.address", StringComparison.Ordinal)
             .Replace($"{Tcp}.port", "port in raft.servers or raft.address", StringComparison.Ordinal)
             .Replace($"{Tcp}.ssl.certificate.path", "raft.tls.certificate", StringComparison.Ordinal)
             .Replace($"{Tcp}.ssl.certificate.password", "raft.tls.password", StringComparison.Ordinal),
@@ -146,12 +144,12 @@ internal sealed partial class SectionReader(IConfigurationSection root, string s
             var key = known.Items.Keys.FirstOrDefault(one => Is(child, Pascal(one)))
                 ?? throw Unknown(child, known.Items.Keys.Select(Pascal));
             var path = prefix + key;
-            if (isOfGroup && (ConfigurationKeys.IsShared(path) || OfProcess.Contains(path)))
+            if (isOfGroup && (ConfigurationKeys.IsShared(path) || Shorthands.Contains(path)))
             {
                 throw new RaftConfigurationException($"{child.Path}: all groups share it; move it to {root.Path}:{Pascal(key)}");
             }
 
-            if (child.Exists() && !OfProcess.Contains(path))
+            if (child.Exists() && !Shorthands.Contains(path))
             {
                 lines.Add($"{key} = {Value(child, known.Items[key], path, isOfGroup)}");
             }
@@ -160,24 +158,24 @@ internal sealed partial class SectionReader(IConfigurationSection root, string s
         return Block(lines);
     }
 
-    private string Value(IConfigurationSection given, HoconValue reference, string path, bool isOfGroup) => path switch
+    private string Value(IConfigurationSection given, HoconValue known, string path, bool isOfGroup) => path switch
     {
         "servers" => $"[{string.Join(", ", Servers(given))}]",
         "groups" => Block(Children(given).Select(group =>
-            $"{Quote(GroupName(group))} {Section(group, Reference, string.Empty, isOfGroup: true)}")),
+            $"{Quote(GroupName(group))} {Section(group, _reference, string.Empty, isOfGroup: true)}")),
         "tls.servers" => Block(Children(given).Select(server => $"{Quote(server.Key)} = {List(server, path)}")),
         "tls.authority" when given.GetChildren().Any() => List(given, path),
-        _ when reference.IsObject() => Section(given, reference.GetObject(), path + ".", isOfGroup),
-        _ when !reference.IsString() => List(given, path),
-        _ when reference.GetString() is "on" or "off" => Flag(given),
-        _ when HoconDuration().IsMatch(reference.GetString()) => Duration(given),
-        _ when int.TryParse(reference.GetString(), out _) && !int.TryParse(Text(given), out _) =>
+        _ when known.IsObject() => Section(given, known.GetObject(), path + ".", isOfGroup),
+        _ when !known.IsString() => List(given, path),
+        _ when known.GetString() is "on" or "off" => Flag(given),
+        _ when HoconDuration().IsMatch(known.GetString()) => Duration(given),
+        _ when int.TryParse(known.GetString(), out _) && !int.TryParse(Text(given), out _) =>
             throw Wrong(given, "use a whole number"),
         _ => Word(Text(given), path),
     };
 
-    private string GroupName(IConfigurationSection given) => groups is null ? given.Key
-        : groups.FirstOrDefault(name => Is(given, name)) ?? throw new RaftConfigurationException(
+    private string GroupName(IConfigurationSection given) =>
+        groups.FirstOrDefault(name => Is(given, name)) ?? throw new RaftConfigurationException(
             $"{given.Path}: the process has no such group, only {string.Join(", ", groups)}; correct the name, or remove it");
 
     private IEnumerable<string> Servers(IConfigurationSection given) => string.IsNullOrEmpty(given.Value)

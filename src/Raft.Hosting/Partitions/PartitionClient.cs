@@ -33,12 +33,8 @@ public sealed class PartitionClient
     /// <param name="system">The actor system.</param>
     /// <param name="settings">The state's name as the group, and some of its servers as contacts.</param>
     /// <exception cref="RaftConfigurationException">A setting is wrong.</exception>
-    public static PartitionClient Start(ActorSystem system, RaftClientSettings settings)
-    {
-        var (groups, codec) = (GroupsOf(system, settings), RaftSerialization.CodecOf(system));
-        var props = Props.Create(() => new RouterActor(groups, codec)).On(system.Settings.Config.GetString("raft.dispatcher"));
-        return new(system, new RaftClient(system.ActorOf(props, $"partition-client-{settings.Group}"), settings), groups);
-    }
+    internal static PartitionClient Start(ActorSystem system, RaftClientSettings settings) =>
+        Start(system, settings, $"partition-client-{settings.Group}");
 
     /// <summary>
     /// The client for a key's commands and queries. They reach the state machine of the key's slot, which has other keys too. The
@@ -112,6 +108,16 @@ public sealed class PartitionClient
     /// <inheritdoc cref="SplitAsync" path="/exception"/>
     public Task<PartitionMap> SetUseAsync(string server, ServerUse use, CancellationToken cancellation = default) =>
         ChangeAsync(new SetUse(server, use), cancellation);
+
+    internal static PartitionClient Start(ActorSystem system, RaftClientSettings settings, string actorName)
+    {
+        var (groups, codec) = (GroupsOf(system, settings), RaftSerialization.CodecOf(system));
+        var props = Props.Create(() => new RouterActor(groups, codec)).On(system.Settings.Config.GetString("raft.dispatcher"));
+        return new(system, new RaftClient(system.ActorOf(props, actorName), settings), groups);
+    }
+
+    /// <summary>Whether a client is one of <see cref="For"/>. Only those have an actor that wraps each request.</summary>
+    internal static bool IsSlotClient(RaftClient client) => client.Actor is WrappingRef;
 
     internal static GroupAccess GroupsOf(ActorSystem system, RaftClientSettings settings)
     {

@@ -54,7 +54,7 @@ internal sealed class EntityGroups(ImmutableArray<EntityClient> all, PartitionCl
         }
 
         // Only operators' orders take a session. The entities' commands say that a copy does no harm.
-        var router = PartitionClient.Start(system, client with { ExactlyOnce = true });
+        var router = PartitionClient.Start(system, client with { ExactlyOnce = true }, "entity-router");
         return new([.. Enumerable.Range(0, settings.Partitions).Select(PartitionAt)], router);
 
         EntityClient PartitionAt(int place)

@@ -1,81 +1,49 @@
-using Akka.Actor;
 using Akka.Configuration;
 using Raft.Actors.Settings;
-using Raft.Partitions.Model;
 
 namespace Raft.Persistence.Client;
 
-/// <summary>The section <c>akka.persistence.raft</c>, checked. reference.conf says what each setting means.</summary>
+/// <summary>The section <c>raft.persistence</c>, validated. reference.conf describes each setting.</summary>
 internal sealed class EntitySettings
 {
-    public const string Path = "akka.persistence.raft";
+    public const string Path = "raft.persistence";
 
-    private const string CommandBytes = "system.raft.intake.max-command-bytes";
+    private const string OldPath = "akka.persistence.raft";
 
     private readonly Config _section;
 
+    /// <param name="config">The configuration of the servers' actor system, with all defaults.</param>
+    /// <param name="name">The group's name without the number of partitions.</param>
+    /// <param name="partitions">The number of partitions; 0 for one ordinary group.</param>
     /// <exception cref="RaftConfigurationException">A setting is wrong; the message names it.</exception>
-    public EntitySettings(Config config)
+    public EntitySettings(Config config, string name, int partitions)
     {
-        if (ConfigurationKeys.Unknown(config, Reference, Path, [$"{Path}.system", $"{Path}.dispatcher"]) is [var unknown, ..])
-        {
-            throw new RaftConfigurationException(unknown.ToString());
-        }
-
-        _section = config.WithFallback(Reference).GetConfig(Path);
-        var system = _section.GetConfig("system").WithFallback($"akka.loglevel = {config.GetString("akka.loglevel", "INFO")}");
-        (Name, Partitions) = (system.GetString("raft.group"), Read("partitions", key => _section.GetInt(key)));
+        _section = config.GetConfig(Path);
 
         // Servers with different numbers must never form one group: some would acknowledge events that they do not store.
-        Group = GroupOf(Name, Partitions);
-        System = ConfigurationFactory.ParseString($"raft.group = {HoconText.Quote(Group)}").WithFallback(system);
-        Contacts = [.. Read("contacts", key => _section.GetStringList(key))];
+        (Group, Partitions) = (GroupOf(name, partitions), partitions);
+        HasServer = !config.GetBoolean("raft.client-only");
         WriteTimeout = Duration("write-timeout");
         ReadTimeout = Duration("read-timeout");
         ResendAfter = Duration("resend-after");
         Lanes = Read("lanes", key => _section.GetInt(key));
-        MaxCommandBytes = Bytes(CommandBytes, 64 << 10, 1 << 30);
+        MaxCommandBytes = GroupSections.Read(config, Group, ReadMaxCommandBytes);
         MaxWaitingBytes = Bytes("max-waiting-bytes", MaxCommandBytes, 1 << 30);
         PageBytes = Bytes("page-bytes", 1 << 10, Math.Min(MaxCommandBytes / 2, Messages.EntityLimits.MaxPageBytes));
 
-        Check(
-            Partitions is >= 0 and <= PartitionMap.MaxPartitions, "partitions", Partitions,
-            $"use 0 for one group, or up to {PartitionMap.MaxPartitions}");
         Check(Lanes is >= 1 and <= 64, "lanes", Lanes, "use 1 to 64");
         Check(
             ResendAfter < WriteTimeout && ResendAfter < ReadTimeout, "resend-after", ResendAfter,
             "must be below write-timeout and read-timeout");
-        foreach (var contact in Contacts)
-        {
-            Check(
-                Address.TryParse(contact, out var address) && address.HasGlobalScope, "contacts", contact,
-                "must be an address such as akka.tcp://raft@10.0.0.1:4053");
-        }
-
-        var server = System.GetString("raft.server-id", string.Empty);
-        Check(
-            HasServer != string.IsNullOrEmpty(server), "system.raft.server-id", server,
-            $"set either this, for a process with a server, or {Path}.contacts, for one without");
-        Check(
-            HasServer || System.HasPath("akka.remote.dot-netty.tcp.hostname"), "system.akka.remote.dot-netty.tcp.hostname",
-            string.Empty, "name the host at which the servers reach this process");
     }
 
     public static Config Reference { get; } =
         ConfigurationFactory.FromResource("Raft.Persistence.reference.conf", typeof(EntitySettings).Assembly);
 
-    /// <summary>The configuration of the actor system that talks to the group.</summary>
-    public Config System { get; }
-
-    /// <summary><c>raft.group</c> as the user has set it.</summary>
-    public string Name { get; }
-
     /// <summary>The only group, or the map's group with the number of partitions, such as <c>entities-16</c>.</summary>
     public string Group { get; }
 
-    public ImmutableArray<string> Contacts { get; }
-
-    public bool HasServer => Contacts.IsEmpty;
+    public bool HasServer { get; }
 
     /// <summary>0: one ordinary group.</summary>
     public int Partitions { get; }
@@ -98,6 +66,32 @@ internal sealed class EntitySettings
     public int PageBytes { get; }
 
     public static string GroupOf(string name, int partitions) => partitions > 0 ? $"{name}-{partitions}" : name;
+
+    /// <summary>Ignoring the section of version 0.1 would start an empty group beside the entities' data.</summary>
+    /// <exception cref="RaftConfigurationException">The configuration has a key of that section.</exception>
+    public static void RefuseOldSection(Config config)
+    {
+        if (config.HasPath(OldPath) && config.GetValue(OldPath).GetObject()?.Items.Keys.FirstOrDefault() is { } key)
+        {
+            var successor = key switch
+            {
+                "system" => "the Raft builder's own settings, such as Raft:ServerId, Raft:Servers and Raft:Storage:Directory",
+                "contacts" => "Raft:Servers together with Raft:ClientOnly",
+                "partitions" => "AddPersistence(partitions: …)",
+                "dispatcher" => "akka.persistence.journal.raft.dispatcher",
+                _ => $"{Path}.{key} in the Raft builder's settings",
+            };
+            throw new RaftConfigurationException(
+                $"{OldPath}.{key} was removed in version 0.2; use {successor}. CHANGELOG.md says how to keep your data.");
+        }
+    }
+
+    private static int ReadMaxCommandBytes(Config group)
+    {
+        var bytes = RaftSettingsReader.Bytes(group.GetConfig("raft"), "intake.max-command-bytes", 1 << 30);
+        RaftSettings.Check(bytes >= 64 << 10, "raft.intake.max-command-bytes", bytes, "entities need at least 64KiB");
+        return (int)bytes;
+    }
 
     private static void Check(bool holds, string key, object value, string rule) =>
         RaftSettings.Check(holds, $"{Path}.{key}", value, rule);

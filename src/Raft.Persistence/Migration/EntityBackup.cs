@@ -40,7 +40,7 @@ public static class EntityBackup
     /// <exception cref="IOException">A file cannot be read or written.</exception>
     /// <exception cref="RaftPersistenceException">The group does not answer, or the state does not match it.</exception>
     public static async Task<BackupReport> WriteAsync(
-        EntitySystem group, string stateDirectory, string file, CancellationToken cancellation = default)
+        EntityStore group, string stateDirectory, string file, CancellationToken cancellation = default)
     {
         ArgumentNullException.ThrowIfNull(group);
         if (File.Exists(file))
@@ -79,7 +79,7 @@ public static class EntityBackup
     /// <exception cref="InvalidDataException">The file is damaged, of a newer version, or no backup.</exception>
     /// <exception cref="RaftPersistenceException">The group is not new, does not answer, or has other partitions.</exception>
     public static async Task<BackupReport> RestoreAsync(
-        EntitySystem group, string file, CancellationToken cancellation = default) =>
+        EntityStore group, string file, CancellationToken cancellation = default) =>
         (await RestoreAsync(group, [file], cancellation).ConfigureAwait(false))[0];
 
     /// <summary>Does the same for partitions. None of them serves an entity before its own backup is in.</summary>
@@ -87,9 +87,9 @@ public static class EntityBackup
     /// <param name="files">One backup of each partition, in any order.</param>
     /// <param name="cancellation">Interrupts it.</param>
     /// <returns>A report for each partition, from the first on.</returns>
-    /// <inheritdoc cref="RestoreAsync(EntitySystem, string, CancellationToken)" path="/exception"/>
+    /// <inheritdoc cref="RestoreAsync(EntityStore, string, CancellationToken)" path="/exception"/>
     public static async Task<IReadOnlyList<BackupReport>> RestoreAsync(
-        EntitySystem group, IEnumerable<string> files, CancellationToken cancellation = default)
+        EntityStore group, IEnumerable<string> files, CancellationToken cancellation = default)
     {
         ArgumentNullException.ThrowIfNull(group);
         ArgumentNullException.ThrowIfNull(files);
@@ -160,7 +160,7 @@ public static class EntityBackup
     private static EntityClient GroupOf(EntityGroups groups, SlotRange? slots, string path) =>
         groups.All.FirstOrDefault(group => group.Slots == slots) ?? throw new RaftPersistenceException(
             $"{path} has {(slots is { } some ? $"a partition with {some.Count} of the 1,024 slots" : "a whole group")}, and "
-            + $"{EntitySettings.Path}.partitions is {groups.Settings.Partitions}. Set it as it was for that file.");
+            + $"AddPersistence has {groups.Settings.Partitions} partitions. Set it as it was for that file.");
 
     private static void Open(EntityGroups groups, string path, Dictionary<EntityClient, BackupFile> backups)
     {

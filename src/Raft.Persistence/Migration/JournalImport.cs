@@ -17,7 +17,7 @@ public static class JournalImport
 {
     /// <summary>Copies all entities. Numbers, timestamps, tags, manifests and writers stay; offsets are new.</summary>
     /// <param name="application">An actor system with the application's serializers, the source's plugins, and
-    /// <c>akka.persistence.raft</c> for the way to the group.</param>
+    /// a <c>RaftRuntime</c> with <c>AddPersistence</c> among its setups.</param>
     /// <param name="options">The source.</param>
     /// <param name="cancellation">Interrupts it.</param>
     /// <exception cref="ArgumentException">An option is wrong, or the journal has event adapters.</exception>
@@ -51,8 +51,8 @@ public static class JournalImport
     /// <exception cref="RaftPersistenceException">An entity cannot be read or stored; the message names it. Or the target had
     /// data before its first import, so that its offsets overlap the source's.</exception>
     public static async Task<ImportReport> CopyAsync(
-        EntitySystem source,
-        EntitySystem target,
+        EntityStore source,
+        EntityStore target,
         Action<ImportedEntity>? onEntity = null,
         CancellationToken cancellation = default)
     {

@@ -5,7 +5,7 @@ using RaftApp;
 
 // appsettings.json lists the servers. Say which one this process is: --Raft:ServerId 1 --urls http://127.0.0.1:5001
 var builder = WebApplication.CreateBuilder(args);
-builder.Services.AddRaftGroup("counters", () => new Counters());
+builder.Services.AddRaft(raft => raft.AddGroup("counters", () => new Counters()));
 
 var app = builder.Build();
 

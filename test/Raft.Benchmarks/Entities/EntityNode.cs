@@ -1,11 +1,13 @@
 using System.Diagnostics;
 using System.Globalization;
 using Akka.Actor;
+using Akka.Actor.Setup;
 using Akka.Configuration;
 using Akka.Persistence.Sql;
 using Raft.Actors.Protocol;
 using Raft.Benchmarks.Load;
 using Raft.Benchmarks.Processes;
+using Raft.Hosting;
 using Raft.Persistence;
 using Raft.Persistence.Client;
 using Raft.Persistence.Messages;
@@ -19,20 +21,19 @@ internal sealed class EntityNode(ActorSystem system)
 
     private IActorRef[] _entities = [];
 
-    private ActorSelection Server => RaftPersistence.Get(system).ActorSystem.ActorSelection("/user/raft-entities");
+    private ActorSelection Server => RaftRuntime.Of(system).ActorSystem.ActorSelection("/user/raft-entities");
 
     public static async Task<int> RunAsync(string hocon)
     {
         var answers = Console.Out;
         Console.SetOut(Console.Error);
         var config = ConfigurationFactory.ParseString(hocon);
-        var isOurs = config.HasPath(EntitySettings.Path);
-        var system = ActorSystem.Create(
-            "entities", config.WithFallback(isOurs ? RaftPersistence.Defaults : SqlPersistence.DefaultConfiguration));
-        if (isOurs)
-        {
-            RaftPersistence.Get(system);
-        }
+        await using var runtime = config.HasPath("raft")
+            ? RaftRuntime.Start(raft => raft.AddHocon(config).AddHocon("akka.loglevel = OFF").AddPersistence())
+            : null;
+        var setup = ActorSystemSetup.Create(BootstrapSetup.Create().WithConfig(
+            config.WithFallback(runtime is null ? SqlPersistence.DefaultConfiguration : RaftPersistence.Defaults)));
+        var system = ActorSystem.Create("entities", runtime is null ? setup : setup.And(runtime));
 
         // The main thread waits for lines, so that no thread of the pool does.
         var node = new EntityNode(system);

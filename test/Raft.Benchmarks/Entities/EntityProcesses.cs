@@ -20,20 +20,17 @@ internal sealed class EntityProcesses(string directory, string hocon, string? da
         var servers = Ports.Select((port, i) => $$"""{ id = n{{i + 1}}, address = "akka.tcp://raft@127.0.0.1:{{port}}" }""");
         var journal = database is null
             ? $$"""
-                raft.system.akka.loglevel = OFF
-                raft.system.raft { server-id = n{{index + 1}}, storage.directory = {{HoconText.Quote(DirectoryOf(index))}} }
-                raft.system.raft.servers = [ {{string.Join(", ", servers)}} ]
+                raft { server-id = n{{index + 1}}, storage.directory = {{HoconText.Quote(DirectoryOf(index))}} }
+                raft.servers = [ {{string.Join(", ", servers)}} ]
                 """
             : $$"""
-                journal.plugin = "akka.persistence.journal.sql"
-                journal.sql { connection-string = "{{database}}", provider-name = "PostgreSQL.15" }
+                akka.persistence.journal.plugin = "akka.persistence.journal.sql"
+                akka.persistence.journal.sql { connection-string = "{{database}}", provider-name = "PostgreSQL.15" }
                 """;
         return [Environment.ProcessPath!, "entity-node", $$"""
             akka.loglevel = ERROR
-            akka.persistence {
-              snapshot-store.plugin = "akka.persistence.no-snapshot-store"
-              {{journal}}
-            }
+            akka.persistence.snapshot-store.plugin = "akka.persistence.no-snapshot-store"
+            {{journal}}
             {{hocon}}
             """];
     }

@@ -8,7 +8,6 @@ using Raft.Benchmarks.Load;
 using Raft.Benchmarks.Processes;
 using Raft.Hosting;
 using Raft.Partitions;
-using Raft.Partitions.Hosting;
 using Raft.Partitions.Model;
 
 namespace Raft.Benchmarks.Partitioned;
@@ -30,12 +29,13 @@ internal sealed class PartitionNode(RaftClient group, PartitionClient? client, P
         SlowSync.HeedPreloading();
         var builder = Microsoft.Extensions.Hosting.Host.CreateEmptyApplicationBuilder(null);
         builder.Configuration.AddCommandLine(settings);
-        _ = builder.Configuration.GetValue<int>("Partitions") is > 0 and var partitions
-            ? builder.Services.AddRaftPartitions(Name, partitions, static () => new CountingStateMachine())
-            : builder.Services.AddRaftGroup(Name, static () => new CountingStateMachine());
+        var partitions = builder.Configuration.GetValue<int>("Partitions");
+        builder.Services.AddRaft(raft => _ = partitions > 0
+            ? raft.AddPartitionedGroup(Name, partitions, static () => new CountingStateMachine())
+            : raft.AddGroup(Name, static () => new CountingStateMachine()));
         using var host = builder.Build();
         await host.StartAsync();
-        var client = host.Services.GetService<PartitionClient>();
+        var client = partitions > 0 ? host.Services.GetRequiredService<PartitionClient>() : null;
         var map = client is null ? null : await AwaitBeginningAsync(client);
         var node = new PartitionNode(client?.MapGroup ?? host.Services.GetRequiredService<RaftClient>(), client, map);
         while (await Console.In.ReadLineAsync() is { } line && line != "quit")

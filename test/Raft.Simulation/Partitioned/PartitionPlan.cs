@@ -1,4 +1,5 @@
 using Raft.Actors.Settings;
+using Raft.Partitions.Model;
 using Raft.TestKit.Groups;
 using Raft.TestKit.Network;
 using Raft.TestKit.World;

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Runtime.CompilerServices;
 using Raft.Actors.Client;
 using Raft.Collections.KeyValue;
+using Raft.Partitions;
 
 namespace Raft.Collections.Client;
 
@@ -147,7 +148,7 @@ internal sealed class KeyValueClient(RaftClient client)
         var (page, index) = await ReadAsync<KeyValueAnswer.Page>(read, cancellation).ConfigureAwait(false);
 
         // A slot counts its commands by its own indexes, and the answer has the partition's.
-        copy.Index = client.IsOfSlot ? page.LastCommand : index;
+        copy.Index = PartitionClient.IsSlotClient(client) ? page.LastCommand : index;
         foreach (var entry in page.Entries)
         {
             copy.Apply(new KeyChange(entry.Version, entry.Key, entry.Value));

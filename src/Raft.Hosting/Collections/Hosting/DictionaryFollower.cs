@@ -8,11 +8,11 @@ namespace Raft.Collections.Hosting;
 /// <summary>Shows a dictionary to a part of the host, at first and after each change, for as long as the host runs.</summary>
 /// <param name="client">The client of its group.</param>
 /// <param name="name">Its name.</param>
-/// <param name="holdsUpStart">Whether hosted services start only after it was shown once.</param>
+/// <param name="delaysStart">Whether hosted services start only after it was shown once.</param>
 /// <param name="changed">The part.</param>
 /// <param name="logger">The log.</param>
 internal sealed partial class DictionaryFollower(
-    RaftClient client, string name, bool holdsUpStart, Func<KeyValueCopy, CancellationToken, Task> changed, ILogger logger)
+    RaftClient client, string name, bool delaysStart, Func<KeyValueCopy, CancellationToken, Task> changed, ILogger logger)
     : BackgroundService, IHostedLifecycleService
 {
     private static readonly TimeSpan Reminder = TimeSpan.FromSeconds(10);
@@ -22,7 +22,7 @@ internal sealed partial class DictionaryFollower(
     public async Task StartingAsync(CancellationToken cancellationToken)
     {
         await base.StartAsync(CancellationToken.None).ConfigureAwait(false);
-        while (holdsUpStart && !_shown.Task.IsCompleted)
+        while (delaysStart && !_shown.Task.IsCompleted)
         {
             try
             {

@@ -45,12 +45,12 @@ public sealed class CoordinationClient : IAsyncDisposable
     /// Makes a client of a partitioned state whose state machine is a <see cref="Coordinator"/>. Names spread over 32 slots, and
     /// this process renews itself in each that it has used. Tokens rise for each name, and say nothing across names.
     /// </summary>
-    /// <param name="clientFor"><c>PartitionClient.For</c> of Raft.Partitions.</param>
+    /// <param name="clientFor">The method <c>PartitionClient.For</c>.</param>
     /// <param name="settings">How long this process may be away and keep what it holds; null: the defaults.</param>
     /// <exception cref="Actors.Settings.RaftConfigurationException">A setting is wrong.</exception>
     public CoordinationClient(Func<string, RaftClient> clientFor, CoordinationSettings? settings = null)
         : this(
-            Enumerable.Range(0, PartitionedLanes).Select(lane => new CoordinationGroup(clientFor($"lane-{lane}"))),
+            Enumerable.Range(0, PartitionedLanes).Select(lane => new CoordinationGroup(clientFor(KeyOfLane(lane)))),
             settings ?? new(),
             TimeProvider.System,
             NewName)
@@ -271,7 +271,14 @@ public sealed class CoordinationClient : IAsyncDisposable
         string.Create(CultureInfo.InvariantCulture, $"{Environment.MachineName}-{Environment.ProcessId}-{Guid.NewGuid():N}");
 
     /// <summary>A name's lane: FNV-1a (64 bits) of its UTF-8 bytes, modulo the lanes.</summary>
-    private Lane LaneOf(string name) => _lanes[Abilities.Hash(Encoding.UTF8.GetBytes(name)) % (ulong)_lanes.Length];
+    /// <summary>Returns the key whose slot holds a name, where the locks are partitioned.</summary>
+    internal static string PartitionKeyOf(string name) => KeyOfLane(LaneOf(name, PartitionedLanes));
+
+    private static string KeyOfLane(int lane) => $"lane-{lane}";
+
+    private static int LaneOf(string name, int lanes) => (int)(Abilities.Hash(Encoding.UTF8.GetBytes(name)) % (ulong)lanes);
+
+    private Lane LaneOf(string name) => _lanes[LaneOf(name, _lanes.Length)];
 
     private Task<CoordinationAnswer> ApplyAsync(string name, CoordinationCommand command, CancellationToken cancellation) =>
         LaneOf(name).Group.ApplyAsync(command, _settings.RequestTimeout, cancellation);

@@ -1,4 +1,5 @@
 using Akka.Configuration;
+using Raft.Actors;
 using Raft.Actors.Client;
 using Raft.Actors.Health;
 using Raft.Actors.Serialization;
@@ -6,14 +7,13 @@ using Raft.Actors.Settings;
 using Raft.Actors.StateMachine;
 using Raft.Actors.Storage;
 using Raft.Actors.Watching;
-using Raft.Hosting;
 using Raft.Partitions.Model;
 using Raft.Partitions.Serving;
 using Raft.Partitions.State;
 
 namespace Raft.Partitions.Hosting;
 
-/// <summary>Starts what a server of a partitioned state has beside the map's node.</summary>
+/// <summary>Starts a server of a partitioned group: the map's node, and the actors that manage the partitions.</summary>
 internal sealed class PartitionedServer
 {
     // A group's name has 64 characters, and a partition adds its id.
@@ -21,6 +21,7 @@ internal sealed class PartitionedServer
     private const int MaxPieceBytes = 256 * 1024;
 
     private readonly RaftSettings _settings;
+    private readonly PartitionSettings _placement;
     private readonly int _partitions;
     private readonly ReplicaFactory _newReplica;
     private readonly ReplicaDirectories _directories;
@@ -36,6 +37,7 @@ internal sealed class PartitionedServer
     private PartitionedServer(Config config, string name, int partitions, GroupKind kind, ReplicaFactory newReplica)
     {
         (_settings, _partitions, _newReplica) = (RaftSettings.Create(config, name) with { Kind = kind }, partitions, newReplica);
+        _placement = GroupSections.Read(config, name, PartitionSettings.Read);
         RaftSettings.Check(name.Length <= MaxNameLength, nameof(name), name, $"use at most {MaxNameLength} characters");
         RaftSettings.Check(
             partitions is > 0 and <= PartitionMap.MaxPartitions, nameof(partitions), partitions,
@@ -51,9 +53,6 @@ internal sealed class PartitionedServer
     private delegate (Func<IStateMachine> StateMachine, ChangeFeed? Changes) ReplicaFactory(
         RaftSettings settings, PayloadCodec codec);
 
-    /// <summary>The settings of the map's node.</summary>
-    public RaftSettings Settings => _settings;
-
     /// <summary>A server of fixed partitions: each has one state on disk, and one feed.</summary>
     /// <exception cref="RaftConfigurationException">A setting or the storage does not fit.</exception>
     public static PartitionedServer Fixed(
@@ -64,22 +63,23 @@ internal sealed class PartitionedServer
             return (() => new FixedPartitionMachine(stateMachine(changes), codec), changes);
         });
 
-    public void Start(ActorSystem system)
+    public void Start(ActorSystem system, ImmutableArray<string> contacts)
     {
+        RaftExtension.Get(system).Start(_settings, static () => new MapMachine());
         var (name, codec) = (_settings.Group, RaftSerialization.CodecOf(system));
         var health = new ReplicaHealth(system, _settings);
         var checks = FurtherChecks.Of(system).All;
         checks[(name, HealthQuestion.Ready)] = health.WhyNotReadyAsync;
         checks[(name, HealthQuestion.Replication)] = health.WhyNotReplicatingAsync;
         checks[(name, HealthQuestion.Integrity)] = health.FindIntegrityProblemAsync;
-        var client = new RaftClientSettings { Group = name, Contacts = ListeningAddress.ContactsOf(system, _settings) };
+        var client = new RaftClientSettings { Group = name, Contacts = contacts };
         var environment = new ServerEnvironment(
             _settings.ServerId.Value,
             client.Contacts[0],
             _partitions,
-            _settings.Partitions,
+            _placement,
             PartitionClient.GroupsOf(system, client),
-            new LocalReplicas(system, _settings, _directories, () => _newReplica(_settings, codec)),
+            new LocalReplicas(system, _settings, _placement, _directories, () => _newReplica(_settings, codec)),
             Math.Min(MaxPieceBytes, _settings.Intake.MaxCommandBytes / 2))
         {
             IsFixed = _settings.Kind == GroupKind.FixedMap,

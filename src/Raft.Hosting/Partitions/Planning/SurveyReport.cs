@@ -1,4 +1,3 @@
-using Raft.Actors.Settings;
 using Raft.Partitions.Model;
 
 namespace Raft.Partitions.Planning;

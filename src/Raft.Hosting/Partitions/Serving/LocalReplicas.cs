@@ -26,7 +26,7 @@ internal sealed class LocalReplicas : IReplicas
     private bool _isEnding;
 
     public LocalReplicas(
-        ActorSystem system, RaftSettings settings, ReplicaDirectories directories,
+        ActorSystem system, RaftSettings settings, PartitionSettings partitions, ReplicaDirectories directories,
         Func<(Func<IStateMachine> StateMachine, ChangeFeed? Changes)> newReplica)
     {
         (_system, _directories, _newReplica) = (system, directories, newReplica);
@@ -35,7 +35,7 @@ internal sealed class LocalReplicas : IReplicas
             Kind = GroupKind.Ordinary,
             ShutdownOnRemove = false,
             AcceptRemoteShutdown = false,
-            Membership = settings.Membership with { CatchUpBytesPerSecond = settings.Partitions.MaxBytesPerSecond },
+            Membership = settings.Membership with { CatchUpBytesPerSecond = partitions.MaxBytesPerSecond },
             Discovery = new DiscoverySettings(),
             Journal = settings.Journal with { Plugin = SharedStorage.JournalPlugin },
             Snapshots = settings.Snapshots with { Plugin = SharedStorage.SnapshotPlugin, RestoreOnStart = true },

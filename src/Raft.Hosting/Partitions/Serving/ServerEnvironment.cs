@@ -1,4 +1,3 @@
-using Raft.Actors.Settings;
 using Raft.Partitions.Client;
 using Raft.Partitions.Model;
 

@@ -1,7 +1,10 @@
-namespace Raft.Actors.Settings;
+using Akka.Configuration;
+using Raft.Actors.Settings;
 
-/// <summary>The section <c>raft.partitions</c>: how the package Raft.Partitions places and moves a state.</summary>
-public sealed record PartitionSettings
+namespace Raft.Partitions.Model;
+
+/// <summary>The section <c>raft.partitions</c>: how the replicas and slots of a partitioned group are placed and moved.</summary>
+internal sealed record PartitionSettings
 {
     /// <summary>The number of replicas of each partition: 3 or 5. With fewer servers, each has one.</summary>
     public int Replicas { get; init; } = 3;
@@ -27,7 +30,25 @@ public sealed record PartitionSettings
     /// <summary>The budget for moving slots, and as much again for filling a new replica.</summary>
     public long MaxBytesPerSecond { get; init; } = 32 * 1024 * 1024;
 
-    internal void Validate()
+    /// <param name="config">A group's configuration, with this package's reference.conf as a fallback.</param>
+    /// <exception cref="RaftConfigurationException">A setting is wrong.</exception>
+    public static PartitionSettings Read(Config config)
+    {
+        var raft = config.GetConfig("raft");
+        return new PartitionSettings
+        {
+            Replicas = RaftSettingsReader.Number(raft, "partitions.replicas"),
+            Zone = RaftSettingsReader.Text(raft, "partitions.zone"),
+            Interval = RaftSettingsReader.Duration(raft, "partitions.interval"),
+            ReplaceAfter = RaftSettingsReader.Duration(raft, "partitions.replace-after"),
+            MinLeadership = RaftSettingsReader.Duration(raft, "partitions.min-leadership"),
+            RetireAfter = RaftSettingsReader.Duration(raft, "partitions.retire-after"),
+            SlotsPerMove = RaftSettingsReader.Number(raft, "partitions.slots-per-move"),
+            MaxBytesPerSecond = RaftSettingsReader.Bytes(raft, "partitions.max-bytes-per-second", long.MaxValue),
+        }.Validate();
+    }
+
+    private PartitionSettings Validate()
     {
         RaftSettings.Check(Replicas is 3 or 5, "raft.partitions.replicas", Replicas, "use 3 or 5");
         RaftSettings.Check(Zone is { Length: <= 64 }, "raft.partitions.zone", Zone, "use at most 64 characters");
@@ -38,5 +59,6 @@ public sealed record PartitionSettings
         RaftSettings.Positive(RetireAfter, "raft.partitions.retire-after");
         RaftSettings.Positive(SlotsPerMove, "raft.partitions.slots-per-move");
         RaftSettings.Positive(MaxBytesPerSecond, "raft.partitions.max-bytes-per-second");
+        return this;
     }
 }

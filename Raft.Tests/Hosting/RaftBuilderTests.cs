@@ -1,0 +1,250 @@
+using Akka.Hosting;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+using Raft.Actors.Client;
+using Raft.Actors.Settings;
+using Raft.Cluster.Leases;
+using Raft.Collections;
+using Raft.Coordination.Client;
+using Raft.Hosting;
+using Raft.Partitions;
+using Raft.Persistence;
+using Raft.Tests.Documentation;
+using Raft.Tests.Infrastructure;
+using Raft.Tests.Persistence.Plugin;
+using Raft.Tests.Processes;
+using Counter = Raft.Tests.Documentation.CounterExample.Counter;
+
+namespace Raft.Tests.Hosting;
+
+/// <summary>The builder's features together, its local servers, and the combinations that it refuses.</summary>
+public sealed class RaftBuilderTests : IDisposable
+{
+    private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(1);
+    private static readonly byte[] One = BitConverter.GetBytes(1);
+
+    private static readonly Dictionary<string, Action<RaftBuilder>> Refused = new()
+    {
+        ["has nothing to run"] = static _ => { },
+        ["AddPersistence does not combine with UseApplicationActorSystem"] =
+            static raft => raft.UseApplicationActorSystem("app").AddPersistence(),
+        ["remove UseApplicationActorSystem in tests"] =
+            static raft => raft.UseApplicationActorSystem("app").UseTemporaryServer().AddLocks(),
+        ["its actor system is named 'app'"] = static raft => raft.UseApplicationActorSystem("other").AddLocks(),
+        ["call AddLocks too"] = static raft => raft.AddDictionary<int, int>("d").AddAkkaLease(),
+        ["the group may need"] = static raft => raft.AddLocks().AddAkkaLease(new() { OperationTimeout = TimeSpan.FromSeconds(1) }),
+        ["partitions need segments"] = static raft => raft.AddHocon("raft.storage.journal = sql").AddLocks(partitions: 2),
+        ["partitions need files"] = static raft => raft.AddHocon("raft.storage.provider = sqlite").AddPersistence(partitions: 2),
+        ["on disk"] = static raft => raft.AddPartitionedGroup("visits", 2, static () => new VisitsExample.Visits()),
+        ["is found by Contacts"] =
+            static raft => raft.AddLocks(partitions: 2).ConfigureClients(static client => client with { ClusterRole = "raft" }),
+        ["the directory of a partition of 'locks'"] =
+            static raft => raft.AddLocks(partitions: 2).AddGroup("locks.p1", static () => new Counter()),
+        ["all groups share one port"] = static raft => raft.AddLocks().AddGroup("other", static () => new Counter())
+            .AddHocon("""raft.groups.other.servers = [{ id = n1, address = "akka.tcp://raft@127.0.0.1:1" }]"""),
+        ["the process has no such group, only locks"] = static raft => raft.AddLocks().AddHocon("raft.groups.lock {}"),
+        ["Raft:Partitions:Replicas = '4'"] = static raft => raft.AddLocks(partitions: 2).AddHocon("raft.partitions.replicas = 4"),
+    };
+
+    private readonly TemporaryDirectory _directory = new();
+
+    public static TheoryData<string> Refusals => [.. Refused.Keys];
+
+    public void Dispose() => _directory.Dispose();
+
+    [Fact]
+    public async Task All_features_share_one_local_server_in_development_and_keep_their_data()
+    {
+        foreach (var start in new long[] { 1, 2 })
+        {
+            using var host = Build(AddEverything, Environments.Development, $"Storage:Directory={_directory.Path}");
+            await host.StartAsync();
+            var services = host.Services;
+            var application = new Application(services.GetRequiredService<ActorSystem>());
+            var prices = services.GetRequiredService<IReplicatedDictionary<string, long>>();
+            var actor = services.GetRequiredService<IRequiredActor<Counter>>().ActorRef;
+
+            Assert.Equal(start, (await actor.Ask<Applied>(new Apply(One), Timeout)).Result);
+            Assert.Equal(start, (await services.GetRequiredService<PartitionClient>().For("a").ApplyAsync(One, Timeout)).Result);
+            Assert.Equal(start, await services.GetRequiredService<CoordinationClient>().AddAsync("counter", 1));
+            Assert.Equal(start - 1, (await prices.GetAsync("tea"))?.Value ?? 0);
+            await prices.SetAsync("tea", start);
+            await (await application.StartAsync("ann")).WriteAsync("event");
+            Assert.Equal(start, (await application.RecoverAsync("ann")).Length);
+
+            var lease = Akka.Coordination.LeaseProvider.Get(application.System).GetLease("l", "akka.coordination.lease.raft", "a");
+            Assert.True(await lease.Acquire());
+            Assert.Null(await services.GetRequiredService<CoordinationClient>().AcquireAsync("l"));
+            await lease.Release();
+            Assert.Single(services.GetRequiredService<RaftRuntime>().Servers.DistinctBy(static server => server.System));
+            await host.StopAsync();
+        }
+    }
+
+    [Theory]
+    [InlineData("Production", "Watch:MaxWaiting=9", "Raft:ServerId = ''")]
+    [InlineData("Development", "Servers:n1=127.0.0.1:1", "Raft:ServerId = ''")]
+    [InlineData("Development", "ServerId=n1", "Raft:Servers has no address")]
+    public async Task Incomplete_settings_never_fall_back_to_a_local_server(string environment, string setting, string expected)
+    {
+        var refusal = await Assert.ThrowsAsync<RaftConfigurationException>(async () =>
+        {
+            using var host = Build(static raft => raft.AddLocks(), environment, setting);
+            await host.StartAsync();
+        });
+
+        Assert.StartsWith(expected, refusal.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Temporary_server_overrides_the_real_deployment_and_leaves_no_files()
+    {
+        using var host = Build(
+            static raft => raft.AddLocks().UseTemporaryServer(),
+            Environments.Production,
+            "ServerId=n1", "Servers=n1@10.0.0.1:4053,n2@10.0.0.2:4053", "Tls:Certificate=/no/such.pfx",
+            $"Groups:locks:Storage:Directory={_directory["real"]}");
+        await host.StartAsync();
+        var runtime = host.Services.GetRequiredService<RaftRuntime>();
+
+        Assert.Equal(1, await runtime.Locks.AddAsync("counter", 1));
+        Assert.InRange(runtime.Servers[0].Settings.HeartbeatTimeout.TotalMilliseconds, 10, 200);
+        Assert.True(Directory.Exists(runtime.Settings.Local!.TemporaryDirectory));
+        await host.StopAsync();
+
+        Assert.False(Directory.Exists(runtime.Settings.Local.TemporaryDirectory));
+        Assert.False(Directory.Exists(_directory["real"]));
+    }
+
+    [Theory]
+    [MemberData(nameof(Refusals))]
+    public async Task Combination_that_cannot_work_stops_the_start(string expected)
+    {
+        var refusal = await Assert.ThrowsAsync<RaftConfigurationException>(async () =>
+        {
+            using var host = Build(
+                Refused[expected], Environments.Production,
+                "ServerId=n1", $"Servers:n1=127.0.0.1:{HostGroup.FreePorts(1)[0]}", $"Storage:Directory={_directory.Path}");
+            await host.StartAsync();
+        });
+
+        Assert.Contains(expected, refusal.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Name_that_is_taken_is_refused_at_once()
+    {
+        var raft = new RaftBuilder(services: null).AddGroup("stock", static () => new Counter()).AddDictionary<int, int>("d");
+
+        Assert.Contains("AddGroup has added", Assert.Throws<ArgumentException>(() => raft.AddLocks("Stock")).Message);
+        Assert.Throws<ArgumentException>(() => raft.AddDictionary<int, int>("e", "stock"));
+        Assert.Throws<ArgumentException>(() => raft.AddDictionary<int, int>("d", "another"));
+        Assert.Throws<ArgumentException>(
+            () => raft.AddDictionary<int, int>("f", partitions: 2).AddDictionary<int, int>("g", partitions: 3));
+    }
+
+    [Fact]
+    public async Task Dictionary_is_injected_without_a_key_only_if_its_types_are_unique()
+    {
+        using var host = Build(static raft => raft.UseTemporaryServer()
+            .AddDictionary<int, string>("d").AddDictionary<int, int>("a").AddDictionary<int, int>("b"));
+        await host.StartAsync();
+
+        await host.Services.GetRequiredKeyedService<IReplicatedDictionary<int, string>>("d").SetAsync(1, "one");
+
+        Assert.Equal("one", (await host.Services.GetRequiredService<IReplicatedDictionary<int, string>>().GetAsync(1))!.Value);
+        Assert.Contains(
+            "a, b", Assert.Throws<InvalidOperationException>(host.Services.GetService<IReplicatedDictionary<int, int>>).Message);
+        await host.StopAsync();
+    }
+
+    /// <summary>Without the builder's settings it would acknowledge events and keep them in memory.</summary>
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Actor_system_that_is_resolved_before_the_start_is_configured_or_refused(bool isAkkaFirst)
+    {
+        var builder = new HostApplicationBuilder();
+        builder.Logging.ClearProviders();
+        _ = isAkkaFirst ? AddRaft(AddAkka(builder.Services)) : AddAkka(AddRaft(builder.Services));
+        using var host = builder.Build();
+        var system = host.Services.GetRequiredService<ActorSystem>();
+
+        var refusal = await Record.ExceptionAsync(() => host.StartAsync());
+
+        Assert.Equal(isAkkaFirst, system.Settings.Config.GetString("akka.persistence.journal.plugin") is RaftPersistence.JournalPlugin);
+        Assert.Equal(isAkkaFirst ? null : typeof(RaftConfigurationException), refusal?.GetType());
+
+        static IServiceCollection AddRaft(IServiceCollection services) =>
+            services.AddRaft(static raft => raft.UseTemporaryServer().AddPersistence());
+    }
+
+    [Theory]
+    [InlineData("raft.server-id = n1", false, "Pass it to the Raft builder's AddHocon")]
+    [InlineData("akka.loglevel = OFF", true, "The host starts Raft twice")]
+    public async Task Second_source_of_servers_stops_the_start(string hocon, bool callsWithRaft, string expected)
+    {
+        var builder = new HostApplicationBuilder();
+        builder.Services.AddRaft(static raft => raft.UseTemporaryServer().AddLocks()).AddAkka("app", (akka, provider) =>
+        {
+            akka.AddHocon(hocon, HoconAddMode.Prepend);
+            if (callsWithRaft)
+            {
+                akka.WithRaft(provider, static raft => raft.UseTemporaryServer().AddLocks());
+            }
+        });
+        using var host = builder.Build();
+
+        Assert.Contains(expected, (await Assert.ThrowsAsync<RaftConfigurationException>(() => host.StartAsync())).Message);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Locks_are_released_after_the_application_actors_unless_the_shutdown_timed_out(bool hasTimedOut)
+    {
+        var settings = new CoordinationSettings { TimeToLive = TimeSpan.FromMinutes(5) };
+        using (var host = Start())
+        {
+            var held = await host.Services.GetRequiredService<CoordinationClient>().AcquireAsync("door", Timeout);
+            var wasHeldToTheEnd = false;
+            host.Services.GetRequiredService<ActorSystem>().RegisterOnTermination(() => wasHeldToTheEnd = held!.IsHeld);
+            await host.Services.GetRequiredService<HostedRuntime>().StoppedAsync(new CancellationToken(hasTimedOut));
+            Assert.True(wasHeldToTheEnd);
+        }
+
+        using var next = Start();
+        Assert.Equal(hasTimedOut, await next.Services.GetRequiredService<CoordinationClient>().AcquireAsync("door") is null);
+
+        IHost Start()
+        {
+            var host = Build(
+                raft => raft.AddLocks(settings: settings), Environments.Development, $"Storage:Directory={_directory.Path}");
+            host.Start();
+            return host;
+        }
+    }
+
+    private static void AddEverything(RaftBuilder raft) => raft
+        .AddGroup("stock", static () => new Counter())
+        .AddPartitionedGroup("orders", 2, static () => new Counter())
+        .AddDictionary<string, long>("prices")
+        .AddLocks(partitions: 2)
+        .AddAkkaLease()
+        .AddPersistence(partitions: 2);
+
+    private static IServiceCollection AddAkka(IServiceCollection services) =>
+        services.AddAkka("app", static akka => akka.AddHocon("akka { loglevel = OFF, stdout-loglevel = OFF }", HoconAddMode.Prepend));
+
+    private static IHost Build(Action<RaftBuilder> configure, string environment = "Production", params string[] settings)
+    {
+        var builder = Microsoft.Extensions.Hosting.Host.CreateEmptyApplicationBuilder(new()
+        {
+            EnvironmentName = environment,
+            Args = [.. settings.Select(static setting => $"Raft:{setting}")],
+        });
+        AddAkka(builder.Services.AddRaft(configure));
+        return builder.Build();
+    }
+}

@@ -1,0 +1,84 @@
+using Akka.Actor;
+using Akka.Configuration;
+using Akka.Coordination;
+using Akka.Hosting;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Raft.Actors.Settings;
+using Raft.Hosting;
+
+namespace Raft.Cluster.Leases;
+
+/// <summary>Adds a lease's settings and its health check to the application's actor system.</summary>
+internal class LeaseFeature(string name, RaftLeaseOption lease) : RaftFeature(name)
+{
+    public override bool RequiresAkkaHosting => true;
+
+    protected string ConfigPath => lease.ConfigPath;
+
+    public override void Validate(RaftBuilder builder, Config settings)
+    {
+        var group = builder.Locks?.Group
+            ?? throw new RaftConfigurationException($"{Name} keeps its lease among the builder's locks; call AddLocks too.");
+        if (!settings.GetBoolean("raft.client-only"))
+        {
+            LeaseGroup.CheckTimes(ConfigPath, lease.OperationTimeout, RaftSettings.Create(settings, group));
+        }
+    }
+
+    public override void Configure(AkkaConfigurationBuilder application, Config settings)
+    {
+        lease.Apply(application);
+        application.WithHealthCheck(
+            $"raft-lease {ConfigPath[(ConfigPath.LastIndexOf('.') + 1)..]}",
+            (system, _, cancellation) => CheckHealthAsync(system, cancellation),
+            HealthStatus.Unhealthy,
+            ["raft", "ready"]);
+    }
+
+    private async Task<HealthCheckResult> CheckHealthAsync(ActorSystem system, CancellationToken cancellation)
+    {
+        var own = ((ExtendedActorSystem)system).Provider.DefaultAddress.ToString();
+        try
+        {
+            var probe = LeaseProvider.Get(system).GetLease($"{own} {ConfigPath} health", ConfigPath, own);
+            var isHeld = await probe.Acquire().WaitAsync(cancellation).ConfigureAwait(false);
+            await probe.Release().WaitAsync(cancellation).ConfigureAwait(false);
+            return isHeld
+                ? HealthCheckResult.Healthy("The group gives leases")
+                : HealthCheckResult.Degraded($"Another process at {own} has this process's lease");
+        }
+        catch (LeaseException failure)
+        {
+            return HealthCheckResult.Unhealthy(failure.Message, failure);
+        }
+    }
+}
+
+/// <summary>Its lease lasts longer than the two sides of a network partition may take to decide, one after the other.</summary>
+internal sealed class SplitBrainResolverFeature(string? role) : LeaseFeature(
+    nameof(LeaseExtensions.AddSplitBrainResolver),
+    new RaftLeaseOption("raft-split-brain-resolver")
+    {
+        TimeToLive = TimeSpan.FromMinutes(2),
+        RenewalInterval = TimeSpan.FromSeconds(12),
+        OperationTimeout = TimeSpan.FromSeconds(15),
+    })
+{
+    public override void Configure(AkkaConfigurationBuilder application, Config settings)
+    {
+        base.Configure(application, settings);
+        application
+            .AddHocon(
+                $$"""
+                akka.cluster {
+                  downing-provider-class = "Akka.Cluster.SBR.SplitBrainResolverProvider, Akka.Cluster"
+                  split-brain-resolver {
+                    active-strategy = lease-majority
+                    lease-majority { lease-implementation = "{{ConfigPath}}", role = "{{role}}" }
+                  }
+                }
+                """,
+                HoconAddMode.Prepend)
+            .WithActors(static (system, _) => system.ActorOf<QuarantineListener>("raft-quarantine-listener"));
+    }
+}

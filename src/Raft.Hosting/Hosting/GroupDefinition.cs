@@ -1,0 +1,65 @@
+using Akka.Configuration;
+using Akka.Hosting;
+using Raft.Actors;
+using Raft.Actors.Settings;
+using Raft.Actors.StateMachine;
+using Raft.Actors.Watching;
+using Raft.Partitions.Hosting;
+
+namespace Raft.Hosting;
+
+/// <summary>Starts this process's server of a group.</summary>
+/// <param name="system">The servers' actor system.</param>
+/// <param name="contacts">The addresses of the group's servers, this one first.</param>
+internal delegate void ServerStarter(ActorSystem system, ImmutableArray<string> contacts);
+
+/// <summary>A group that a builder has added.</summary>
+/// <param name="Name">The group's name.</param>
+/// <param name="AddedBy">The builder's method, for error messages.</param>
+/// <param name="Prepare">Validates what it can before the storage is opened and the port is bound.</param>
+internal sealed record GroupDefinition(string Name, string AddedBy, Func<Config, ServerStarter> Prepare)
+{
+    /// <summary>The initial number of partitions; null if the group is not partitioned.</summary>
+    public int? Partitions { get; init; }
+
+    public bool IsPartitioned => Partitions is not null;
+
+    /// <summary>Whether the state machine is the application's own.</summary>
+    public bool IsCustom => AddedBy is nameof(RaftBuilder.AddGroup) or nameof(RaftBuilder.AddPartitionedGroup);
+
+    /// <summary>Settings below <c>raft</c> that replace those of reference.conf for this group.</summary>
+    public Config Defaults { get; init; } = Config.Empty;
+
+    /// <summary>The key of the group's actor in Akka.Hosting's registry, and the way to register it; null if it has none.</summary>
+    public (Type Key, Action<ActorRegistry, IActorRef> Register)? Registration { get; private init; }
+
+    /// <param name="name">The group's name.</param>
+    /// <param name="stateMachine">Creates a state machine. It gets a feed only if the group is watched.</param>
+    /// <param name="isWatched">Whether the state machine publishes its changes.</param>
+    public static GroupDefinition Single(string name, Func<ChangeFeed?, IStateMachine> stateMachine, bool isWatched) =>
+        new(name, nameof(RaftBuilder.AddGroup), config =>
+        {
+            var settings = RaftSettings.Create(config, name);
+            var feed = isWatched ? new ChangeFeed(settings.Watch.MaxBytes) : null;
+            return (system, _) => RaftExtension.Get(system).Start(settings, () => stateMachine(feed), feed);
+        });
+
+    public static GroupDefinition Partitioned(
+        string name, int partitions, Func<ChangeFeed, IStateMachine> stateMachine, bool isWatched) =>
+        new(
+            name,
+            nameof(RaftBuilder.AddPartitionedGroup),
+            config => new PartitionedServer(config, name, partitions, stateMachine, isWatched).Start)
+        {
+            Partitions = partitions,
+        };
+
+    /// <summary>Defines a group with one of the library's state machines; it is partitioned unless the number is 0.</summary>
+    public static GroupDefinition BuiltIn(
+        string addedBy, string name, int partitions, Func<ChangeFeed?, IStateMachine> stateMachine, bool isWatched) =>
+        (partitions == 0 ? Single(name, stateMachine, isWatched) : Partitioned(name, partitions, stateMachine, isWatched))
+            with { AddedBy = addedBy };
+
+    public GroupDefinition KeyedBy<TKey>() =>
+        this with { Registration = (typeof(TKey), static (registry, actor) => registry.TryRegister<TKey>(actor)) };
+}

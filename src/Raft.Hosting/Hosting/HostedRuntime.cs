@@ -1,0 +1,238 @@
+using Akka.Actor.Setup;
+using Akka.Hosting;
+using Akka.Hosting.Logging;
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+using Raft.Actors.Settings;
+using Raft.Actors.StateMachine;
+
+namespace Raft.Hosting;
+
+/// <summary>
+/// Ties a runtime to a host, and to the host's actor system if it has one. The runtime starts with the host, or earlier if a
+/// service needs a client. As a setup of the application's actor system it lets plugins and leases find the runtime.
+/// </summary>
+internal sealed class HostedRuntime : Setup, IHostedLifecycleService, IAsyncDisposable, IDisposable
+{
+    private readonly RaftBuilder _builder;
+    private readonly IServiceProvider _provider;
+    private readonly Lazy<RuntimeSettings> _settings;
+    private readonly Lazy<RaftRuntime> _runtime;
+    private readonly Setup _logging;
+    private readonly Lock _gate = new();
+    private AkkaConfigurationBuilder? _akka;
+    private PreparedServers? _prepared;
+    private ActorSystem? _application;
+    private LastingActorSystem? _applicationService;
+
+    public HostedRuntime(RaftBuilder builder, IServiceProvider provider)
+    {
+        (_builder, _provider) = (builder, provider);
+        _settings = new(() => new RuntimeSettings(
+            builder,
+            provider.GetService<IConfiguration>()?.GetSection(RuntimeSettings.SectionName),
+            provider.GetService<IHostEnvironment>()?.IsDevelopment() == true,
+            builder.UsesApplicationActorSystem ? _akka!.Configuration.GetOrElse(Akka.Configuration.Config.Empty) : null));
+        _runtime = new(StartRuntime);
+        _logging = ChooseLogging();
+    }
+
+    public RaftRuntime Runtime => _runtime.Value;
+
+    private bool HasAkkaHosting =>
+        _akka is not null
+        || _provider.GetService<IServiceProviderIsService>()?.IsService(typeof(AkkaConfigurationBuilder)) == true;
+
+    /// <exception cref="RaftConfigurationException">The builder uses something that needs Akka.Hosting.</exception>
+    public static void RefuseWithoutAkkaHosting(RaftBuilder builder)
+    {
+        if ((builder.UsesApplicationActorSystem
+            ? nameof(RaftBuilder.UseApplicationActorSystem)
+            : builder.Features.Find(static feature => feature.RequiresAkkaHosting)?.Name) is { } call)
+        {
+            throw new RaftConfigurationException(
+                $"{call} configures the actor system of Akka.Hosting, and there is none; call services.AddAkka(…), or remove it.");
+        }
+    }
+
+    /// <summary>For <c>AddRaft</c>: configures the actor system of <c>AddAkka</c>, if the host has one. Idempotent.</summary>
+    public HostedRuntime ConfigureHostedActorSystem()
+    {
+        if (_provider.GetService<AkkaConfigurationBuilder>() is { } akka)
+        {
+            Configure(akka);
+        }
+        else
+        {
+            RefuseWithoutAkkaHosting(_builder);
+        }
+
+        return this;
+    }
+
+    /// <summary>Configures the application's actor system, before it is created. Idempotent.</summary>
+    public void Configure(AkkaConfigurationBuilder akka)
+    {
+        lock (_gate)
+        {
+            if (_akka is not null)
+            {
+                return;
+            }
+
+            RefuseConflicts(akka);
+            _akka = akka;
+            var settings = _settings.Value;
+            if (_builder.UsesApplicationActorSystem)
+            {
+                (_prepared = settings.WithSettingPaths(() => new PreparedServers(settings))).AddTo(akka);
+            }
+
+            akka.AddSetup(this).AddHocon(RuntimeSettings.NoShutdownHook, HoconAddMode.Prepend);
+            akka.WithActors((system, _) => Attach(system));
+            _builder.Features.ForEach(feature => feature.Configure(akka, settings.Config));
+        }
+    }
+
+    /// <summary>For <c>WithRaft</c>, which cannot add a hosted service: stops the runtime after the application's actors.</summary>
+    public void StopAfter(ActorSystem application)
+    {
+        // WhenTerminated waits only for the callback that was registered last, so register again in the last phase.
+        application.RegisterOnTermination(Stop);
+        CoordinatedShutdown.Get(application).AddTask(CoordinatedShutdown.PhaseBeforeActorSystemTerminate, "stop-raft", () =>
+        {
+            application.RegisterOnTermination(Stop);
+            return Task.FromResult(Akka.Done.Instance);
+        });
+
+        // It blocks, because the process may exit once the system has terminated. Hosted services may still hold locks.
+        void Stop() => Runtime.StopAsync(releasesLocks: false).GetAwaiter().GetResult();
+    }
+
+    public Task StartingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    public Task StartAsync(CancellationToken cancellationToken)
+    {
+        _ = Runtime;
+        if (_akka is not null)
+        {
+            // Before Akka.Hosting runs the application's own WithActors, which may look our actors up.
+            Attach(_provider.GetRequiredService<ActorSystem>());
+        }
+
+        return Task.CompletedTask;
+    }
+
+    public Task StartedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    public Task StoppingAsync(CancellationToken cancellationToken)
+    {
+        _applicationService?.OutliveServices();
+        return Task.CompletedTask;
+    }
+
+    public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    /// <summary>After the host's shutdown timeout a service may still run under a lock, so the locks are left to expire.</summary>
+    public Task StoppedAsync(CancellationToken cancellationToken) =>
+        StopAllAsync(releasesLocks: !cancellationToken.IsCancellationRequested);
+
+    /// <summary>A host whose start has failed is disposed without being stopped.</summary>
+    public ValueTask DisposeAsync() => new(StopAllAsync(releasesLocks: false));
+
+    public void Dispose() => DisposeAsync().AsTask().GetAwaiter().GetResult();
+
+    private static Task<Akka.Done> ShutDownAsync(ActorSystem? system) => system is null || system.WhenTerminated.IsCompleted
+        ? Task.FromResult(Akka.Done.Instance)
+        : CoordinatedShutdown.Get(system).Run(CoordinatedShutdown.ClrExitReason.Instance);
+
+    private void RefuseConflicts(AkkaConfigurationBuilder akka)
+    {
+        if (akka.Setups.OfType<HostedRuntime>().Any())
+        {
+            throw new RaftConfigurationException(
+                "The host starts Raft twice; add all groups in services.AddRaft(…), or all in one akka.WithRaft(…). "
+                + "PersistKeysToRaft needs AddRaft.");
+        }
+
+        if (!_builder.UsesApplicationActorSystem && akka.Configuration is { HasValue: true, Value: var hocon }
+            && hocon.GetString("raft.server-id", string.Empty).Length > 0)
+        {
+            throw new RaftConfigurationException(
+                "The HOCON of AddAkka sets raft.server-id, but the servers have an actor system of their own, which does not "
+                + "read it. Pass it to the Raft builder's AddHocon, or call UseApplicationActorSystem.");
+        }
+    }
+
+    private RaftRuntime StartRuntime()
+    {
+        if (!_builder.UsesApplicationActorSystem)
+        {
+            return PreparedServers.StartOwnSystem(_settings.Value, _logging);
+        }
+
+        if (_akka is null)
+        {
+            ConfigureHostedActorSystem();
+        }
+
+        _applicationService = _provider.GetService<LastingActorSystem>();
+        var system = RequireConfigured(_provider.GetRequiredService<ActorSystem>());
+        return _settings.Value.WithSettingPaths(() => _prepared!.Start(system));
+    }
+
+    /// <summary>An actor system that missed our settings would keep its entities in memory.</summary>
+    private ActorSystem RequireConfigured(ActorSystem application) =>
+        application.Settings.Setup.Get<HostedRuntime>() is { HasValue: true } found && found.Value == this
+            ? application
+            : throw new RaftConfigurationException(
+                $"Actor system '{application.Name}' was created before the host started, and lacks the settings of AddRaft. "
+                + "Call AddRaft after AddAkka, or resolve the actor system later.");
+
+    private void Attach(ActorSystem application)
+    {
+        if (Interlocked.Exchange(ref _application, RequireConfigured(application)) is not null)
+        {
+            return;
+        }
+
+        (_logging as ApplicationLog)?.Connect(application);
+        var runtime = Runtime;
+        foreach (var groups in _builder.Groups.GroupBy(static group => group.Registration?.Key))
+        {
+            if (groups.ToList() is [{ Registration: var (key, register) } only] && key != typeof(IStateMachine))
+            {
+                register(ActorRegistry.For(application), runtime.GetClient(only.Name).Actor);
+            }
+        }
+    }
+
+    private async Task StopAllAsync(bool releasesLocks)
+    {
+        // Entities, leases and the application's actors need the servers until their own actor system has ended.
+        if (!_builder.UsesApplicationActorSystem)
+        {
+            await ShutDownAsync(_application).ConfigureAwait(false);
+        }
+
+        if (_runtime.IsValueCreated)
+        {
+            await Runtime.StopAsync(releasesLocks).ConfigureAwait(false);
+        }
+
+        await ShutDownAsync(_application).ConfigureAwait(false);
+        _prepared?.Dispose();
+    }
+
+    /// <summary>Chooses the host's loggers, unless they discard everything and the application has an actor system.</summary>
+    private Setup ChooseLogging()
+    {
+        // Another factory, such as Serilog's, writes without any registered provider.
+        var loggers = _provider.GetRequiredService<ILoggerFactory>();
+        return loggers is LoggerFactory && !_provider.GetServices<ILoggerProvider>().Any() && HasAkkaHosting
+            ? new ApplicationLog()
+            : new LoggerFactorySetup(loggers);
+    }
+}

@@ -1,0 +1,135 @@
+using Akka.Actor.Setup;
+using Akka.Configuration;
+using Akka.Hosting;
+using Akka.Remote;
+using Raft.Actors.Settings;
+using Raft.Actors.Storage;
+
+namespace Raft.Hosting;
+
+/// <summary>
+/// The one start-up sequence: each group validates its settings and its directory, the storage opens, an actor system is
+/// created here or by Akka.Hosting, and the servers start in it.
+/// </summary>
+internal sealed class PreparedServers : IDisposable
+{
+    private readonly RuntimeSettings _settings;
+    private readonly List<(string Group, ServerStarter Start)> _servers;
+    private readonly RaftStorage? _storage;
+    private bool _isStorageHandedOver;
+
+    /// <exception cref="RaftConfigurationException">A setting is wrong, or the storage cannot be opened.</exception>
+    public PreparedServers(RuntimeSettings settings)
+    {
+        _settings = settings;
+        _servers = settings.IsClientOnly
+            ? []
+            : [.. settings.Builder.Groups.Select(group => (group.Name, group.Prepare(settings.Config)))];
+        _storage = settings.IsClientOnly ? null : RaftStorage.Open(settings.Config);
+    }
+
+    /// <summary>Starts the servers in an actor system of their own, or leaves nothing running.</summary>
+    /// <param name="settings">The settings.</param>
+    /// <param name="logging">As for <see cref="SetupOf"/>.</param>
+    public static RaftRuntime StartOwnSystem(RuntimeSettings settings, Setup? logging) => settings.WithSettingPaths(() =>
+    {
+        using var prepared = new PreparedServers(settings);
+        var system = prepared.CreateSystem(logging);
+        try
+        {
+            return prepared.Start(system);
+        }
+        catch
+        {
+            // The next attempt needs the port and the files.
+            system.Terminate().Wait();
+            throw;
+        }
+    });
+
+    /// <summary>Creates the setup of an actor system. Loggers that its configuration names take precedence.</summary>
+    /// <param name="config">The system's configuration.</param>
+    /// <param name="logging">A <c>LoggerFactorySetup</c>, an <see cref="ApplicationLog"/>, or null for Akka's default.</param>
+    public static ActorSystemSetup SetupOf(Config config, Setup? logging)
+    {
+        var logger = logging is ApplicationLog ? typeof(ApplicationLog.Forwarder) : typeof(SparingLogger);
+        var bootstrap = BootstrapSetup.Create();
+        return logging is null
+            ? ActorSystemSetup.Create(bootstrap.WithConfig(config))
+            : ActorSystemSetup.Create(
+                bootstrap.WithConfig(config.WithFallback($"akka.loggers = [\"{logger.AssemblyQualifiedName}\"]")), logging);
+    }
+
+    /// <summary>Gives the settings and the storage to the application's actor system, before it is created.</summary>
+    public void AddTo(AkkaConfigurationBuilder application)
+    {
+        application.AddHocon(_settings.Config, HoconAddMode.Prepend).AddSetup(new ValidatedKeys());
+        if (_storage is not null)
+        {
+            _storage.AddTo(application.Setups);
+            application.AddHocon(_storage.Config, HoconAddMode.Prepend);
+        }
+    }
+
+    public RaftRuntime Start(ActorSystem system)
+    {
+        _storage?.ReleaseWith(system);
+        _isStorageHandedOver = true;
+        if (_settings.OwnAddress is { } own && own.System != system.Name)
+        {
+            throw new RaftConfigurationException(
+                $"raft.servers lists this server at {own}, but its actor system is named '{system.Name}', so the others "
+                + "cannot reach it; pass the name of AddAkka to UseApplicationActorSystem, and use it in full addresses");
+        }
+
+        foreach (var (group, start) in _servers)
+        {
+            start(system, _settings.ContactsOf(group, system));
+        }
+
+        if (_settings.Local is { TemporaryDirectory: null })
+        {
+            system.Log.Log(
+                Akka.Event.LogLevel.WarningLevel,
+                null,
+                "Started a single local Raft server, because the environment is Development and Raft:Servers is not set. "
+                + "Its data is not replicated");
+        }
+
+        return new RaftRuntime(_settings, system);
+    }
+
+    /// <summary>Releases the storage, unless an actor system has taken it over.</summary>
+    public void Dispose()
+    {
+        if (!_isStorageHandedOver)
+        {
+            _storage?.Dispose();
+        }
+    }
+
+    private static IEnumerable<Exception> ChainOf(Exception? failure)
+    {
+        for (; failure is not null; failure = failure.InnerException)
+        {
+            yield return failure;
+        }
+    }
+
+    private ActorSystem CreateSystem(Setup? logging)
+    {
+        var name = _settings.IsClientOnly ? "raft-client" : _settings.OwnAddress?.System ?? _settings.Builder.SystemName;
+        var setup = SetupOf(_settings.Config, logging).And(new ValidatedKeys());
+        try
+        {
+            return ActorSystem.Create(name, _storage?.Apply(setup) ?? setup);
+        }
+        catch (Exception failure) when (
+            (ChainOf(failure).OfType<RaftConfigurationException>().FirstOrDefault()
+                ?? ChainOf(failure).FirstOrDefault(static one => one is RemoteTransportException)) is { } cause)
+        {
+            // Akka.NET wraps the exception that names the setting in several of its own.
+            throw new RaftConfigurationException(cause.Message, failure);
+        }
+    }
+}

@@ -1,0 +1,319 @@
+using Akka.Configuration;
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection;
+using Raft.Actors.Client;
+using Raft.Actors.Json;
+using Raft.Actors.StateMachine;
+using Raft.Actors.Watching;
+using Raft.Collections;
+using Raft.Collections.Client;
+using Raft.Collections.Hosting;
+using Raft.Collections.KeyValue;
+using Raft.Coordination;
+using Raft.Coordination.Client;
+using Raft.Partitions;
+
+namespace Raft.Hosting;
+
+/// <summary>
+/// Declares what a process replicates. Everything that it adds shares one settings section, one server list, one port and one
+/// data directory (docs/hosting.md). All processes of a deployment make the same calls, in any order. Not thread-safe.
+/// </summary>
+/// <example><code>
+/// builder.Services.AddRaft(raft => raft
+///     .AddGroup("stock", () => new Warehouse(), typeof(StockCommand), typeof(Receipt))
+///     .AddDictionary&lt;string, decimal&gt;("prices")
+///     .AddLocks());
+/// </code></example>
+public sealed class RaftBuilder
+{
+    /// <summary>The group that holds dictionaries unless you name another.</summary>
+    public const string DefaultDictionaryGroup = "collections";
+
+    /// <summary>The group that holds locks unless you name another.</summary>
+    public const string DefaultLockGroup = "locks";
+
+    private readonly OrderedDictionary<string, GroupDefinition> _groups = new(StringComparer.OrdinalIgnoreCase);
+    private readonly Dictionary<string, string> _dictionaryGroups = new(StringComparer.Ordinal);
+    private (string Group, CoordinationSettings? Settings)? _locks;
+
+    internal RaftBuilder(IServiceCollection? services) => Services = services;
+
+    /// <summary>The host's services; null unless the builder belongs to <c>AddRaft</c>.</summary>
+    internal IServiceCollection? Services { get; }
+
+    internal IReadOnlyList<GroupDefinition> Groups => _groups.Values;
+
+    internal List<Type> Types { get; } = [];
+
+    internal List<RaftFeature> Features { get; } = [];
+
+    internal Config Hocon { get; private set; } = Config.Empty;
+
+    /// <summary>The name of the servers' actor system, unless this server's address in <c>raft.servers</c> has another.</summary>
+    internal string SystemName { get; set; } = "raft";
+
+    internal bool UsesApplicationActorSystem { get; private set; }
+
+    internal bool UsesTemporaryServer { get; private set; }
+
+    internal RaftHealthOptions HealthOptions { get; private set; } = new();
+
+    internal Func<RaftClientSettings, RaftClientSettings> ClientSettings { get; private set; } = static settings => settings;
+
+    internal (string Group, CoordinationSettings? Settings)? Locks => _locks;
+
+    /// <summary>
+    /// Adds a group that replicates your state machine. Inject <see cref="IRaftGroup{TCommand, TResult}"/> or
+    /// <see cref="RaftClient"/> with the name as the service key; the only group, or the one that <c>Raft:Group</c> names, needs
+    /// no key. With Akka.Hosting, <c>IRequiredActor&lt;TStateMachine&gt;</c> is the actor to send <see cref="Apply"/> to.
+    /// </summary>
+    /// <typeparam name="TStateMachine">The state machine. It is the actor's registry key if no other group has it.</typeparam>
+    /// <param name="name">The group's name: 1 to 64 characters out of A-Z a-z 0-9 . _ -</param>
+    /// <param name="stateMachine">Creates an empty state machine. It is called again after each restart of the node.</param>
+    /// <param name="types">
+    /// The types of commands, queries and results; all others are refused. An abstract class or an interface stands for the types
+    /// that it names by <c>[JsonDerivedType]</c>, or else for all types of its assembly that derive from it.
+    /// </param>
+    /// <exception cref="ArgumentException">The name is malformed or taken, or an abstract type has no subtypes.</exception>
+    public RaftBuilder AddGroup<TStateMachine>(string name, Func<TStateMachine> stateMachine, params Type[] types)
+        where TStateMachine : class, IStateMachine
+    {
+        ArgumentNullException.ThrowIfNull(stateMachine);
+        return Add(GroupDefinition.Single(name, _ => stateMachine(), isWatched: false).KeyedBy<TStateMachine>(), types);
+    }
+
+    /// <summary>
+    /// Adds a group whose state machine publishes its changes to watchers, through a feed that retains
+    /// <c>Raft:Watch:MaxBytes</c>.
+    /// </summary>
+    /// <inheritdoc cref="AddGroup{TStateMachine}(string, Func{TStateMachine}, Type[])"/>
+    public RaftBuilder AddGroup<TStateMachine>(string name, Func<ChangeFeed, TStateMachine> stateMachine, params Type[] types)
+        where TStateMachine : class, IStateMachine
+    {
+        ArgumentNullException.ThrowIfNull(stateMachine);
+        return Add(GroupDefinition.Single(name, feed => stateMachine(feed!), isWatched: true).KeyedBy<TStateMachine>(), types);
+    }
+
+    /// <summary>
+    /// Adds a state that is divided by key among many groups (docs/partitions.md). Inject <see cref="PartitionClient"/> with the
+    /// name as the service key; the only partitioned group needs no key.
+    /// </summary>
+    /// <param name="name">The name: 1 to 52 characters out of A-Z a-z 0-9 . _ -</param>
+    /// <param name="partitions">The initial number of partitions, 1 to 256. Split or merge them later.</param>
+    /// <param name="stateMachine">Creates an empty in-memory state machine. Each of the 1,024 slots gets its own.</param>
+    /// <param name="types">The types of commands, queries and results, as for <c>AddGroup</c>.</param>
+    /// <exception cref="ArgumentException">The name is malformed or taken, or an abstract type has no subtypes.</exception>
+    public RaftBuilder AddPartitionedGroup(string name, int partitions, Func<IStateMachine> stateMachine, params Type[] types)
+    {
+        ArgumentNullException.ThrowIfNull(stateMachine);
+        return Add(GroupDefinition.Partitioned(name, partitions, _ => stateMachine(), isWatched: false), types);
+    }
+
+    /// <summary>
+    /// Adds a partitioned group whose state machines publish their changes to watchers. Each slot has its own feed, which retains
+    /// a sixteenth of <c>Raft:Watch:MaxBytes</c>, and nothing from before a split or merge moved the slot.
+    /// </summary>
+    /// <inheritdoc cref="AddPartitionedGroup(string, int, Func{IStateMachine}, Type[])"/>
+    public RaftBuilder AddPartitionedGroup(
+        string name, int partitions, Func<ChangeFeed, IStateMachine> stateMachine, params Type[] types)
+    {
+        ArgumentNullException.ThrowIfNull(stateMachine);
+        return Add(GroupDefinition.Partitioned(name, partitions, stateMachine, isWatched: true), types);
+    }
+
+    /// <summary>
+    /// Adds a dictionary that all processes share (docs/collections.md). Inject
+    /// <see cref="IReplicatedDictionary{TKey, TValue}"/>; if several have the same types, use the name as the service key.
+    /// </summary>
+    /// <param name="name">The dictionary's name: not empty, and without <c>/</c>.</param>
+    /// <param name="group">The group that holds it. The builder adds that group; several dictionaries may share it.</param>
+    /// <param name="partitions">Above 0: the group is partitioned, initially into this many. One dictionary stays in one
+    /// partition. It is enough to set it for one dictionary of the group.</param>
+    /// <exception cref="ArgumentException">A name is malformed or taken, or two dictionaries disagree on partitions.</exception>
+    /// <exception cref="NotSupportedException">The type of the keys or of the values is not supported.</exception>
+    public RaftBuilder AddDictionary<TKey, TValue>(string name, string group = DefaultDictionaryGroup, int partitions = 0)
+        where TKey : notnull
+        where TValue : notnull
+    {
+        AddKeyedDictionary<TKey, TValue>(name, group, partitions);
+        Services?.AddUnkeyedDictionary<TKey, TValue>(name);
+        return this;
+    }
+
+    /// <summary>
+    /// Overlays the host's configuration with a dictionary of strings, with keys such as <c>Shop:Discount</c>.
+    /// <c>IOptionsMonitor</c> sees a change in every process. To write, inject
+    /// <c>IReplicatedDictionary&lt;string, string&gt;</c> with the name as the service key (docs/shared-settings.md).
+    /// </summary>
+    /// <param name="configuration">The host's configuration. Sources that you add later take precedence.</param>
+    /// <param name="name">The dictionary's name.</param>
+    /// <param name="optional">False: no hosted service starts until the group has responded. True: the host starts at once
+    /// with the values of its other sources.</param>
+    /// <param name="group">The group that holds the dictionary.</param>
+    /// <exception cref="ArgumentException">A name is malformed or taken.</exception>
+    /// <exception cref="InvalidOperationException">The builder does not belong to <c>AddRaft</c>.</exception>
+    public RaftBuilder AddSharedSettings(
+        IConfigurationBuilder configuration,
+        string name = "settings",
+        bool optional = false,
+        string group = DefaultDictionaryGroup)
+    {
+        ArgumentNullException.ThrowIfNull(configuration);
+        var services = Services ?? throw new InvalidOperationException(
+            "AddSharedSettings needs a hosted service, which only services.AddRaft(…) can register; use that call.");
+        AddKeyedDictionary<string, string>(name, group);
+        var source = new ReplicatedConfigurationProvider();
+        configuration.Add(source);
+        services.AddDictionaryFollower(name, group, delaysStart: !optional, (_, copy, _) =>
+        {
+            source.Replace(copy);
+            return Task.CompletedTask;
+        });
+        return this;
+    }
+
+    /// <summary>
+    /// Adds locks, elections, semaphores and counters (docs/coordination.md). Inject <see cref="CoordinationClient"/>. When the
+    /// host has stopped its services and its actor system, the client releases what the process still holds.
+    /// </summary>
+    /// <param name="group">The group that holds them. The builder adds that group.</param>
+    /// <param name="settings">The time to live and the timeouts of this process's locks; null: the defaults.</param>
+    /// <param name="partitions">Above 0: the group is partitioned, initially into this many.</param>
+    /// <exception cref="ArgumentException">The name is malformed or taken.</exception>
+    /// <exception cref="InvalidOperationException">It was called before.</exception>
+    public RaftBuilder AddLocks(string group = DefaultLockGroup, CoordinationSettings? settings = null, int partitions = 0)
+    {
+        if (_locks is { } known)
+        {
+            throw new InvalidOperationException($"Group '{known.Group}' holds the locks already; call AddLocks once.");
+        }
+
+        Add(GroupDefinition.BuiltIn(nameof(AddLocks), group, partitions, static _ => new Coordinator(), isWatched: false), []);
+        _locks = (group, settings?.Validate());
+        Services?.AddSingleton(static provider => provider.GetRequiredService<RaftRuntime>().Locks);
+        return this;
+    }
+
+    /// <summary>
+    /// Adds settings in HOCON: the section <c>raft</c> (reference.conf), and <c>akka</c> for the servers' actor system. Later
+    /// calls take precedence over earlier ones, and the host's configuration section <c>Raft</c> over all of them.
+    /// </summary>
+    public RaftBuilder AddHocon(Config hocon)
+    {
+        ArgumentNullException.ThrowIfNull(hocon);
+        Hocon = hocon.Over(Hocon);
+        return this;
+    }
+
+    /// <summary>Changes the settings of each group's client, such as its timeouts.</summary>
+    /// <param name="configure">Gets the group's name and contacts with the defaults, and returns the settings to use.</param>
+    public RaftBuilder ConfigureClients(Func<RaftClientSettings, RaftClientSettings> configure)
+    {
+        ArgumentNullException.ThrowIfNull(configure);
+        var earlier = ClientSettings;
+        ClientSettings = settings => configure(earlier(settings));
+        return this;
+    }
+
+    /// <summary>Sets the thresholds of the health checks that each group adds to the host (docs/run.md, Health).</summary>
+    public RaftBuilder ConfigureHealthChecks(RaftHealthOptions options)
+    {
+        ArgumentNullException.ThrowIfNull(options);
+        HealthOptions = options;
+        return this;
+    }
+
+    /// <summary>
+    /// Runs servers and clients in the actor system of <c>AddAkka</c>, on its port, and reads that system's HOCON too. Use it for
+    /// discovery through the application's Akka.Cluster. By default they have an actor system of their own, which survives the
+    /// downing of the application's member and leaves the application's transport as it is.
+    /// </summary>
+    /// <param name="name">The name that is passed to <c>AddAkka</c>. It is part of the servers' addresses.</param>
+    public RaftBuilder UseApplicationActorSystem(string name)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(name);
+        (UsesApplicationActorSystem, SystemName) = (true, name);
+        return this;
+    }
+
+    /// <summary>
+    /// For tests: runs a single server on a free loopback port, in a temporary directory that is deleted when it stops. It
+    /// overrides the configured servers, storage and TLS, and accepts its first write within a fraction of a second.
+    /// </summary>
+    public RaftBuilder UseTemporaryServer()
+    {
+        UsesTemporaryServer = true;
+        return this;
+    }
+
+    internal RaftBuilder Add(GroupDefinition group, Type[] types)
+    {
+        ArgumentNullException.ThrowIfNull(types);
+        if (!ServerId.IsValid(group.Name))
+        {
+            throw new ArgumentException(
+                $"'{group.Name}' is not a valid group name; use 1 to {ServerId.MaxLength} characters out of A-Z a-z 0-9 . _ -");
+        }
+
+        var subtypes = types.SelectMany(ConcreteTypesOf).ToList();
+        if (!_groups.TryAdd(group.Name, group))
+        {
+            throw new ArgumentException(
+                $"{_groups[group.Name].AddedBy} has added a group '{group.Name}' already; give {group.AddedBy} another name.");
+        }
+
+        Types.AddRange(subtypes);
+        Services?.AddGroupClients(group.Name);
+        return this;
+    }
+
+    /// <summary>Adds a dictionary that is injected only by its name.</summary>
+    internal void AddKeyedDictionary<TKey, TValue>(string name, string group, int partitions = 0)
+        where TKey : notnull
+        where TValue : notnull
+    {
+        _ = new DictionaryFormat<TKey, TValue>(name);
+        if (_dictionaryGroups.TryGetValue(name, out var other) && other != group)
+        {
+            throw new ArgumentException($"Group '{other}' has a dictionary '{name}' too; rename one.", nameof(name));
+        }
+
+        var wanted = GroupDefinition.BuiltIn(
+            nameof(AddDictionary), group, partitions, static feed => new KeyValueStateMachine(feed!), isWatched: true);
+        if (!_groups.TryGetValue(group, out var known) || known.AddedBy != wanted.AddedBy || known.Name != group)
+        {
+            Add(wanted, []);
+        }
+        else if (wanted.IsPartitioned)
+        {
+            _groups[group] = known.Partitions is null || known.Partitions == partitions ? wanted : throw new ArgumentException(
+                $"Another dictionary gives group '{group}' {known.Partitions} partitions; use one number.", nameof(partitions));
+        }
+
+        _dictionaryGroups[name] = group;
+        Services?.AddKeyedSingleton<IReplicatedDictionary<TKey, TValue>>(
+            name, (provider, _) => provider.GetRequiredService<RaftRuntime>().GetDictionary<TKey, TValue>(name));
+    }
+
+    internal string? GroupOfDictionary(string name) => _dictionaryGroups.GetValueOrDefault(name);
+
+    internal GroupDefinition? FindGroup(string name) => _groups.TryGetValue(name, out var group) && group.Name == name
+        ? group
+        : null;
+
+    private static Type[] ConcreteTypesOf(Type type)
+    {
+        // A generic type, such as IReadOnlyList<Item>, is a collection: its assembly is not the application's.
+        if (!type.IsAbstract || type.IsGenericType || JsonContract.DerivedTypes(type).Any())
+        {
+            return [type];
+        }
+
+        var derived = Array.FindAll(
+            type.Assembly.GetTypes(), one => one is { IsAbstract: false, IsGenericType: false } && one.IsAssignableTo(type));
+        return derived.Length > 0
+            ? derived
+            : throw new ArgumentException($"No type of {type.Assembly.GetName().Name} derives from {type}; list each by itself.");
+    }
+}

@@ -1,0 +1,34 @@
+using Akka.Configuration;
+using Akka.Hosting;
+
+namespace Raft.Hosting;
+
+/// <summary>The steps that another package, such as Raft.Persistence, adds to the start of a runtime.</summary>
+/// <param name="name">The builder's method that adds it, for error messages.</param>
+internal abstract class RaftFeature(string name)
+{
+    public string Name => name;
+
+    /// <summary>Fallback settings of the servers' actor system. Its keys below <c>raft</c> become valid settings.</summary>
+    public virtual Config Defaults => Config.Empty;
+
+    /// <summary>Whether it makes sense only in a host with Akka.Hosting.</summary>
+    public virtual bool RequiresAkkaHosting => false;
+
+    public virtual IEnumerable<RaftHealthCheck> HealthChecks => [];
+
+    /// <summary>Refuses wrong settings, and combinations with other features, before anything starts.</summary>
+    /// <exception cref="Actors.Settings.RaftConfigurationException">The message names the remedy.</exception>
+    public virtual void Validate(RaftBuilder builder, Config settings)
+    {
+    }
+
+    /// <summary>Configures the application's actor system, before it is created.</summary>
+    public virtual void Configure(AkkaConfigurationBuilder application, Config settings)
+    {
+    }
+
+    /// <summary>Runs after the servers have started.</summary>
+    /// <returns>A service for <see cref="RaftRuntime.Find{TService}"/>, or null.</returns>
+    public virtual object? Start(RaftRuntime runtime) => null;
+}

@@ -1,0 +1,26 @@
+using Raft.Actors.Health;
+
+namespace Raft.Hosting;
+
+/// <summary>
+/// The thresholds of a server's health checks. Each group adds six checks, named <c>raft-{group}-{tag}</c>. Select them by tag:
+/// <list type="bullet">
+/// <item><c>live</c> is unhealthy if only a restart of the process can help. It does not depend on a quorum.</item>
+/// <item><c>ready</c> is unhealthy while the server cannot serve requests or knows no leader.</item>
+/// <item><c>disk</c>, <c>replication</c>, <c>snapshots</c> and <c>integrity</c> are degraded if an operator should look.</item>
+/// </list>
+/// </summary>
+public sealed record RaftHealthOptions
+{
+    /// <summary>The free bytes below which the disk check is degraded; 1 GiB by default.</summary>
+    public long MinFreeBytes { get; init; } = HealthLimits.Default.FreeBytes;
+
+    /// <summary>How many entries a follower or the state machine may lag; 10,000 by default.</summary>
+    public long MaxLag { get; init; } = HealthLimits.Default.Lag;
+
+    /// <summary>The maximum age of the newest snapshot when another one is due; 10 minutes by default.</summary>
+    public TimeSpan MaxSnapshotAge { get; init; } = HealthLimits.Default.SnapshotAge;
+
+    /// <summary>How long the server may take to respond to a check; 2 seconds by default.</summary>
+    public TimeSpan Timeout { get; init; } = TimeSpan.FromSeconds(2);
+}

@@ -1,0 +1,202 @@
+using System.Collections.Concurrent;
+using Akka.Actor.Setup;
+using Akka.Hosting.Logging;
+using Microsoft.Extensions.Logging;
+using Raft.Actors;
+using Raft.Actors.Client;
+using Raft.Actors.Settings;
+using Raft.Collections;
+using Raft.Coordination.Client;
+using Raft.Partitions;
+
+namespace Raft.Hosting;
+
+/// <summary>
+/// The servers and clients that a <see cref="RaftBuilder"/> has started in this process. In a host, inject it or call
+/// <see cref="Of"/>. Without a host, call <see cref="Start"/>, and pass the result as a setup to an actor system that uses Akka
+/// leases or Akka.Persistence. Thread-safe.
+/// </summary>
+public sealed class RaftRuntime : Setup, IAsyncDisposable
+{
+    private static readonly TimeSpan TerminationTimeout = TimeSpan.FromSeconds(30);
+
+    private readonly ConcurrentDictionary<string, Lazy<object>> _clients = new(StringComparer.Ordinal);
+    private readonly Lazy<CoordinationClient> _locks;
+    private readonly List<object?> _services = [];
+    private readonly Lock _stopGate = new();
+    private Task? _stop;
+
+    internal RaftRuntime(RuntimeSettings settings, ActorSystem system)
+    {
+        (Settings, ActorSystem) = (settings, system);
+        _locks = new(() => CreateLockClient(Builder.Locks?.Settings));
+
+        // Clients start on first use, except those whose wrong settings would otherwise show only then.
+        foreach (var group in Builder.Groups)
+        {
+            if (ClientSettingsOf(group.Name).Validate().ClusterRole is not null)
+            {
+                _ = ClientOf(group);
+            }
+        }
+
+        Builder.Features.ForEach(feature => _services.Add(feature.Start(this)));
+    }
+
+    /// <summary>The actor system of the servers and clients.</summary>
+    public ActorSystem ActorSystem { get; }
+
+    /// <summary>Whether this process runs no servers (<c>Raft:ClientOnly</c>).</summary>
+    public bool IsClientOnly => Settings.IsClientOnly;
+
+    /// <summary>This process's client of the locks of <see cref="RaftBuilder.AddLocks"/>.</summary>
+    /// <exception cref="InvalidOperationException">The builder has no locks.</exception>
+    public CoordinationClient Locks => _locks.Value;
+
+    internal RuntimeSettings Settings { get; }
+
+    internal RaftBuilder Builder => Settings.Builder;
+
+    internal ImmutableList<StartedServer> Servers => RaftExtension.Get(ActorSystem).Servers;
+
+    /// <summary>Opens the storage, binds the port and starts the servers, without a host. It does not wait for a leader.</summary>
+    /// <param name="configure">Adds groups, and their settings by <see cref="RaftBuilder.AddHocon"/>.</param>
+    /// <param name="loggers">The destination of the log; null: as the HOCON says.</param>
+    /// <returns>The runtime. Dispose of it after every actor system that uses it has terminated.</returns>
+    /// <exception cref="RaftConfigurationException">A setting is wrong, or the storage or the port is unavailable.</exception>
+    public static RaftRuntime Start(Action<RaftBuilder> configure, ILoggerFactory? loggers = null)
+    {
+        ArgumentNullException.ThrowIfNull(configure);
+        var builder = new RaftBuilder(services: null);
+        configure(builder);
+        HostedRuntime.RefuseWithoutAkkaHosting(builder);
+        return PreparedServers.StartOwnSystem(
+            new RuntimeSettings(builder, section: null, isDevelopment: false, application: null),
+            loggers is null ? null : new LoggerFactorySetup(loggers));
+    }
+
+    /// <summary>Returns the runtime that an application's actor system is connected to.</summary>
+    /// <exception cref="InvalidOperationException">It is connected to none.</exception>
+    public static RaftRuntime Of(ActorSystem application) => Locate(application)?.Invoke() ?? throw new InvalidOperationException(
+        $"Actor system '{application.Name}' has no Raft runtime. In a host, call services.AddRaft(…) or akka.WithRaft(…); "
+        + "otherwise pass the result of RaftRuntime.Start(…) as a setup to ActorSystem.Create.");
+
+    /// <summary>Returns the client of a group, which finds the leader and retries what is safe to retry.</summary>
+    /// <param name="group">The group's name.</param>
+    /// <exception cref="InvalidOperationException">The builder has no such group, or the group is partitioned.</exception>
+    public RaftClient GetClient(string group) => ClientOf(Require(group)) as RaftClient ?? throw new InvalidOperationException(
+        $"Group '{group}' is partitioned; inject PartitionClient or call GetPartitionClient, and send commands through For(key).");
+
+    /// <summary>Returns the client of a partitioned group.</summary>
+    /// <param name="group">The group's name.</param>
+    /// <exception cref="InvalidOperationException">The builder has no such group, or the group is not partitioned.</exception>
+    public PartitionClient GetPartitionClient(string group) => ClientOf(Require(group)) as PartitionClient
+        ?? throw new InvalidOperationException($"Group '{group}' is not partitioned; inject RaftClient or call GetClient.");
+
+    /// <summary>Returns a dictionary of <see cref="RaftBuilder.AddDictionary"/>.</summary>
+    /// <param name="name">The dictionary's name.</param>
+    /// <exception cref="InvalidOperationException">The builder has no such dictionary.</exception>
+    public IReplicatedDictionary<TKey, TValue> GetDictionary<TKey, TValue>(string name)
+        where TKey : notnull
+        where TValue : notnull => new ReplicatedDictionary<TKey, TValue>(ClientOfDictionary(name), name);
+
+    /// <summary>
+    /// Returns this process's server of a group, as <see cref="RaftExtension.Start"/> does. Use it for requests about this very
+    /// server, such as <see cref="Observe"/> and <see cref="GetStatus"/>. Unlike a client, a follower refuses commands.
+    /// </summary>
+    /// <param name="group">The group's name.</param>
+    /// <exception cref="InvalidOperationException">The builder has no such group, or the process is only a client.</exception>
+    public IActorRef GetServer(string group) => Servers.Find(server => server.Settings.Group == Require(group).Name)?.Actor
+        ?? throw new InvalidOperationException($"This process runs no server of group '{group}': it is only a client.");
+
+    /// <summary>Releases this process's locks, transfers leadership and stops the servers. Idempotent.</summary>
+    /// <exception cref="TimeoutException">The servers did not stop within 30 seconds after their shutdown.</exception>
+    public ValueTask DisposeAsync() => new(StopAsync(releasesLocks: true));
+
+    /// <summary>Finds the way to an actor system's runtime without starting that; null if it has none.</summary>
+    internal static Func<RaftRuntime>? Locate(ActorSystem application)
+    {
+        ArgumentNullException.ThrowIfNull(application);
+        var setups = application.Settings.Setup;
+        return setups.Get<RaftRuntime>() is { HasValue: true } given ? () => given.Value
+            : setups.Get<HostedRuntime>() is { HasValue: true } hosted ? () => hosted.Value.Runtime
+            : null;
+    }
+
+    /// <summary>Returns what a <see cref="RaftFeature"/> has started; null if the builder has no such feature.</summary>
+    internal TService? Find<TService>()
+        where TService : class => _services.OfType<TService>().FirstOrDefault();
+
+    internal RaftClientSettings ClientSettingsOf(string group) => Settings.ClientOf(group, Settings.ContactsOf(group, ActorSystem));
+
+    /// <summary>A dictionary stays in one slot, so that it has transactions and one order of changes in partitions too.</summary>
+    internal RaftClient ClientOfDictionary(string name) => Builder.GroupOfDictionary(name) is { } group
+        ? Require(group).IsPartitioned ? GetPartitionClient(group).For(name) : GetClient(group)
+        : throw new InvalidOperationException($"The Raft builder has no dictionary '{name}'; call AddDictionary.");
+
+    /// <summary>Creates another lock owner, with a time to live of its own. The caller stops it.</summary>
+    internal CoordinationClient CreateLockClient(CoordinationSettings? settings) => Builder.Locks is { Group: var group }
+        ? Require(group).IsPartitioned
+            ? new CoordinationClient(GetPartitionClient(group).For, settings)
+            : new CoordinationClient(GetClient(group), settings)
+        : throw new InvalidOperationException("The Raft builder has no locks; call AddLocks.");
+
+    /// <param name="releasesLocks">False if code may still run under a lock: others then get it when it expires.</param>
+    internal Task StopAsync(bool releasesLocks)
+    {
+        lock (_stopGate)
+        {
+            return _stop ??= StopOnceAsync(releasesLocks);
+        }
+    }
+
+    private GroupDefinition Require(string group) => Builder.FindGroup(group) ?? throw new InvalidOperationException(
+        $"The Raft builder has no group '{group}', only {string.Join(", ", Builder.Groups.Select(static one => one.Name))}.");
+
+    private object ClientOf(GroupDefinition group) => _clients.GetOrAdd(group.Name, name => new Lazy<object>(() =>
+        group.IsPartitioned
+            ? PartitionClient.Start(ActorSystem, ClientSettingsOf(name))
+            : RaftClient.Start(ActorSystem, ClientSettingsOf(name)))).Value;
+
+    private async Task StopOnceAsync(bool releasesLocks)
+    {
+        try
+        {
+            if (_locks.IsValueCreated)
+            {
+                await _locks.Value.StopAsync(releasesLocks).ConfigureAwait(false);
+            }
+        }
+        finally
+        {
+            if (!Builder.UsesApplicationActorSystem)
+            {
+                await TerminateAsync().ConfigureAwait(false);
+            }
+        }
+    }
+
+    private async Task TerminateAsync()
+    {
+        // The host's shutdown timeout does not cut this short: the phases have timeouts of their own.
+        await CoordinatedShutdown.Get(ActorSystem).Run(CoordinatedShutdown.ClrExitReason.Instance).ConfigureAwait(false);
+
+        // The last phase gives up after its timeout, and the files are closed only when the system has terminated.
+        try
+        {
+            await ActorSystem.WhenTerminated.WaitAsync(TerminationTimeout).ConfigureAwait(false);
+        }
+        catch (TimeoutException late)
+        {
+            throw new TimeoutException(
+                $"The Raft servers failed to stop within {TerminationTimeout.TotalSeconds} s after their shutdown, so their "
+                + "files are still open. Look for a disk that hangs or a state machine that blocks.",
+                late);
+        }
+
+        if (Settings.Local?.TemporaryDirectory is { } directory)
+        {
+            Directory.Delete(directory, recursive: true);
+        }
+    }
+}

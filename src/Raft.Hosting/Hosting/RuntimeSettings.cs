@@ -1,0 +1,222 @@
+using Akka.Configuration;
+using Akka.Configuration.Hocon;
+using Microsoft.Extensions.Configuration;
+using Raft.Actors.Client;
+using Raft.Actors.Remoting;
+using Raft.Actors.Remoting.Identity;
+using Raft.Actors.Serialization;
+using Raft.Actors.Settings;
+using static Raft.Actors.Settings.HoconText;
+
+namespace Raft.Hosting;
+
+/// <summary>The settings of a runtime, merged from all sources and validated before anything touches a disk or a port.</summary>
+internal sealed class RuntimeSettings
+{
+    /// <summary>The section of the host's configuration.</summary>
+    public const string SectionName = "Raft";
+
+    // Lost messages and connections are normal in a group, and its own log says when they matter.
+    private const string OwnSystemDefaults = "akka { log-dead-letters = off, remote.log-remote-lifecycle-events = off }";
+
+    private readonly SectionReader? _reader;
+    private readonly Dictionary<string, ImmutableArray<string>> _addresses = new(StringComparer.Ordinal);
+
+    /// <param name="builder">The groups and features.</param>
+    /// <param name="section">The host's section <c>Raft</c>; null without a host.</param>
+    /// <param name="isDevelopment">Whether a local server may stand in for missing settings.</param>
+    /// <param name="application">The application's HOCON, if the servers run in its actor system.</param>
+    /// <exception cref="RaftConfigurationException">A setting is wrong, or features do not combine.</exception>
+    public RuntimeSettings(RaftBuilder builder, IConfigurationSection? section, bool isDevelopment, Config? application)
+    {
+        Builder = builder;
+        var reference = builder.Features.Aggregate(Reference, static (all, feature) => all.WithFallback(feature.Defaults));
+        var hocon = builder.Hocon.Over(application ?? Config.Empty);
+
+        // An application that configures everything in HOCON gets its errors with HOCON's paths.
+        _reader = section is not null && (section.Exists() || !hocon.HasPath("raft"))
+            ? new SectionReader(section, builder.SystemName, [.. builder.Groups.Select(static one => one.Name)], reference, hocon)
+            : null;
+        Config = Config.Empty;
+        WithSettingPaths(() =>
+        {
+            var given = _reader?.Read() ?? hocon;
+            RequireKnownKeys(given, reference);
+            Local = builder.UsesTemporaryServer ? LocalServer.Temporary()
+                : isDevelopment && application is null && !LocalServer.IsConfigured(given) ? LocalServer.Development()
+                : null;
+            Config = Complete(Local?.Apply(given, builder.Groups.Select(static one => one.Name)) ?? given, reference);
+            Validate();
+            return this;
+        });
+    }
+
+    /// <summary>The defaults that this package adds to those of Raft.Actors.</summary>
+    public static Config Reference { get; } =
+        ConfigurationFactory.FromResource("Raft.Hosting.reference.conf", typeof(RuntimeSettings).Assembly);
+
+    /// <summary>Akka.NET must not end a hosted actor system on SIGTERM by itself: the host's services still use it.</summary>
+    public static Config NoShutdownHook { get; } = "akka.coordinated-shutdown.run-by-clr-shutdown-hook = off";
+
+    public RaftBuilder Builder { get; }
+
+    /// <summary>The configuration of the servers' actor system.</summary>
+    public Config Config { get; private set; }
+
+    public bool IsClientOnly { get; private set; }
+
+    /// <summary>The single server that replaces the configured ones; null in a real deployment.</summary>
+    public LocalServer? Local { get; private set; }
+
+    /// <summary>This server's address in <c>raft.servers</c>; null for a client, or a server that waits to be added.</summary>
+    public Address? OwnAddress { get; private set; }
+
+    /// <summary>Returns the contacts of a group's client. A server's own address is first: it needs no connection.</summary>
+    public ImmutableArray<string> ContactsOf(string group, ActorSystem system) => IsClientOnly
+        ? _addresses[group]
+        : [.. _addresses[group].Prepend(((ExtendedActorSystem)system).Provider.DefaultAddress.ToString())];
+
+    public RaftClientSettings ClientOf(string group, ImmutableArray<string> contacts) =>
+        Builder.ClientSettings(new RaftClientSettings { Group = group, Contacts = contacts });
+
+    /// <summary>Runs a step of the start, and rewrites its configuration errors with the paths that the user has written.</summary>
+    public T WithSettingPaths<T>(Func<T> step)
+    {
+        try
+        {
+            return step();
+        }
+        catch (RaftConfigurationException wrong) when (_reader is not null)
+        {
+            throw new RaftConfigurationException(_reader.ToSectionPaths(wrong.Message), wrong);
+        }
+    }
+
+    private static IEnumerable<(string Path, HoconValue Value)> Leaves(string prefix, HoconObject section) => section.Items
+        .SelectMany(item => item.Value.IsObject()
+            ? Leaves($"{prefix}{item.Key}.", item.Value.GetObject())
+            : [(prefix + item.Key, item.Value)]);
+
+    /// <summary>A group's own defaults rank below the user's settings for all groups, so those are left out here.</summary>
+    private static string SectionOf(GroupDefinition group, Config given)
+    {
+        var defaults = (group.Defaults.IsEmpty ? [] : Leaves(string.Empty, group.Defaults.Root.GetObject()))
+            .Where(leaf => !given.HasPath($"raft.{leaf.Path}"))
+            .Select(static leaf => $"{leaf.Path} = {Quote(leaf.Value.GetString())}");
+        return $"{Quote(group.Name)} {{ {string.Join(", ", defaults)} }}";
+    }
+
+    private void RequireKnownKeys(Config given, Config reference)
+    {
+        if (ConfigurationKeys.UnknownIn(given, reference) is [var unknown, ..])
+        {
+            // The section's own keys have been checked, so this one is from HOCON.
+            throw new RaftConfigurationException($"In HOCON, '{unknown}'");
+        }
+
+        if (GroupSections.Sections(given).Keys.FirstOrDefault(name => Builder.FindGroup(name) is null) is { } stray)
+        {
+            throw new RaftConfigurationException(
+                $"{GroupSections.Path}.{GroupSections.Quoted(stray)}: the process has no such group, only "
+                + $"{string.Join(", ", Builder.Groups.Select(static one => one.Name))}; correct the name, or remove it");
+        }
+    }
+
+    private Config Complete(Config given, Config reference)
+    {
+        var types = given.GetStringList("raft.types", []).Concat(Builder.Types.Select(static one => one.AssemblyQualifiedName!));
+
+        // One document for all groups: each lookup of a section merges every fallback again.
+        var sections = string.Join('\n', Builder.Groups.Select(group => SectionOf(group, given)));
+        var config = NoShutdownHook
+            .WithFallback(Builder.Types.Count == 0 ? Config.Empty : $"raft.types = [{string.Join(", ", types.Select(Quote))}]")
+            .WithFallback(given)
+            .WithFallback($"{GroupSections.Path} {{\n{sections}\n}}")
+            .WithFallback(reference)
+            .WithFallback("akka.actor.provider = remote");
+        return Builder.UsesApplicationActorSystem ? config : config.WithFallback(OwnSystemDefaults);
+    }
+
+    private void Validate()
+    {
+        if (Builder.Groups.Count == 0)
+        {
+            throw new RaftConfigurationException("The Raft builder has nothing to run; call AddGroup, AddLocks or the like.");
+        }
+
+        if (Builder is { UsesApplicationActorSystem: true, UsesTemporaryServer: true })
+        {
+            throw new RaftConfigurationException(
+                "UseTemporaryServer needs an actor system and a port of its own; remove UseApplicationActorSystem in tests.");
+        }
+
+        foreach (var partitioned in Builder.Groups.Where(static group => group.IsPartitioned))
+        {
+            var prefix = $"{partitioned.Name}.p";
+            if (Builder.Groups.FirstOrDefault(group => group.Name.StartsWith(prefix, StringComparison.OrdinalIgnoreCase)
+                && int.TryParse(group.Name.AsSpan(prefix.Length), out _)) is { } clash)
+            {
+                throw new RaftConfigurationException(
+                    $"Group '{clash.Name}' has the name and the directory of a partition of '{partitioned.Name}'; rename it.");
+            }
+        }
+
+        Builder.Features.ForEach(feature => feature.Validate(Builder, Config));
+        if (Config.GetString("raft.group", null) is { } main && main != RaftSettings.DefaultConfig().GetString("raft.group"))
+        {
+            _ = GroupSections.Main(Config);
+        }
+
+        IsClientOnly = RaftSettingsReader.Flag(Config.GetConfig("raft"), "client-only");
+        foreach (var group in Builder.Groups)
+        {
+            ReadAddresses(group.Name);
+        }
+
+        _ = PayloadCodec.Of(Config);
+        Config = Config.WithFallback(Listening()).WithFallback(RaftRemoting.Defaults);
+        RaftSettings.Check(
+            Config.GetBoolean($"{ListeningAddress.Tcp}.enable-ssl", false)
+                || IdentitySettings.Create(Config).AuthorityFiles.IsEmpty,
+            $"{ListeningAddress.Tcp}.ssl.certificate.path", string.Empty,
+            "name the .pfx file of this process, because raft.tls.authority is set");
+        RaftRemoting.RequireCertificate(Config);
+    }
+
+    private void ReadAddresses(string group)
+    {
+        var server = IsClientOnly ? null : RaftSettings.Create(Config, group);
+        var listed = server?.InitialConfiguration ?? GroupSections.Read(Config, group, RaftSettingsReader.ServersOf);
+        _addresses[group] = [.. listed.Servers.Where(one => one.Id != server?.ServerId).Select(static one => one.Address)];
+        if (server is null)
+        {
+            var client = ClientOf(group, _addresses[group]);
+            RaftSettings.Check(
+                !client.Contacts.IsDefaultOrEmpty || client.ClusterRole is not null, "raft.servers", string.Empty,
+                $"list the servers of group '{group}'");
+        }
+        else if (ListeningAddress.Of(server) is { } own)
+        {
+            RaftSettings.Check(
+                (OwnAddress ??= own) == own, "raft.servers", own,
+                $"group '{group}' lists this server there, and another group at {OwnAddress}; all groups share one port");
+        }
+    }
+
+    private Config Listening()
+    {
+        // The application's remoting may be configured after this, and then takes precedence.
+        if (Builder.UsesApplicationActorSystem || OwnAddress is not null)
+        {
+            return ListeningAddress.WhatIsOpenIn(Config, OwnAddress);
+        }
+
+        return ListeningAddress.IsIn(Config)
+            ? IsClientOnly ? $"{ListeningAddress.Tcp}.port = 0" : Config.Empty
+            : throw new RaftConfigurationException(IsClientOnly
+                ? $"{ListeningAddress.HostAndPort}: not set; say where the servers reach this client with their responses, "
+                    + "such as 10.0.0.9 with port 0 for any free one"
+                : $"raft.servers has no address of server '{GroupSections.Of(Config, Builder.Groups[0].Name)
+                    .GetString("raft.server-id")}' to listen at; add it, or set {ListeningAddress.HostAndPort}");
+    }
+}

@@ -1,0 +1,52 @@
+using Akka.Persistence.Hosting;
+using Microsoft.Extensions.DependencyInjection;
+using Raft.Hosting;
+
+namespace Raft.Persistence;
+
+/// <summary>Adds Akka.Persistence to a <see cref="RaftBuilder"/> (docs/entities.md).</summary>
+public static class PersistenceExtensions
+{
+    /// <summary>
+    /// Stores the events and snapshots of persistent actors in a Raft group, and makes its journal, snapshot store and read
+    /// journal the plugins of Akka.Hosting's actor system. The settings are in <c>Raft:Persistence</c> (reference.conf).
+    /// </summary>
+    /// <remarks>
+    /// The health check <c>raft-persistence</c> is unhealthy while the group does not respond. It has the tag <c>ready</c>, and
+    /// those of Akka.Persistence's own checks: <c>akka</c>, <c>persistence</c>, <c>journal</c> and <c>snapshot-store</c>.
+    /// Timeouts of sharding, reliable delivery and recovery that are at Akka's defaults are raised to 10 seconds above
+    /// <c>write-timeout</c> and <c>read-timeout</c>.
+    /// </remarks>
+    /// <param name="raft">The builder.</param>
+    /// <param name="journal">Adds event adapters, as for any journal of Akka.Persistence.Hosting; null: none.</param>
+    /// <param name="partitions">0: one group holds all entities. 1 to 256: this many groups share them by persistence id
+    /// (docs/entities-partitions.md). It can never change, and is appended to the group's name: <c>entities-16</c>.</param>
+    /// <param name="group">The group's name.</param>
+    /// <param name="isDefaultPlugin">False: only actors that name <see cref="RaftPersistence.JournalPlugin"/> use it.</param>
+    /// <exception cref="ArgumentException">The name is malformed or taken, or the number is out of range.</exception>
+    /// <exception cref="InvalidOperationException">It was called before.</exception>
+    /// <example><code>
+    /// builder.Services.AddRaft(raft => raft
+    ///     .AddPersistence(journal => journal.AddWriteEventAdapter&lt;Tagger&gt;("tagger", [typeof(IOrderEvent)])));
+    /// </code></example>
+    public static RaftBuilder AddPersistence(
+        this RaftBuilder raft,
+        Action<AkkaPersistenceJournalBuilder>? journal = null,
+        int partitions = 0,
+        string group = "entities",
+        bool isDefaultPlugin = true)
+    {
+        ArgumentNullException.ThrowIfNull(raft);
+        ArgumentOutOfRangeException.ThrowIfNegative(partitions);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(partitions, Partitions.Model.PartitionMap.MaxPartitions);
+        if (raft.Features.Exists(static feature => feature is PersistenceFeature))
+        {
+            throw new InvalidOperationException("A process has one Raft journal; call AddPersistence once.");
+        }
+
+        var feature = new PersistenceFeature(group, partitions, journal, isDefaultPlugin);
+        raft.Add(feature.Group, []).Features.Add(feature);
+        raft.Services?.AddSingleton(static provider => RaftPersistence.Get(provider.GetRequiredService<RaftRuntime>()));
+        return raft;
+    }
+}

@@ -1,0 +1,141 @@
+using Akka.Configuration;
+using Akka.Hosting;
+using Akka.Persistence;
+using Akka.Persistence.Hosting;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Raft.Actors.Model;
+using Raft.Actors.Settings;
+using Raft.Actors.Storage;
+using Raft.Hosting;
+using Raft.Partitions.Hosting;
+using Raft.Partitions.Model;
+using Raft.Persistence.Client;
+
+namespace Raft.Persistence;
+
+/// <summary>What <see cref="PersistenceExtensions.AddPersistence"/> adds to a runtime, and to the application.</summary>
+internal sealed class PersistenceFeature(
+    string name, int partitions, Action<AkkaPersistenceJournalBuilder>? journal, bool isDefaultPlugin)
+    : RaftFeature(nameof(PersistenceExtensions.AddPersistence))
+{
+    private const string ReadJournalSection = "akka.persistence.query.journal.raft";
+
+    private readonly string _group = EntitySettings.GroupOf(name, partitions);
+
+    public GroupDefinition Group => new(_group, Name, Prepare)
+    {
+        Partitions = partitions > 0 ? partitions : null,
+        Defaults = EntitySettings.Reference.GetConfig("raft-persistence.group-defaults"),
+    };
+
+    public override Config Defaults { get; } = EntitySettings.Reference.GetConfig("raft-persistence.system-defaults")
+        .WithFallback(Only(EntitySettings.Reference, EntitySettings.Path));
+
+    public override bool RequiresAkkaHosting => journal is not null;
+
+    public override IEnumerable<RaftHealthCheck> HealthChecks =>
+    [
+        new("raft-persistence", HealthStatus.Unhealthy, ["raft", "ready", "akka", "persistence", "journal", "snapshot-store"],
+            CheckHealthAsync),
+    ];
+
+    /// <summary>Returns one section of a configuration, at its own path.</summary>
+    public static Config Only(Config config, string path) => Enumerable.Reverse(path.Split('.'))
+        .Aggregate(config.GetConfig(path), static (inner, key) => GroupSections.Under(key, inner.Root));
+
+    public override void Validate(RaftBuilder builder, Config settings)
+    {
+        if (builder.UsesApplicationActorSystem)
+        {
+            throw new RaftConfigurationException(
+                "AddPersistence does not combine with UseApplicationActorSystem: entities write until their actor system has "
+                + "terminated, so the servers must outlive it. Remove UseApplicationActorSystem.");
+        }
+
+        EntitySettings.RefuseOldSection(settings);
+        _ = SettingsOf(settings);
+    }
+
+    public override void Configure(AkkaConfigurationBuilder application, Config settings)
+    {
+        EntitySettings.RefuseOldSection(application.Configuration.Value);
+        foreach (var path in new[] { RaftPersistence.JournalPlugin, RaftPersistence.SnapshotPlugin, ReadJournalSection })
+        {
+            application.AddHocon(Only(EntitySettings.Reference, path), HoconAddMode.Append);
+        }
+
+        if (isDefaultPlugin)
+        {
+            application.AddHocon(
+                $"""
+                akka.persistence.journal.plugin = "{RaftPersistence.JournalPlugin}"
+                akka.persistence.snapshot-store.plugin = "{RaftPersistence.SnapshotPlugin}"
+                """,
+                HoconAddMode.Prepend);
+        }
+
+        application
+            .AddHocon(AkkaTimeouts.Raise(application.Configuration.Value, SettingsOf(settings)), HoconAddMode.Prepend)
+            .AddHocon(RaftPersistence.DurableQueueDefaults, HoconAddMode.Append)
+            .WithActors(static (system, _) => RaftPersistence.Get(system));
+        if (journal is not null)
+        {
+            // Akka.Persistence.Hosting puts values of its own in front of the HOCON so far, such as an unset serializer.
+            var before = application.Configuration.Value;
+            application.WithJournal(new PluginOptions(), journal).AddHocon(before, HoconAddMode.Prepend);
+        }
+    }
+
+    public override object Start(RaftRuntime runtime)
+    {
+        var client = runtime.ClientSettingsOf(_group);
+        var groups = EntityGroups.Start(runtime.ActorSystem, SettingsOf(runtime.Settings.Config), client.Contacts);
+        runtime.ActorSystem.RegisterOnTermination(groups.Close);
+        return new EntityStore(groups.Partitions?.MapGroup ?? runtime.GetClient(_group), groups);
+    }
+
+    private static async Task<HealthCheckResult> CheckHealthAsync(RaftRuntime runtime, CancellationToken cancellation)
+    {
+        var health = await RaftPersistence.Get(runtime).Groups.CheckAsync(cancellation).ConfigureAwait(false);
+        var status = health.Status switch
+        {
+            PersistenceHealthStatus.Healthy => HealthStatus.Healthy,
+            PersistenceHealthStatus.Degraded => HealthStatus.Degraded,
+            _ => HealthStatus.Unhealthy,
+        };
+        return new HealthCheckResult(status, health.Description, health.Exception, health.Data);
+    }
+
+    private EntitySettings SettingsOf(Config settings) => new(settings, name, partitions);
+
+    private ServerStarter Prepare(Config config)
+    {
+        RefuseOtherPartitionCount(config);
+        return partitions > 0
+            ? PartitionedServer.Fixed(config, _group, partitions, static feed => new EntityLog(feed)).Start
+            : GroupDefinition.Single(_group, static feed => new EntityLog(feed!), isWatched: true).Prepare(config);
+    }
+
+    /// <summary>Another number of partitions is another group. It would start empty, beside the entities' events.</summary>
+    private void RefuseOtherPartitionCount(Config config)
+    {
+        var server = RaftSettings.Create(config, _group).ServerId.Value;
+        var root = GroupSections.Read(config, _group, RaftStorageSettings.Read).Directory;
+        foreach (var count in Enumerable.Range(0, PartitionMap.MaxPartitions + 1).Where(count => count != partitions))
+        {
+            var other = Path.Combine(root, EntitySettings.GroupOf(name, count), server);
+            RaftSettings.Check(
+                count == 0 ? !Directory.Exists(other) : KindMark.In(other) != GroupKind.FixedMap, "raft.storage.directory", root,
+                $"{other} is from a start with AddPersistence(partitions: {count}), and now it is {partitions}. "
+                + "Set it back. Move that directory away only if that start was the mistake");
+        }
+    }
+
+    /// <summary>Names our journal for the journal builder.</summary>
+    private sealed class PluginOptions() : JournalOptions(isDefault: false)
+    {
+        public override string Identifier { get; set; } = "raft";
+
+        protected override Config InternalDefaultConfig => EntitySettings.Reference.GetConfig(RaftPersistence.JournalPlugin);
+    }
+}
