@@ -6,15 +6,29 @@ using Raft.Partitions.Model;
 
 namespace Raft.Partitions.Client;
 
-/// <summary>An actor that knows the map, and asks its groups. Each answer comes back as a step of this actor.</summary>
+/// <summary>
+/// An actor that caches the map and sends requests to its groups. Each request carries a step: an immutable value that says what
+/// the actor was doing. The step comes back exactly once, through <see cref="OnResult"/> or <see cref="OnFailure"/>.
+/// </summary>
 internal abstract class MapActor(GroupAccess groups) : UntypedActor, IWithTimers
 {
     private readonly Dictionary<int, GroupClient> _clients = [];
+    private readonly Dictionary<DirectRequest, AnswerRef> _direct = [];
     private readonly Random _random = new(groups.Seed);
 
     // The clients read their contacts from it.
     private volatile PartitionMap _map = new();
     private int _lastClient;
+    private long _lastDirect;
+
+    private enum ResultKind
+    {
+        Any,
+        Step,
+        Members,
+        Piece,
+        Map,
+    }
 
     public ITimerScheduler Timers { get; set; } = null!;
 
@@ -41,11 +55,16 @@ internal abstract class MapActor(GroupAccess groups) : UntypedActor, IWithTimers
     {
         switch (message)
         {
-            case Answered { Question: Question question } answered when question.Asker == this:
-                question.Then(answered.Answer);
+            case Answered { Question: GroupRequest request } answered when request.Asker == this:
+                request.Client.Open--;
+                StopIfRetired(request.Client);
+                OnResponse(request, answered.Answer);
                 break;
-            case Due due:
-                due.Step();
+            case Answered { Question: DirectRequest request } answered when request.Asker == this:
+                Complete(request, answered.Answer);
+                break;
+            case DirectRequest late:
+                Complete(late, new DeadlinePassed(Outcome.Unknown, 1, $"{late.Address} has not answered"));
                 break;
             default:
                 Unhandled(message);
@@ -53,11 +72,44 @@ internal abstract class MapActor(GroupAccess groups) : UntypedActor, IWithTimers
         }
     }
 
-    /// <summary>Does a step later. It replaces the timer with the same key.</summary>
-    protected void After(TimeSpan pause, object key, Action step) => Timers.StartSingleTimer(key, new Due(step), pause);
+    /// <summary>Continues a step with the result of its request.</summary>
+    protected abstract void OnResult(object step, object result);
 
-    /// <summary>Asks a group. The answer comes once: the request's own, or a <see cref="RaftFailure"/>.</summary>
-    protected void Ask(int partition, ClientRequest request, Action<object> then)
+    /// <summary>Continues a step whose command, query, change or refresh has failed.</summary>
+    protected abstract void OnFailure(object step, string reason);
+
+    /// <summary>Sends a request to a group. The result is the request's own response, or a <see cref="RaftFailure"/>.</summary>
+    protected void Ask(int partition, ClientRequest request, object step) => Send(partition, request, step, ResultKind.Any);
+
+    /// <summary>Sends a request to one server, without retries. The result is as for <see cref="Ask"/>.</summary>
+    protected void AskOnce(int partition, string address, IRaftRequest request, object step)
+    {
+        var direct = new DirectRequest(this, ++_lastDirect, address, step);
+        var responses = _direct[direct] = new AnswerRef(Self, direct, Asker);
+        Timers.StartSingleTimer(direct, direct, groups.Client.Timeout);
+        groups.Resolve(partition, address).Tell(request, responses);
+    }
+
+    /// <summary>Applies a command. The result is a <see cref="StepAnswer"/>.</summary>
+    protected void Command(int partition, PartitionCommand command, object step) =>
+        SendIdempotent(partition, new Apply(PartitionJson.Write(command)), step, ResultKind.Step);
+
+    /// <summary>Reads a partition's <see cref="Members"/>, or a <see cref="Piece"/> of its moving slots.</summary>
+    protected void Query(int partition, PartitionQuery query, object step) => SendIdempotent(
+        partition, new Read(PartitionJson.Write(query)), step, query is ReadPiece ? ResultKind.Piece : ResultKind.Members);
+
+    /// <summary>Changes the map. When the step continues, <see cref="Map"/> has the change, or what has outdated it.</summary>
+    protected void Change(MapCommand command, object step) =>
+        SendIdempotent(Partition.OfMap, new Apply(PartitionJson.Write(command)), step, ResultKind.Map);
+
+    /// <summary>Reads the map. When the step continues, <see cref="Map"/> has all changes that were completed before.</summary>
+    protected void Refresh(object step) =>
+        SendIdempotent(Partition.OfMap, new Read(PartitionJson.Write(Known)), step, ResultKind.Map, Known);
+
+    private void SendIdempotent(int partition, IRaftRequest request, object step, ResultKind kind, ReadMap? known = null) =>
+        Send(partition, new ClientRequest(request) { IsIdempotent = true }, step, kind, known);
+
+    private void Send(int partition, ClientRequest request, object step, ResultKind kind, ReadMap? known = null)
     {
         if (!_clients.TryGetValue(partition, out var client))
         {
@@ -65,72 +117,47 @@ internal abstract class MapActor(GroupAccess groups) : UntypedActor, IWithTimers
         }
 
         client.Open++;
-        client.Actor.Tell(request, new AnswerRef(Self, new Question(this, OnAnswer), Asker));
+        client.Actor.Tell(request, new AnswerRef(Self, new GroupRequest(this, client, step, kind, known), Asker));
+    }
 
-        void OnAnswer(object answer)
+    private void Complete(DirectRequest request, object response)
+    {
+        if (_direct.Remove(request, out var responses))
         {
-            client.Open--;
-            StopIfRetired(client);
-            then(answer);
+            responses.Close();
+            Timers.Cancel(request);
+            OnResult(request.Step, response);
         }
     }
 
-    /// <summary>Asks one server, one time. The answer comes once too.</summary>
-    protected void AskOnce(int partition, string address, IRaftRequest request, Action<object> then)
+    private void OnResponse(GroupRequest request, object response)
     {
-        var key = new object();
-        AnswerRef? answers = null;
-        answers = new AnswerRef(Self, new Question(this, OnAnswer), Asker);
-        After(groups.Client.Timeout, key, () => OnAnswer(new DeadlinePassed(Outcome.Unknown, 1, $"{address} has not answered")));
-        groups.Resolve(partition, address).Tell(request, answers);
-
-        void OnAnswer(object answer)
+        var bytes = (response as Applied)?.Result ?? (response as ReadResult)?.Result;
+        var result = request.Kind switch
         {
-            if (answers is not null)
-            {
-                answers.Close();
-                answers = null;
-                Timers.Cancel(key);
-                then(answer);
-            }
+            ResultKind.Step => PartitionJson.TryRead<StepAnswer>(bytes),
+            ResultKind.Members => PartitionJson.TryRead<Members>(bytes),
+            ResultKind.Piece => PartitionJson.TryRead<Piece>(bytes),
+            ResultKind.Map => PartitionJson.TryRead<MapAnswer>(bytes),
+            _ => response,
+        };
+        if (result is null)
+        {
+            var reason = (response as RaftFailure)?.Message ?? "it is no group of a partitioned state";
+            OnFailure(request.Step, $"group '{Partition.GroupOf(Name, request.Client.Partition)}': {reason}");
+            return;
         }
-    }
 
-    protected void Command(int partition, PartitionCommand command, Action<StepAnswer> then, Action<string> failed) =>
-        AskFor(partition, new Apply(PartitionJson.Write(command)), then, failed);
-
-    protected void Query<T>(int partition, PartitionQuery query, Action<T> then, Action<string> failed)
-        where T : class =>
-        AskFor(partition, new Read(PartitionJson.Write(query)), then, failed);
-
-    /// <summary>Afterwards <see cref="Map"/> has the change, or what has made it outdated.</summary>
-    protected void Change(MapCommand command, Action then, Action<string> failed) =>
-        AskFor<MapAnswer>(Partition.OfMap, new Apply(PartitionJson.Write(command)), answer => Learn(answer, then), failed);
-
-    /// <summary>Afterwards <see cref="Map"/> has all changes that were done before.</summary>
-    protected void Refresh(Action then, Action<string> failed)
-    {
-        // The read is linearizable, so its result replaces whatever was known before it began, even a higher generation.
-        var known = Known;
-        AskFor<MapAnswer>(
-            Partition.OfMap, new Read(PartitionJson.Write(known)), answer => Learn(answer, then, Known == known), failed);
-    }
-
-    private void AskFor<T>(int partition, IRaftRequest request, Action<T> then, Action<string> failed)
-        where T : class => Ask(partition, new ClientRequest(request) { IsIdempotent = true }, answer =>
+        if (result is MapAnswer map)
         {
-            if (PartitionJson.TryRead<T>((answer as Applied)?.Result ?? (answer as ReadResult)?.Result) is { } result)
-            {
-                then(result);
-            }
-            else
-            {
-                var reason = (answer as RaftFailure)?.Message ?? "it is no group of a partitioned state";
-                failed($"group '{Partition.GroupOf(Name, partition)}': {reason}");
-            }
-        });
+            // A read is linearizable, so its result replaces whatever was known before it began, even a higher generation.
+            Learn(map, isLatest: request.Known == Known);
+        }
 
-    private void Learn(MapAnswer answer, Action then, bool isLatest = false)
+        OnResult(request.Step, result);
+    }
+
+    private void Learn(MapAnswer answer, bool isLatest)
     {
         if (answer.Map is { } map && (isLatest || map.Generation > Map.Generation || Known.IsOtherState(map)))
         {
@@ -155,8 +182,6 @@ internal abstract class MapActor(GroupAccess groups) : UntypedActor, IWithTimers
                 StopIfRetired(client);
             }
         }
-
-        then();
     }
 
     private bool IsRetired(int partition) => partition != Partition.OfMap && Map.Find(partition) is null;
@@ -193,8 +218,9 @@ internal abstract class MapActor(GroupAccess groups) : UntypedActor, IWithTimers
         public bool IsRetired { get; set; }
     }
 
-    // After a restart, the steps of the instance before must not run.
-    private sealed record Question(MapActor Asker, Action<object> Then);
+    // Both name their asker: after a restart, the steps of the previous instance must not continue.
+    private sealed record GroupRequest(MapActor Asker, GroupClient Client, object Step, ResultKind Kind, ReadMap? Known);
 
-    private sealed record Due(Action Step) : INoSerializationVerificationNeeded;
+    private sealed record DirectRequest(MapActor Asker, long Number, string Address, object Step)
+        : INoSerializationVerificationNeeded;
 }

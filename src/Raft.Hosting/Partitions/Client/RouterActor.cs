@@ -25,7 +25,13 @@ internal sealed class RouterActor(GroupAccess groups, PayloadCodec codec) : MapA
     private bool _isRefreshing;
     private string? _mapFailure;
 
-    protected override void PreStart() => Refresh();
+    private enum Tick
+    {
+        Refresh,
+        SendWaiting,
+    }
+
+    protected override void PreStart() => RefreshOnce();
 
     protected override void OnReceive(object message)
     {
@@ -44,8 +50,14 @@ internal sealed class RouterActor(GroupAccess groups, PayloadCodec codec) : MapA
                 Forward(question);
                 break;
             case ClientRequest request:
-                var user = Sender;
-                Ask(Partition.OfMap, request, answer => user.Tell(answer, Self));
+                Ask(Partition.OfMap, request, new MapCall(Sender));
+                break;
+            case Tick.Refresh:
+                RefreshOnce();
+                break;
+            case Tick.SendWaiting:
+                (var calls, _waiting) = (_waiting, []);
+                calls.ForEach(Send);
                 break;
             case Watch watch:
                 const string Reason = "a slot tells no actor of its changes; use WatchAsync";
@@ -56,6 +68,28 @@ internal sealed class RouterActor(GroupAccess groups, PayloadCodec codec) : MapA
                 break;
         }
     }
+
+    protected override void OnResult(object step, object result)
+    {
+        switch (step)
+        {
+            case MapCall call:
+                call.User.Tell(result, Self);
+                break;
+            case SlotCall sent:
+                OnAnswer(sent.Call, sent.Partition, result);
+                break;
+            case SignalWait wait:
+                Finish(wait.Call, wait.Changes);
+                break;
+            default:
+                OnRefreshed(null);
+                break;
+        }
+    }
+
+    // Only a refresh can fail: the other requests pass their failure on as their result.
+    protected override void OnFailure(object step, string reason) => OnRefreshed(reason);
 
     private Partition? FoundedPartitionOf(int slot) =>
         !Map.Owners.IsEmpty && Map.Find(Map.Owners[slot]) is { IsFounded: true } partition ? partition : null;
@@ -107,7 +141,7 @@ internal sealed class RouterActor(GroupAccess groups, PayloadCodec codec) : MapA
         }
         else if (FoundedPartitionOf(call.Slot) is { } partition)
         {
-            Ask(partition.Id, call.Request with { Timeout = left }, answer => OnAnswer(call, partition.Id, answer));
+            Ask(partition.Id, call.Request with { Timeout = left }, new SlotCall(call, partition.Id));
         }
         else
         {
@@ -152,7 +186,7 @@ internal sealed class RouterActor(GroupAccess groups, PayloadCodec codec) : MapA
 
         // The signal only saves polling. If it fails, the next read finds the changes, or the reason.
         var timeout = left < 2 * watch.Wait ? left : 2 * watch.Wait;
-        Ask(partition, new ClientRequest(signal, timeout), _ => Finish(call, read));
+        Ask(partition, new ClientRequest(signal, timeout), new SignalWait(call, read));
     }
 
     private void Finish(Call call, object answer)
@@ -176,31 +210,32 @@ internal sealed class RouterActor(GroupAccess groups, PayloadCodec codec) : MapA
         if (_waiting.Count == 1)
         {
             var waited = (Now - call.Began) / 2;
-            After(Groups.Client.MinBackoff + (waited < LongestPause ? waited : LongestPause), nameof(SendWaiting), SendWaiting);
-            Refresh();
+            var pause = Groups.Client.MinBackoff + (waited < LongestPause ? waited : LongestPause);
+            Timers.StartSingleTimer(Tick.SendWaiting, Tick.SendWaiting, pause);
+            RefreshOnce();
         }
     }
 
-    private void SendWaiting()
-    {
-        (var calls, _waiting) = (_waiting, []);
-        calls.ForEach(Send);
-    }
-
-    private void Refresh()
+    private void RefreshOnce()
     {
         if (!_isRefreshing)
         {
             _isRefreshing = true;
-            Refresh(() => OnRefreshed(null), OnRefreshed);
+            Refresh(Tick.Refresh);
         }
     }
 
     private void OnRefreshed(string? failure)
     {
         (_isRefreshing, _mapFailure) = (false, failure);
-        After(RefreshInterval, nameof(Refresh), Refresh);
+        Timers.StartSingleTimer(Tick.Refresh, Tick.Refresh, RefreshInterval);
     }
+
+    private sealed record MapCall(IActorRef User);
+
+    private sealed record SlotCall(Call Call, int Partition);
+
+    private sealed record SignalWait(Call Call, ChangesRead Changes);
 
     private sealed record Call(int Slot, ClientRequest Request, IActorRef User, TimeSpan Began, TimeSpan Deadline)
     {

@@ -11,17 +11,51 @@ internal sealed class KeeperActor(ServerEnvironment environment) : MapActor(envi
 {
     private readonly LinePace _errors = new(TimeSpan.FromSeconds(30));
 
-    protected override void PreStart() => Look();
+    private enum Step
+    {
+        Reconcile,
+        Wait,
+    }
 
-    private void Look() => Refresh(Keep, Rest);
+    protected override void PreStart() => Refresh(Step.Reconcile);
 
-    private void Keep()
+    protected override void OnReceive(object message)
+    {
+        if (message is Step.Reconcile)
+        {
+            Refresh(Step.Reconcile);
+        }
+        else
+        {
+            base.OnReceive(message);
+        }
+    }
+
+    protected override void OnResult(object step, object result)
+    {
+        if (step is Step.Reconcile)
+        {
+            Reconcile();
+        }
+        else
+        {
+            Wait();
+        }
+    }
+
+    protected override void OnFailure(object step, string reason)
+    {
+        Log.Debug("{0} goes on with the map that it has: {1}", environment.Self, reason);
+        Wait();
+    }
+
+    private void Reconcile()
     {
         // No partition is placed until this server says its zone. So a new map begins no empty state beside a lost map's data.
         if (Map.FindServer(environment.Self) is not { } self
             || (self.Zone is null && !Try("use", Partition.OfMap, () => environment.Replicas.RequireOwn(Map))))
         {
-            Rest();
+            Wait();
             return;
         }
 
@@ -33,15 +67,15 @@ internal sealed class KeeperActor(ServerEnvironment environment) : MapActor(envi
         var deleted = self.Discards.Count(id => Try("delete", id, () => environment.Replicas.Discard(Map, id)));
         if (self.Zone != environment.Settings.Zone)
         {
-            Change(new SetZone(self.Id, environment.Settings.Zone), Rest, Rest);
+            Change(new SetZone(self.Id, environment.Settings.Zone), Step.Wait);
         }
         else if (deleted > 0 && deleted == self.Discards.Length)
         {
-            Change(new ConfirmDiscards(self.Id, self.Ordered), Rest, Rest);
+            Change(new ConfirmDiscards(self.Id, self.Ordered), Step.Wait);
         }
         else
         {
-            Rest();
+            Wait();
         }
     }
 
@@ -69,11 +103,5 @@ internal sealed class KeeperActor(ServerEnvironment environment) : MapActor(envi
         }
     }
 
-    private void Rest(string failure)
-    {
-        Log.Debug("{0} goes on with the map that it has: {1}", environment.Self, failure);
-        Rest();
-    }
-
-    private void Rest() => After(environment.Settings.Interval, nameof(Look), Look);
+    private void Wait() => Timers.StartSingleTimer(Step.Reconcile, Step.Reconcile, environment.Settings.Interval);
 }

@@ -17,40 +17,113 @@ internal sealed class MoverActor(ServerEnvironment environment) : MapActor(envir
     private bool _isBusy;
     private TimeSpan _calledAt;
 
-    // The rest after a move: the bytes' share of the budget, or a pause after a failure. Frozen slots never wait for it.
+    // The pause after a move: the bytes' share of the budget, or a pause after a failure. Frozen slots never wait for it.
     private TimeSpan _pause;
+
+    private enum Step
+    {
+        /// <summary>Acts on the map as it is now.</summary>
+        Continue,
+
+        /// <summary>The target has responded: the next slots may move.</summary>
+        BeginMove,
+
+        /// <summary>The move has ended.</summary>
+        Pause,
+    }
 
     protected override void OnReceive(object message)
     {
-        if (message is not ReshapingDue)
+        switch (message)
         {
-            base.OnReceive(message);
-            return;
-        }
+            case ReshapingDue:
+                _calledAt = Now;
+                if (!_isBusy)
+                {
+                    _isBusy = true;
+                    Refresh(Step.Continue);
+                }
 
-        _calledAt = Now;
-        if (!_isBusy)
-        {
-            _isBusy = true;
-            Refresh(GoOn, Fail);
+                break;
+            case Step.Continue:
+                Continue();
+                break;
+            default:
+                base.OnReceive(message);
+                break;
         }
     }
 
-    private void GoOn()
+    protected override void OnResult(object step, object result)
+    {
+        switch (step, result)
+        {
+            case (Step.Continue, _):
+                Continue();
+                break;
+            case (Step.BeginMove, _):
+                Change(new BeginMove(environment.Settings.SlotsPerMove), Step.Continue);
+                break;
+            case (Step.Pause, _):
+                Timers.StartSingleTimer(Step.Continue, Step.Continue, _pause);
+                _pause = TimeSpan.Zero;
+                break;
+            case (Freezing freezing, StepAnswer { IsDone: false }):
+                OnFailure(step, $"partition {freezing.Move.From} refuses {nameof(FreezeSlots)}");
+                break;
+            case (Freezing freezing, _):
+                Copy(freezing.Move, 0);
+                break;
+            case (Reading reading, Piece piece):
+                Command(reading.Move.To, new TakePiece(piece), new Writing(reading.Move, piece));
+                break;
+            case (Writing writing, StepAnswer answer):
+                OnTaken(writing.Move, writing.Piece, answer);
+                break;
+            case (Concluding concluding, StepAnswer { IsDone: false }):
+                OnFailure(step, $"partition {concluding.Partition} refuses {nameof(ConcludeMove)}");
+                break;
+            case (Concluding { Next: { } next } concluding, _):
+                Command(next, concluding.Command, concluding with { Partition = next, Next = null });
+                break;
+            case (Concluding concluding, _):
+                Change(new EndMove(concluding.Move.Id), Step.Pause);
+                break;
+            default:
+                throw new InvalidOperationException($"The mover has no step {step} with the result {result}.");
+        }
+    }
+
+    protected override void OnFailure(object step, string reason)
+    {
+        if (step is Undecided undecided)
+        {
+            Abort(undecided.Move, reason);
+        }
+        else
+        {
+            Log.Warning("A split or merge of {0} waits: {1}", Name, reason);
+            _isBusy = false;
+        }
+    }
+
+    private void Continue()
     {
         var leads = Now - _calledAt < 3 * environment.Settings.Interval;
         switch (Map)
         {
             case { Move: { IsCommitted: null } move }:
-                Step(move.From, new FreezeSlots(move.Id, move.Slots), () => Copy(move, 0), reason => Abort(move, reason));
+                Command(move.From, new FreezeSlots(move.Id, move.Slots), new Freezing(move));
                 break;
             case { Move: { IsCommitted: { } isCommitted } move }:
-                Conclude(move, isCommitted);
+                // The partition that will serve the slots comes first: clients wait for it, and the other one drops its data.
+                var (owner, other) = isCommitted ? (move.To, move.From) : (move.From, move.To);
+                var conclude = new ConcludeMove(move.Id, isCommitted);
+                Command(owner, conclude, new Concluding(move, conclude, owner, other));
                 break;
             case { Reshaping: { } rest } when leads && Map.Find(rest.To)!.IsFounded:
-                // No slot is frozen for a target that does not answer.
-                Query<Members>(
-                    rest.To, new ReadMembers(), _ => Change(new BeginMove(environment.Settings.SlotsPerMove), GoOn, Fail), Fail);
+                // No slot is frozen for a target that does not respond.
+                Query(rest.To, new ReadMembers(), Step.BeginMove);
                 break;
             default:
                 _isBusy = false;
@@ -58,18 +131,15 @@ internal sealed class MoverActor(ServerEnvironment environment) : MapActor(envir
         }
     }
 
-    private void Copy(SlotMove move, int offset) => Query<Piece>(
-        move.From,
-        new ReadPiece(move.Id, offset, environment.PieceBytes),
-        piece => Command(move.To, new TakePiece(piece), answer => OnTaken(move, piece, answer), reason => Abort(move, reason)),
-        reason => Abort(move, reason));
+    private void Copy(SlotMove move, int offset) =>
+        Query(move.From, new ReadPiece(move.Id, offset, environment.PieceBytes), new Reading(move));
 
     private void OnTaken(SlotMove move, Piece piece, StepAnswer answer)
     {
         _pause += TimeSpan.FromSeconds((double)piece.Bytes.Length / environment.Settings.MaxBytesPerSecond);
         if (answer.IsDone)
         {
-            Change(new DecideMove(move.Id, Commits: true), GoOn, Fail);
+            Change(new DecideMove(move.Id, Commits: true), Step.Continue);
         }
         else if (answer.Taken > piece.Offset)
         {
@@ -85,39 +155,18 @@ internal sealed class MoverActor(ServerEnvironment environment) : MapActor(envir
     {
         Log.Warning("{0} cannot copy slots from partition {1} to {2}, and tries again: {3}", Name, move.From, move.To, reason);
         _pause += 5 * environment.Settings.Interval;
-        Change(new DecideMove(move.Id, Commits: false), GoOn, Fail);
+        Change(new DecideMove(move.Id, Commits: false), Step.Continue);
     }
 
-    // The partition that will serve the slots comes first: clients wait for it, and the other one drops its data.
-    private void Conclude(SlotMove move, bool isCommitted)
-    {
-        var (owner, other) = isCommitted ? (move.To, move.From) : (move.From, move.To);
-        var conclude = new ConcludeMove(move.Id, isCommitted);
-        Step(owner, conclude, () => Step(other, conclude, () => Change(new EndMove(move.Id), Rest, Fail), Fail), Fail);
-    }
+    /// <summary>A step before the map has decided the move. If it fails, the move is aborted.</summary>
+    private abstract record Undecided(SlotMove Move);
 
-    private void Step(int partition, PartitionCommand command, Action then, Action<string> failed) =>
-        Command(partition, command, answer =>
-        {
-            if (answer.IsDone)
-            {
-                then();
-            }
-            else
-            {
-                failed($"partition {partition} refuses {command.GetType().Name}");
-            }
-        }, failed);
+    private sealed record Freezing(SlotMove Move) : Undecided(Move);
 
-    private void Rest()
-    {
-        After(_pause, nameof(Rest), GoOn);
-        _pause = TimeSpan.Zero;
-    }
+    private sealed record Reading(SlotMove Move) : Undecided(Move);
 
-    private void Fail(string reason)
-    {
-        Log.Warning("A split or merge of {0} waits: {1}", Name, reason);
-        _isBusy = false;
-    }
+    private sealed record Writing(SlotMove Move, Piece Piece) : Undecided(Move);
+
+    /// <summary>One partition learns the decision, and then the next, if there is one.</summary>
+    private sealed record Concluding(SlotMove Move, ConcludeMove Command, int Partition, int? Next);
 }

@@ -18,9 +18,7 @@ internal sealed class PlannerActor(ServerEnvironment environment) : MapActor(env
 
     private readonly IActorRef _mover = Context.ActorOf(Props.Create(() => new MoverActor(environment)), "mover");
     private readonly List<AnswerRef> _asked = [];
-
-    // The jobs that are under way, each with the id of its partition or of the map.
-    private readonly HashSet<(string Job, int Partition)> _busy = [];
+    private readonly HashSet<Job> _busy = [];
 
     // Since when partitions wait to be founded or retired.
     private Dictionary<(int Id, long Changed), TimeSpan> _waiting = [];
@@ -28,6 +26,12 @@ internal sealed class PlannerActor(ServerEnvironment environment) : MapActor(env
     private bool _leads;
     private TimeSpan _noHandOversUntil;
     private int _lastChanged;
+
+    private enum Round
+    {
+        End,
+        Plan,
+    }
 
     private PartitionSettings Settings => environment.Settings;
 
@@ -47,9 +51,54 @@ internal sealed class PlannerActor(ServerEnvironment environment) : MapActor(env
             case Answered { Question: int }:
                 // A replica that is starting or stopping counts as silent.
                 break;
+            case Round.End:
+                EndRound();
+                break;
             default:
                 base.OnReceive(message);
                 break;
+        }
+    }
+
+    protected override void OnResult(object step, object result)
+    {
+        switch (step, result)
+        {
+            case (Round.Plan, _):
+                Plan(_survey ??= new Survey(Now));
+                BeginRound();
+                break;
+            case (Placing placing, _):
+                PlaceNew(placing.Survey, placing.Job);
+                break;
+            case (Opening opening, _):
+                Change(opening.Confirmation, new LastStep(opening.Job));
+                break;
+            case (ReadingMembers reading, Members members):
+                // The map is the same before and after the members are read. So both were so at one moment.
+                Refresh(new RereadingMap(reading.Job, reading.Survey, reading.Partition, members));
+                break;
+            case (RereadingMap rereading, _):
+                ChangeMembers(rereading.Survey, rereading.Partition, rereading.Members, rereading.Job);
+                break;
+            case (Requesting requesting, RaftFailure failure):
+                Fail(requesting.Job, $"partition {requesting.Partition}: {failure.Message}");
+                break;
+            default:
+                _busy.Remove(((JobStep)step).Job);
+                break;
+        }
+    }
+
+    protected override void OnFailure(object step, string reason)
+    {
+        if (step is JobStep failed)
+        {
+            Fail(failed.Job, reason);
+        }
+        else
+        {
+            BeginRound();
         }
     }
 
@@ -63,7 +112,7 @@ internal sealed class PlannerActor(ServerEnvironment environment) : MapActor(env
         }
 
         _leads = false;
-        After(Settings.Interval, nameof(EndRound), EndRound);
+        Timers.StartSingleTimer(Round.End, Round.End, Settings.Interval);
     }
 
     private void EndRound()
@@ -77,13 +126,7 @@ internal sealed class PlannerActor(ServerEnvironment environment) : MapActor(env
         }
 
         _survey?.EndRound(Map, Now);
-        Refresh(
-            () =>
-            {
-                Plan(_survey ??= new Survey(Now));
-                BeginRound();
-            },
-            _ => BeginRound());
+        Refresh(Round.Plan);
     }
 
     private void CloseQuestions()
@@ -94,9 +137,17 @@ internal sealed class PlannerActor(ServerEnvironment environment) : MapActor(env
 
     private void Plan(Survey survey)
     {
-        Run("placing new partitions", Partition.OfMap, job => PlaceNew(survey, job));
+        if (TryBegin("placing new partitions", Partition.OfMap) is { } placing)
+        {
+            PlaceNew(survey, placing);
+        }
+
         FoundAndRetire(survey);
-        Run("moving a replica", Partition.OfMap, job => MoveReplica(survey, job));
+        if (TryBegin("moving a replica", Partition.OfMap) is { } moving)
+        {
+            MoveReplica(survey, moving);
+        }
+
         SpreadLeaders(survey);
         if (Map.Reshaping is not null || Map.Move is not null)
         {
@@ -104,41 +155,37 @@ internal sealed class PlannerActor(ServerEnvironment environment) : MapActor(env
         }
     }
 
-    /// <summary>Begins a job, unless it is under way.</summary>
-    private void Run(string name, int partition, Action<Job> begin)
+    /// <summary>Returns a new job, or null if the same one is in progress.</summary>
+    private Job? TryBegin(string name, int partition) => new Job(name, partition) is var job && _busy.Add(job) ? job : null;
+
+    private void Fail(Job job, string reason)
     {
-        if (_busy.Add((name, partition)))
-        {
-            begin(new Job(() => _busy.Remove((name, partition)), reason =>
-            {
-                Log.Info("{0}: {1} has to wait: {2}", Name, name, reason);
-                _busy.Remove((name, partition));
-            }));
-        }
+        Log.Info("{0}: {1} has to wait: {2}", Name, job.Name, reason);
+        _busy.Remove(job);
     }
 
     private void PlaceNew(Survey survey, Job job)
     {
         if (Map.Owners.IsEmpty)
         {
-            Change(new BeginState(environment.Partitions) { IsFixed = environment.IsFixed }, job.End, job.Fail);
+            Change(new BeginState(environment.Partitions) { IsFixed = environment.IsFixed }, new LastStep(job));
         }
         else if (Map.Partitions.FirstOrDefault(one => one.Replicas.IsEmpty && !Map.IsUnused(one.Id)) is { } partition
             && new ReplicaPlan(Map, survey, Settings).Place(partition) is { } placement)
         {
-            Want(placement, job with { End = () => PlaceNew(survey, job) });
+            Want(placement, new Placing(job, survey));
         }
         else
         {
-            job.End();
+            _busy.Remove(job);
         }
     }
 
-    private void Want(Placement placement, Job job)
+    private void Want(Placement placement, JobStep next)
     {
         var (partition, servers, reason) = placement;
         Log.Info("{0} goes to {1}: {2}", Partition.GroupOf(Name, partition.Id), string.Join(", ", servers), reason);
-        Change(new WantReplicas(partition.Id, partition.Changed, servers), job.End, job.Fail);
+        Change(new WantReplicas(partition.Id, partition.Changed, servers), next);
     }
 
     private void FoundAndRetire(Survey survey)
@@ -150,21 +197,26 @@ internal sealed class PlannerActor(ServerEnvironment environment) : MapActor(env
         {
             if (Map.IsUnused(id))
             {
-                if (Now - since >= Settings.RetireAfter)
+                if (Now - since >= Settings.RetireAfter && TryBegin("retiring", id) is { } job)
                 {
-                    Run("retiring", id, job => Change(new RetirePartition(id, changed), job.End, job.Fail));
+                    Change(new RetirePartition(id, changed), new LastStep(job));
                 }
             }
             else if (survey.LeaderOf(id) is not null)
             {
                 var open = new OpenPartition(Map.SlotsOf(id)) { Map = Map.IsFixed ? Map.Identity : null };
-                Run("founding", id, job => Command(
-                    id, open, _ => Change(new ConfirmFounding(id, changed), job.End, job.Fail), job.Fail));
+                if (TryBegin("founding", id) is { } job)
+                {
+                    Command(id, open, new Opening(job, new ConfirmFounding(id, changed)));
+                }
             }
             else if (Now - since >= RoundsToFound * Settings.Interval)
             {
                 Log.Warning("{0} does not begin; a new partition takes its place", Partition.GroupOf(Name, id));
-                Run("founding", id, job => Change(new RestartFounding(id, changed), job.End, job.Fail));
+                if (TryBegin("founding", id) is { } job)
+                {
+                    Change(new RestartFounding(id, changed), new LastStep(job));
+                }
             }
         }
     }
@@ -175,21 +227,16 @@ internal sealed class PlannerActor(ServerEnvironment environment) : MapActor(env
         var plan = new ReplicaPlan(Map, survey, Settings);
         if (plan.Next() is { } placement)
         {
-            Want(placement, job);
+            Want(placement, new LastStep(job));
         }
         else if (Map.Partitions.Where(CanGoOn).MinBy(one => (!IsFilling(one), one.Id <= _lastChanged, one.Id)) is { } partition)
         {
-            // The map is the same before and after the members are read. So both were so at one moment.
             _lastChanged = partition.Id;
-            Query<Members>(
-                partition.Id,
-                new ReadMembers(),
-                members => Refresh(() => ChangeMembers(survey, partition, members, job), job.Fail),
-                job.Fail);
+            Query(partition.Id, new ReadMembers(), new ReadingMembers(job, survey, partition));
         }
         else
         {
-            job.End();
+            _busy.Remove(job);
         }
 
         // It keeps its turn while it has the budget of bytes.
@@ -208,14 +255,14 @@ internal sealed class PlannerActor(ServerEnvironment environment) : MapActor(env
     {
         if (Map.Find(partition.Id)?.Changed != partition.Changed)
         {
-            job.End();
+            _busy.Remove(job);
             return;
         }
 
         switch (new ReplicaPlan(Map, survey, Settings).StepOf(partition, members))
         {
             case null:
-                Change(new ConfirmReplicas(partition.Id, partition.Changed), job.End, job.Fail);
+                Change(new ConfirmReplicas(partition.Id, partition.Changed), new LastStep(job));
                 break;
             case RemoveServer remove when survey.LeaderOf(partition.Id)?.Server == remove.Server.Value:
                 // A leader that removes itself leaves its clients waiting for an election.
@@ -241,7 +288,10 @@ internal sealed class PlannerActor(ServerEnvironment environment) : MapActor(env
             _noHandOversUntil = Now + (2.5 * Settings.Interval);
             survey.NoteHandOver(id);
             Log.Info("{0}: {1} is asked to hand over to {2}: {3}", Partition.GroupOf(Name, id), from, to, reason);
-            Run("a hand-over", id, job => Request(id, new TransferLeadership(new ServerId(to)), job));
+            if (TryBegin("a hand-over", id) is { } job)
+            {
+                Request(id, new TransferLeadership(new ServerId(to)), job);
+            }
         }
     }
 
@@ -250,22 +300,27 @@ internal sealed class PlannerActor(ServerEnvironment environment) : MapActor(env
     {
         if (_survey?.LeaderOf(partition) is not { } leader || Map.FindServer(leader.Server) is not { } server)
         {
-            job.Fail($"partition {partition} has no leader");
+            Fail(job, $"partition {partition} has no leader");
             return;
         }
 
-        AskOnce(partition, server.Address, request, answer =>
-        {
-            if (answer is RaftFailure failure)
-            {
-                job.Fail($"partition {partition}: {failure.Message}");
-            }
-            else
-            {
-                job.End();
-            }
-        });
+        AskOnce(partition, server.Address, request, new Requesting(job, partition));
     }
 
-    private sealed record Job(Action End, Action<string> Fail);
+    /// <summary>Work that takes several steps. Only one with the same name and partition runs at a time.</summary>
+    private sealed record Job(string Name, int Partition);
+
+    private abstract record JobStep(Job Job);
+
+    private sealed record LastStep(Job Job) : JobStep(Job);
+
+    private sealed record Placing(Job Job, Survey Survey) : JobStep(Job);
+
+    private sealed record Opening(Job Job, ConfirmFounding Confirmation) : JobStep(Job);
+
+    private sealed record ReadingMembers(Job Job, Survey Survey, Partition Partition) : JobStep(Job);
+
+    private sealed record RereadingMap(Job Job, Survey Survey, Partition Partition, Members Members) : JobStep(Job);
+
+    private sealed record Requesting(Job Job, int Partition) : JobStep(Job);
 }
