@@ -7,6 +7,7 @@ using Raft.Partitions.State;
 using Raft.Simulation.Clients;
 using Raft.Simulation.Liveness;
 using Raft.TestKit.Groups;
+using Raft.TestKit.Network;
 using Raft.TestKit.World;
 
 namespace Raft.Tests.Client;

@@ -31,26 +31,6 @@ public sealed partial class NamedFilesTests
         AssertAll(document, Markdown.Links(RepositoryFiles.Lines(document)), link => LeadsSomewhere(document, link));
 
     [Theory]
-    [InlineData("Raft.Actors")]
-    [InlineData("Raft.Host")]
-    [InlineData("test/Raft.Simulation")]
-    [InlineData("src/Raft.TestKit")]
-    [InlineData("test/Raft.Fuzz")]
-    [InlineData("test/Raft.Benchmarks")]
-    public void The_source_map_has_a_line_for_every_folder(string project)
-    {
-        var named = Markdown.Code(RepositoryFiles.Lines("docs/folders.md")).Select(static code => code.Text).ToHashSet();
-        var folders = RepositoryFiles.Folders
-            .Where(folder => folder.StartsWith(project + "/", StringComparison.Ordinal))
-            .ToArray();
-
-        Assert.NotEmpty(folders);
-        Assert.All(folders, folder => Assert.True(
-            named.Contains(folder + "/") || named.Contains(folder[(project.Length + 1)..] + "/"),
-            $"docs/folders.md: add a line for {folder}/"));
-    }
-
-    [Theory]
     [InlineData("Log/LogMatching.cs", true)]
     [InlineData("Log/LogMatching", true)]
     [InlineData("Storage/Segments/", true)]

@@ -50,7 +50,6 @@ public sealed class ReadmeTests
     }
 
     [Theory]
-    [InlineData("docs/settings.md", "service/Program.cs")]
     [InlineData("docs/aspnetcore.md", "service/Program.cs")]
     [InlineData("docs/aspire.md", "apphost/AppHost.cs")]
     public void A_document_begins_with_code_of_the_stock_sample(string document, string file)

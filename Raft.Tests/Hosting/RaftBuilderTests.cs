@@ -39,6 +39,8 @@ public sealed class RaftBuilderTests : IDisposable
         ["on disk"] = static raft => raft.AddPartitionedGroup("visits", 2, static () => new VisitsExample.Visits()),
         ["is found by Contacts"] =
             static raft => raft.AddLocks(partitions: 2).ConfigureClients(static client => client with { ClusterRole = "raft" }),
+        ["does not combine with ClusterRole"] =
+            static raft => raft.AddPersistence().ConfigureClients(static client => client with { ClusterRole = "raft" }),
         ["the directory of a partition of 'locks'"] =
             static raft => raft.AddLocks(partitions: 2).AddGroup("locks.p1", static () => new Counter()),
         ["all groups share one port"] = static raft => raft.AddLocks().AddGroup("other", static () => new Counter())

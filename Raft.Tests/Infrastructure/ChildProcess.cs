@@ -49,6 +49,12 @@ public sealed class ChildProcess : IDisposable
             return Processes.BankTests.RunBranch(branch);
         }
 
+        if (arguments is ["market", ..])
+        {
+            Samples.Market.MarketApplication.Build([]).Run();
+            return 0;
+        }
+
         if (arguments is ["notes", ..])
         {
             return Partitions.PartitionKillTests.RunServer();

@@ -64,8 +64,7 @@ public sealed class ApprovedApiTests
             .Select(static name => name == "SQLitePCLRaw.bundle_e_sqlite3" ? "SQLitePCLRaw.batteries_v2" : name) // Its assembly.
             .Select(static name => name.Contains('/', StringComparison.Ordinal) ? Path.GetFileNameWithoutExtension(name) : name);
 
-        // Groups in users' tests carry the users' types, which is done by a package that is found by its name.
-        Assert.Equal(package == "Raft.TestKit" ? ["Raft.Hyperion"] : [], named.Except(used));
+        Assert.Empty(named.Except(used));
     }
 
     private static Assembly Load(string package) => package == "Raft.Aspire"

@@ -3,6 +3,7 @@ using Raft.Partitions.Client;
 using Raft.Partitions.Messages;
 using Raft.Partitions.Model;
 using Raft.Simulation.Partitioned;
+using Raft.TestKit.Partitioned;
 using Raft.TestKit.World;
 
 namespace Raft.Tests.Partitions;
@@ -12,6 +13,7 @@ public sealed class PlacementTests
 {
     private readonly SimulatedWorld _world = new(1, new Trace(keepsText: false));
     private PartitionedState _state = null!;
+    private PartitionRules _rules = null!;
     private Action<object, Action<object>> _ask = null!;
 
     private IEnumerable<string?> Leaders => _state.Map.Partitions.Select(one => _state.LeaderOf(one.Id)?.Id.Value);
@@ -133,7 +135,8 @@ public sealed class PlacementTests
 
     private void Start(PartitionPlan plan)
     {
-        _state = new PartitionedState(_world, plan);
+        var group = new CheckedPartitions(_world, plan);
+        (_state, _rules) = (group.State, group.Rules);
         _ask = _state.StartClient();
         Within(20, () => _state.IsSettled);
     }
@@ -152,7 +155,7 @@ public sealed class PlacementTests
         {
             Assert.True(_world.Elapsed < end, $"leaders: {string.Join(' ', Leaders)}; replicas: {string.Join(' ', Replicas)}");
             _world.RunUntil(_world.Elapsed + TimeSpan.FromMilliseconds(100));
-            Assert.Empty(_state.Rules.Violations);
+            Assert.Empty(_rules.Violations);
         }
     }
 }

@@ -63,7 +63,7 @@ spec:
         seccompProfile: { type: RuntimeDefault }
       containers:
         - name: server
-          image: raftakka-host:0.1.1
+          image: raftakka-host:0.2.0
           ports:
             - { name: raft, containerPort: 4053 }
             - { name: https, containerPort: 8080 }

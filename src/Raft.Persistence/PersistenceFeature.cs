@@ -52,6 +52,12 @@ internal sealed class PersistenceFeature(
                 + "terminated, so the servers must outlive it. Remove UseApplicationActorSystem.");
         }
 
+        if (builder.ClientSettings(new() { Group = _group }).ClusterRole is { } role)
+        {
+            throw new RaftConfigurationException(
+                $"AddPersistence does not combine with ClusterRole = '{role}'; list the entities' servers in raft.servers.");
+        }
+
         EntitySettings.RefuseOldSection(settings);
         _ = SettingsOf(settings);
     }

@@ -206,7 +206,7 @@ public sealed class RaftBuilder
         return this;
     }
 
-    /// <summary>Changes the settings of each group's client, such as its timeouts.</summary>
+    /// <summary>Changes the settings of each group's client, such as its timeouts. Entities have timeouts of their own.</summary>
     /// <param name="configure">Gets the group's name and contacts with the defaults, and returns the settings to use.</param>
     public RaftBuilder ConfigureClients(Func<RaftClientSettings, RaftClientSettings> configure)
     {

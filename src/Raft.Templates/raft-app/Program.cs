@@ -18,4 +18,5 @@ app.MapGet("/counters/{name}", (string name, IRaftGroup<string, long> counters) 
 // The server that leads at present.
 app.MapGet("/leader", async (RaftClient client) => (await client.RequestAsync<LeaderInfo>(new GetLeader())).LeaderId.Value);
 
+Console.WriteLine($"Server {builder.Configuration["Raft:ServerId"]} is process {Environment.ProcessId}.");
 app.Run();

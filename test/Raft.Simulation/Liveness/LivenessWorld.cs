@@ -4,6 +4,7 @@ using Raft.Actors.Watching;
 using Raft.Simulation.Clients;
 using Raft.Simulation.Registers;
 using Raft.TestKit.Groups;
+using Raft.TestKit.Network;
 using Raft.TestKit.Servers;
 using Raft.TestKit.World;
 

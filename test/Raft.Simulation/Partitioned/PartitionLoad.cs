@@ -2,6 +2,7 @@ using Raft.Actors.Client;
 using Raft.Partitions.Client;
 using Raft.Partitions.Model;
 using Raft.Simulation.Registers;
+using Raft.TestKit.Partitioned;
 using Raft.TestKit.World;
 
 namespace Raft.Simulation.Partitioned;

@@ -1,6 +1,7 @@
 using Raft.Actors.Client;
 using Raft.Partitions.Messages;
 using Raft.Partitions.Model;
+using Raft.TestKit.Partitioned;
 using Raft.TestKit.World;
 
 namespace Raft.Simulation.Partitioned;
@@ -9,19 +10,21 @@ namespace Raft.Simulation.Partitioned;
 internal sealed class PartitionNemesis
 {
     private readonly PartitionedState _state;
+    private readonly PartitionRules _rules;
     private readonly SeededRandom _random;
     private readonly Action<object, Action<object>> _ask;
     private bool _hasLostDisk;
     private bool _hasRemoved;
 
-    public PartitionNemesis(PartitionedState state)
+    public PartitionNemesis(PartitionedState state, PartitionRules rules)
     {
+        _rules = rules;
         (_state, _random, _ask) = (state, SeededRandom.Stream(state.World.Seed, "nemesis"), state.StartClient());
         Repeat(_random.Pick(3, 8, 20), () => Strike(AnyProcess()));
         Repeat(1, Reshape);
         Repeat(_random.Pick(4, 15), ChangeServers);
         var aim = _random.Pick(0, 0.1, 0.3);
-        state.Rules.Moving = move => Later(0.03, () =>
+        rules.Moving = move => Later(0.03, () =>
         {
             if (_random.Chance(aim) && state.LeaderOf(_random.Pick(Partition.OfMap, move.From, move.To)) is { } leader)
             {
@@ -74,18 +77,18 @@ internal sealed class PartitionNemesis
         var process = AnyProcess();
         if (_state.Map.FindServer(process.Id.Value) is not { IsMember: true })
         {
-            _state.Rules.Count("add a server");
+            _rules.Count("add a server");
             Request(new AddVoter(process.Id, process.Address));
         }
         else if (!_hasRemoved && _state.Founders.Servers.Length > 3 && _random.Chance(0.3))
         {
             _hasRemoved = true;
-            _state.Rules.Count("remove a server");
+            _rules.Count("remove a server");
             Request(new RemoveServer(process.Id) { Force = true });
         }
         else
         {
-            _state.Rules.Count("empty a server");
+            _rules.Count("empty a server");
             Order(new SetUse(process.Id.Value, _random.Pick(ServerUse.None, ServerUse.None, ServerUse.NoLeaders)));
             Later(5, () => Order(new SetUse(process.Id.Value, ServerUse.Full)));
         }
@@ -121,7 +124,7 @@ internal sealed class PartitionNemesis
                 return;
         }
 
-        _state.Rules.Count(fault);
+        _rules.Count(fault);
     }
 
     private void Cut(SimulatedProcess process)

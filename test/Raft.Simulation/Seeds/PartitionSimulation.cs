@@ -18,8 +18,9 @@ internal static class PartitionSimulation
     public static SimulationResult Run(ulong seed, SimulationOptions options)
     {
         var world = new SimulatedWorld(seed, new Trace(options.KeepsText));
-        var state = new PartitionedState(world, PartitionPlan.Draw(SeededRandom.Stream(seed, "plan")));
-        var (load, nemesis, rules) = (new PartitionLoad(state, 2), new PartitionNemesis(state), state.Rules);
+        var group = new CheckedPartitions(world, CheckedPartitions.DrawPlan(SeededRandom.Stream(seed, "plan")));
+        var (state, rules) = (group.State, group.Rules);
+        var (load, nemesis) = (new PartitionLoad(state, 2), new PartitionNemesis(state, rules));
 
         // Half of the time, because there are several groups.
         world.RunUntil(options.Until ?? options.Duration / 2, () => rules.Violations.Count > 0);

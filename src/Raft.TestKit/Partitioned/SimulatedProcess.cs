@@ -9,7 +9,7 @@ using Raft.Partitions.State;
 using Raft.TestKit.Servers;
 using Raft.TestKit.World;
 
-namespace Raft.Simulation.Partitioned;
+namespace Raft.TestKit.Partitioned;
 
 /// <summary>A server of a partitioned state: its keeper and planner, and a real node for the map and each replica.</summary>
 internal sealed class SimulatedProcess(PartitionedState state, ServerId id, string zone) : IReplicas
@@ -68,7 +68,7 @@ internal sealed class SimulatedProcess(PartitionedState state, ServerId id, stri
     }
 
     public void Start(PartitionMap map, int partition, Configuration founders) => Start(
-        partition, founders, () => new PartitionMachine(state.NewRegister, RaftSerialization.CodecOf(state.World.System)));
+        partition, founders, () => new PartitionMachine(state.NewSlot, RaftSerialization.CodecOf(state.World.System)));
 
     public void Discard(PartitionMap map, int partition)
     {

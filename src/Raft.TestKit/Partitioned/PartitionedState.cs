@@ -1,17 +1,15 @@
-using Akka.Event;
 using Raft.Actors.Client;
 using Raft.Actors.Serialization;
 using Raft.Actors.StateMachine;
 using Raft.Partitions.Client;
 using Raft.Partitions.Model;
 using Raft.Partitions.State;
-using Raft.Simulation.Clients;
 using Raft.TestKit.Journal;
 using Raft.TestKit.Network;
 using Raft.TestKit.Servers;
 using Raft.TestKit.World;
 
-namespace Raft.Simulation.Partitioned;
+namespace Raft.TestKit.Partitioned;
 
 /// <summary>The processes of a partitioned state in a world. Each group has a network; a cut goes through all of them.</summary>
 internal sealed class PartitionedState
@@ -22,12 +20,16 @@ internal sealed class PartitionedState
     private readonly Dictionary<Life, (int Partition, SimulatedServer Server)> _nodes = [];
     private readonly List<(ServerId From, ServerId To)> _cuts = [];
     private readonly SeededRandom _random;
+    private readonly Func<SeededRandom, IStateMachine> _newSlot;
     private int _names;
     private bool _isHealed;
 
-    public PartitionedState(SimulatedWorld world, PartitionPlan plan)
+    /// <param name="world">Its world. It takes over <see cref="SimulatedWorld.Stepped"/>.</param>
+    /// <param name="plan">Its size and faults.</param>
+    /// <param name="newSlot">Creates the state machine of a slot.</param>
+    public PartitionedState(SimulatedWorld world, PartitionPlan plan, Func<SeededRandom, IStateMachine> newSlot)
     {
-        (World, Plan, Rules) = (world, plan, new PartitionRules(world));
+        (World, Plan, _newSlot) = (world, plan, newSlot);
         _random = SeededRandom.Stream(world.Seed, "partitioned");
         Processes =
         [
@@ -36,7 +38,6 @@ internal sealed class PartitionedState
         ];
         Founders = new([.. Processes.SkipLast(plan.Spare).Select(static process => new Server(process.Id, process.Address))]);
         world.Stepped = OnStepped;
-        world.Logged = OnLogged;
         Processes.ForEach(static process => process.Begin());
     }
 
@@ -44,14 +45,15 @@ internal sealed class PartitionedState
 
     public PartitionPlan Plan { get; }
 
-    public PartitionRules Rules { get; }
+    /// <summary>Called after each step of a node, with its partition and its state machine.</summary>
+    public Action<int, IStateMachine?>? NodeStepped { get; set; }
 
     public List<SimulatedProcess> Processes { get; }
 
     public Configuration Founders { get; }
 
     /// <summary>The newest map that any server has applied.</summary>
-    public PartitionMap Map => Rules.Map;
+    public PartitionMap Map { get; private set; } = new();
 
     public long Messages => _groups.Values.Sum(static group => group.Network.Delivered);
 
@@ -70,7 +72,9 @@ internal sealed class PartitionedState
     public SimulatedServer? LeaderOf(int partition) => GroupOf(partition).Servers
         .Where(static server => server.Observe() is { Role: RaftRole.Leader }).MaxBy(static one => one.Observe()!.Value.Term);
 
-    public IStateMachine NewRegister() => new SlotRegister(_random, Rules.Violate);
+    public IStateMachine NewSlot() => _newSlot(_random);
+
+    public bool IsNode(Life life) => _nodes.ContainsKey(life);
 
     public void Watch(Life life, int partition, SimulatedServer server) => _nodes[life] = (partition, server);
 
@@ -183,27 +187,12 @@ internal sealed class PartitionedState
     {
         if (_nodes.TryGetValue(life, out var node))
         {
-            if (node.Server.StateMachine is MapMachine map)
+            if (node.Server.StateMachine is MapMachine map && map.Map.Generation > Map.Generation)
             {
-                Rules.See(map.Map);
+                Map = map.Map;
             }
-            else if (node.Server.StateMachine is PartitionMachine machine)
-            {
-                Rules.See(node.Partition, machine);
-            }
-        }
-    }
 
-    private void OnLogged(Life? life, LogEvent entry)
-    {
-        if (World.Trace.KeepsText)
-        {
-            World.Trace.Line(World.Now, life?.Name ?? string.Empty, $"{entry.LogLevel()} {entry.Message}");
-        }
-
-        if (entry is Error && (entry.Cause is not null || life is null || !_nodes.ContainsKey(life)))
-        {
-            Rules.Violate($"{life} logs an error: {entry.Message} {entry.Cause}");
+            NodeStepped?.Invoke(node.Partition, node.Server.StateMachine);
         }
     }
 }

@@ -1,6 +1,6 @@
 using Raft.TestKit.World;
 
-namespace Raft.Simulation.Clients;
+namespace Raft.TestKit.Network;
 
 /// <summary>An actor reference that passes each message and its sender to a callback.</summary>
 internal sealed class Wire(SimulatedWorld world, ActorPath path, Action<object, IActorRef?> take) : MinimalActorRef

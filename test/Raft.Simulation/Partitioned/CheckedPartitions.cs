@@ -1,33 +1,30 @@
+using Akka.Event;
 using Raft.Actors.Settings;
+using Raft.Actors.StateMachine;
 using Raft.Partitions.Model;
+using Raft.Partitions.State;
 using Raft.TestKit.Groups;
 using Raft.TestKit.Network;
+using Raft.TestKit.Partitioned;
 using Raft.TestKit.World;
 
 namespace Raft.Simulation.Partitioned;
 
-/// <summary>The traits of a simulated partitioned state.</summary>
-internal sealed record PartitionPlan(int Servers, int Partitions)
+/// <summary>A partitioned group of registers, whose <see cref="PartitionRules"/> are checked after each step.</summary>
+internal sealed class CheckedPartitions
 {
-    /// <summary>How many of the servers are no members at first.</summary>
-    public int Spare { get; init; }
+    public CheckedPartitions(SimulatedWorld world, PartitionPlan plan)
+    {
+        var rules = Rules = new PartitionRules(world);
+        State = new PartitionedState(world, plan, random => new SlotRegister(random, rules.Violate)) { NodeStepped = OnStepped };
+        world.Logged = OnLogged;
+    }
 
-    public int Zones { get; init; } = 1;
+    public PartitionedState State { get; }
 
-    public int PieceBytes { get; init; } = 32 * 1024;
+    public PartitionRules Rules { get; }
 
-    public PartitionSettings Settings { get; init; } = new();
-
-    public TimeSpan RestAfter { get; init; } = TimeSpan.FromSeconds(2);
-
-    public NetworkFaults Network { get; init; } = new();
-
-    /// <summary>How often a request of a keeper, planner or mover is on its way for seconds.</summary>
-    public double LateRate { get; init; }
-
-    public SnapshotSettings Snapshots { get; init; } = new() { Plugin = GroupPlan.SnapshotPlugin };
-
-    public static PartitionPlan Draw(SeededRandom random)
+    public static PartitionPlan DrawPlan(SeededRandom random)
     {
         var spare = random.Next(2);
         return new PartitionPlan(random.Pick(3, 4, 4) + spare, random.Pick(1, 2, 2, 3))
@@ -60,5 +57,30 @@ internal sealed record PartitionPlan(int Servers, int Partitions)
             },
             RestAfter = TimeSpan.FromMilliseconds(random.Pick(0, 1, 1, 2000)),
         };
+    }
+
+    private void OnStepped(int partition, IStateMachine? stateMachine)
+    {
+        if (stateMachine is MapMachine map)
+        {
+            Rules.See(map.Map);
+        }
+        else if (stateMachine is PartitionMachine machine)
+        {
+            Rules.See(partition, machine);
+        }
+    }
+
+    private void OnLogged(Life? life, LogEvent entry)
+    {
+        if (State.World.Trace.KeepsText)
+        {
+            State.World.Trace.Line(State.World.Now, life?.Name ?? string.Empty, $"{entry.LogLevel()} {entry.Message}");
+        }
+
+        if (entry is Error && (entry.Cause is not null || life is null || !State.IsNode(life)))
+        {
+            Rules.Violate($"{life} logs an error: {entry.Message} {entry.Cause}");
+        }
     }
 }

@@ -1,0 +1,52 @@
+using Akka.Hosting;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using Raft.Actors.Client;
+using Raft.AspNetCore;
+using Raft.Collections;
+using Raft.Coordination.Client;
+using Raft.Hosting;
+using Raft.Partitions;
+using Raft.Persistence;
+
+namespace Samples.Market;
+
+/// <summary>Every feature in one application: one settings section, one Raft port and one data directory.</summary>
+public static class MarketApplication
+{
+    public static WebApplication Build(string[] args)
+    {
+        var builder = WebApplication.CreateBuilder(args);
+        builder.Services.AddRaft(raft => raft
+            .AddGroup("stock", () => new Tally())
+            .AddPartitionedGroup("orders", 4, () => new Tally())
+            .AddDictionary<string, decimal>("prices")
+            .AddLocks()
+            .AddPersistence());
+        builder.Services.AddAkka("market", _ => { });
+        var app = builder.Build();
+        app.MapRaft();
+        app.MapHealthChecks("/ready", new() { Predicate = check => check.Tags.Contains("ready") });
+
+        MapEndpoints(app);
+        return app;
+    }
+
+    private static void MapEndpoints(WebApplication app)
+    {
+        app.MapPost("/stock/{item}", (string item, IRaftGroup<string, long> stock) => stock.ApplyAsync(item));
+        app.MapPost("/orders/{customer}", async (string customer, PartitionClient orders) =>
+            (await orders.For(customer).ApplyAsync(customer)).Result);
+        app.MapPost("/prices/{item}", (string item, IReplicatedDictionary<string, decimal> prices) =>
+            prices.AddOrUpdateAsync(item, 1, price => price + 1));
+
+        // The lock keeps two processes from running the same customer's entity at a time.
+        app.MapPost("/visits/{customer}", async (string customer, CoordinationClient locks, ActorSystem system) =>
+        {
+            await using var held = await locks.AcquireAsync(customer, waitUpTo: TimeSpan.FromSeconds(30));
+            return held is null
+                ? Results.Conflict("Another process is serving this customer.")
+                : Results.Ok(await system.ActorOf(Props.Create<Customer>(customer)).Ask<long>("visit", held.Lost));
+        });
+    }
+}

@@ -1,0 +1,28 @@
+using Raft.Actors.Settings;
+using Raft.Partitions.Model;
+using Raft.TestKit.Groups;
+using Raft.TestKit.Network;
+
+namespace Raft.TestKit.Partitioned;
+
+/// <summary>The traits of a simulated partitioned state.</summary>
+internal sealed record PartitionPlan(int Servers, int Partitions)
+{
+    /// <summary>How many of the servers are no members at first.</summary>
+    public int Spare { get; init; }
+
+    public int Zones { get; init; } = 1;
+
+    public int PieceBytes { get; init; } = 32 * 1024;
+
+    public PartitionSettings Settings { get; init; } = new();
+
+    public TimeSpan RestAfter { get; init; } = TimeSpan.FromSeconds(2);
+
+    public NetworkFaults Network { get; init; } = new();
+
+    /// <summary>How often a request of a keeper, planner or mover is on its way for seconds.</summary>
+    public double LateRate { get; init; }
+
+    public SnapshotSettings Snapshots { get; init; } = new() { Plugin = GroupPlan.SnapshotPlugin };
+}

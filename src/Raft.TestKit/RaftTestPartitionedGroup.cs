@@ -1,0 +1,181 @@
+using Akka.Event;
+using Raft.Actors.Client;
+using Raft.Actors.Settings;
+using Raft.Actors.StateMachine;
+using Raft.Partitions;
+using Raft.Partitions.Client;
+using Raft.Partitions.Messages;
+using Raft.Partitions.Model;
+using Raft.TestKit.Groups;
+using Raft.TestKit.Partitioned;
+using Raft.TestKit.World;
+
+namespace Raft.TestKit;
+
+/// <summary>
+/// A partitioned group in your test: real servers, routing, splits and merges with your state machine, on a simulated network,
+/// simulated disks and in virtual time. As with <see cref="RaftTestGroup"/>, each call runs the group until it is complete.
+/// </summary>
+/// <remarks>Servers are named <c>n1</c>, <c>n2</c> and so on. Calls may come from any thread, and run one at a time.</remarks>
+/// <example><code>
+/// var orders = new RaftTestPartitionedGroup(servers: 3, partitions: 1, () => new Orders(), typeof(Place));
+/// orders.Apply("ann", new Place("ann", "tea"));
+/// orders.Split(1);
+/// Assert.Equal(1L, orders.Read("ann", "ann"));
+/// </code></example>
+public sealed class RaftTestPartitionedGroup
+{
+    private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan SettleTimeout = TimeSpan.FromMinutes(5);
+
+    private readonly Lock _turn = new();
+    private readonly SimulatedWorld _world;
+    private readonly PartitionedState _state;
+    private readonly Action<object, Action<object>> _send;
+    private readonly HashSet<ServerId> _isolated = [];
+    private string _lastWarning = "none";
+
+    /// <summary>Starts the servers, and runs them until every partition has a leader.</summary>
+    /// <param name="servers">The number of servers, 1 to 9. Each partition has up to three replicas.</param>
+    /// <param name="partitions">The initial number of partitions, 1 to 256. Their ids begin at 1.</param>
+    /// <param name="factory">Creates the empty in-memory state machine of one slot.</param>
+    /// <param name="types">The types of commands, queries and results, as in <c>raft.types</c>.</param>
+    /// <exception cref="RaftConfigurationException">A type or the state machine is not supported.</exception>
+    public RaftTestPartitionedGroup(int servers, int partitions, Func<IStateMachine> factory, params IEnumerable<Type> types)
+    {
+        ArgumentOutOfRangeException.ThrowIfLessThan(servers, 1);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(servers, 9);
+        ArgumentOutOfRangeException.ThrowIfLessThan(partitions, 1);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(partitions, PartitionMap.MaxPartitions);
+        ArgumentNullException.ThrowIfNull(factory);
+        _world = new SimulatedWorld(1, new Trace(false), types) { Logged = OnLogged };
+        _ = new Partitions.State.PartitionMachine(factory, Actors.Serialization.RaftSerialization.CodecOf(_world.System));
+        var settings = new PartitionSettings { SlotsPerMove = 256, RetireAfter = TimeSpan.FromSeconds(1) };
+        _state = new PartitionedState(_world, new PartitionPlan(servers, partitions) { Settings = settings }, _ => factory());
+        _send = _state.StartClient();
+        Settle();
+    }
+
+    /// <summary>The names of the servers.</summary>
+    public IReadOnlyList<string> Servers => [.. _state.Processes.Select(static process => process.Id.Value)];
+
+    /// <summary>The newest map that any server has applied.</summary>
+    public PartitionMap Map => _state.Map;
+
+    /// <summary>Replicates a command in the slot of a key, as <see cref="PartitionClient.For"/> does.</summary>
+    /// <param name="key">The key that selects the slot.</param>
+    /// <param name="command">Bytes, or an object of a listed type.</param>
+    /// <returns>The state machine's result.</returns>
+    /// <exception cref="RaftRequestException">It was refused, or got no response in a minute of virtual time.</exception>
+    public object? Apply(string key, object command) => Require<Applied>(Send(key, new Apply(command), RequestTimeout)).Result;
+
+    /// <summary>Runs a linearizable query in the slot of a key.</summary>
+    /// <param name="key">The key that selects the slot.</param>
+    /// <param name="query">Bytes, or an object of a listed type.</param>
+    /// <inheritdoc cref="Apply" path="/returns|/exception"/>
+    public object? Read(string key, object query) => Require<ReadResult>(Send(key, new Read(query), RequestTimeout)).Result;
+
+    /// <summary>Returns a client of a key's slot. Its tasks are complete when they are returned.</summary>
+    /// <typeparam name="TCommand">The type of the commands.</typeparam>
+    /// <typeparam name="TResult">The type of their results.</typeparam>
+    /// <param name="key">The key that selects the slot.</param>
+    public IRaftGroup<TCommand, TResult> Client<TCommand, TResult>(string key)
+        where TCommand : notnull => new TestClient<TCommand, TResult>((request, timeout) => Send(key, request, timeout));
+
+    /// <summary>Moves half of a partition's slots to a new one, through the snapshots of their state machines.</summary>
+    /// <param name="partition">The partition's id in <see cref="Map"/>.</param>
+    /// <exception cref="RaftRequestException">The map has refused it.</exception>
+    /// <exception cref="TimeoutException">It is not complete after five minutes of virtual time.</exception>
+    public void Split(int partition) => Reshape(new SplitPartition(partition));
+
+    /// <summary>Moves all slots of one partition to another, and retires the empty one.</summary>
+    /// <param name="from">The id of the partition that ends.</param>
+    /// <param name="into">The id of the partition that gets its slots.</param>
+    /// <inheritdoc cref="Split" path="/exception"/>
+    public void Merge(int from, int into) => Reshape(new MergePartitions(from, into));
+
+    /// <summary>Kills a server with all its replicas, as <c>kill -9</c> does. Its disk keeps what was synced.</summary>
+    public void Kill(string server) => Run(() => Find(server).Kill());
+
+    /// <summary>Starts a server that was killed.</summary>
+    public void Start(string server) => Run(() => Find(server).Begin());
+
+    /// <summary>Cuts the network between a server and the others.</summary>
+    public void Isolate(string server) => Run(() => ForEachLink(server, _isolated.Add, _state.Cut));
+
+    /// <summary>Ends the isolation of a server.</summary>
+    public void Reconnect(string server) => Run(() => ForEachLink(server, _isolated.Remove, _state.Mend));
+
+    /// <summary>Lets virtual time pass.</summary>
+    public void Advance(TimeSpan time) => Run(() => _world.RunUntil(_world.Elapsed + time));
+
+    private static T Require<T>(object response) =>
+        response is RaftFailure failure ? throw new RaftRequestException(failure) : (T)response;
+
+    private object Send(string key, IRaftRequest request, TimeSpan timeout) =>
+        Send(new SlotRequest(Slots.Of(key), new ClientRequest(request, timeout)), timeout);
+
+    private object Send(object request, TimeSpan timeout)
+    {
+        object? response = null;
+        Run(() =>
+        {
+            _send(request, given => response = given);
+            _world.RunUntil(_world.Elapsed + timeout + RequestTimeout, () => response is not null);
+        });
+        return response ?? new DeadlinePassed(Outcome.Unknown, 1, $"the last warning was: {_lastWarning}");
+    }
+
+    private void Reshape(MapCommand command)
+    {
+        var request = new ClientRequest(new Apply(PartitionJson.Write(command)), RequestTimeout);
+        if (PartitionJson.Read<MapAnswer>(Require<Applied>(Send(request, RequestTimeout)).Result).Refusal is { } reason)
+        {
+            throw new RaftRequestException(new ConfigurationRefused(reason));
+        }
+
+        Settle();
+    }
+
+    private void Settle() => Run(() =>
+    {
+        _world.RunUntil(_world.Elapsed + SettleTimeout, () => _state.IsSettled);
+        if (!_state.IsSettled)
+        {
+            throw new TimeoutException(
+                $"The partitions did not reach the state that the map orders in {SettleTimeout.TotalMinutes} minutes of virtual "
+                + $"time. Check that a majority runs, and that snapshots restore. The last warning was: {_lastWarning}");
+        }
+    });
+
+    private void ForEachLink(string server, Func<ServerId, bool> changes, Action<ServerId, ServerId> change)
+    {
+        var id = Find(server).Id;
+        foreach (var other in changes(id) ? _state.Processes.Where(process => process.Id != id) : [])
+        {
+            change(id, other.Id);
+            change(other.Id, id);
+        }
+    }
+
+    private SimulatedProcess Find(string server) => _state.Processes.Find(process => process.Id.Value == server)
+        ?? throw new ArgumentException($"There is no server '{server}', only {string.Join(", ", Servers)}.", nameof(server));
+
+    private void Run(Action action)
+    {
+        lock (_turn)
+        {
+            // An async test may continue on another thread after each await.
+            _world.MoveToThisThread();
+            action();
+        }
+    }
+
+    private void OnLogged(Life? life, LogEvent entry)
+    {
+        if (entry.LogLevel() >= LogLevel.WarningLevel)
+        {
+            _lastWarning = $"{life}: {entry.Message}";
+        }
+    }
+}
