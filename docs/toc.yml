@@ -4,6 +4,8 @@
   href: tutorial.md
 - name: In your application
   items:
+  - name: Hosting
+    href: hosting.md
   - name: Settings
     href: settings.md
   - name: Dashboard and raftctl

@@ -37,7 +37,7 @@ public sealed partial class RaftClient
         _stopped = new(() => StoppedOf(actor));
     }
 
-    /// <summary>Creates a client that shares another one's actor, and reaches it through a reference that wraps requests.</summary>
+    /// <summary>Creates a client that shares another one's actor, through a reference that wraps each request.</summary>
     internal RaftClient(RaftClient other, IActorRef wrapper) =>
         (Actor, Settings, _stopped, _awaited) = (wrapper, other.Settings, other._stopped, other._awaited);
 

@@ -43,7 +43,9 @@ internal sealed class LineLimit<TKind>(TimeProvider time)
     {
         lock (_lock)
         {
-            return _kinds.Keys.Where(hasEnded).ToList().Count(_kinds.Remove) > 0;
+            var ended = _kinds.Keys.Where(hasEnded).ToList();
+            ended.ForEach(kind => _kinds.Remove(kind));
+            return ended.Count > 0;
         }
     }
 }

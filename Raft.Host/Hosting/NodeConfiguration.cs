@@ -80,13 +80,11 @@ internal sealed record NodeConfiguration(
             apply-on-follower = {{(host.WritesOnFollower == WritesOnFollower.Forward ? "forward" : "redirect")}}
             journal.plugin = ""
             """;
-        var overridden = ConfigurationFactory
-            .ParseString(string.Join('\n', names.Select(name => $"raft.groups {{ {HoconText.Quote(name)} {{\n{fixedByHost}\n}} }}")))
-            .WithFallback(config);
+        var sections = names.Select(name => $"raft.groups {{ {HoconText.Quote(name)} {{\n{fixedByHost}\n}} }}");
 
         // Read without the sections first, so that an error names the path that the operator has written.
         names.ForEach(name => RaftSettings.Create(config, name));
-        config = overridden;
+        config = ConfigurationFactory.ParseString(string.Join('\n', sections)).WithFallback(config);
         var groups = names.Select(name => RaftSettings.Create(config, name)).ToImmutableArray();
         if (host.LockGroups.FirstOrDefault(name => !groups.Any(group => group.Group == name)) is { } unknown)
         {

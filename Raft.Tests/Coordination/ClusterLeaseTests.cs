@@ -160,6 +160,7 @@ public sealed class ClusterLeaseTests : IAsyncLifetime, IDisposable
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    [Trait("Category", LongTest.Category)]
     public async Task The_resolvers_lease_is_handed_on_by_a_member_that_leaves_and_not_by_one_that_is_downed(bool isDowned)
     {
         const string Name = "app-akka-sbr";

@@ -1,6 +1,7 @@
 using Raft.Actors.Client;
 using Raft.Coordination.Client;
 using Raft.Coordination.Messages;
+using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Coordination;
 
@@ -116,6 +117,7 @@ public sealed class CoordinationClientTests : CoordinationTest
 
     /// <summary>As a service does whose group starts later than itself.</summary>
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public async Task Who_waits_for_a_lock_also_waits_for_the_group()
     {
         var connection = Connect();

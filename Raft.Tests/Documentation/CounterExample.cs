@@ -15,7 +15,7 @@ public static class CounterExample
     {
         private long _value;
 
-        // Answer a command that you cannot take, and never throw: every replica would stop at it.
+        // Return a refusal instead of throwing: every replica would stop at that command.
         public object? Apply(in Command command) => command.Bytes.Length == sizeof(int)
             ? _value += BitConverter.ToInt32(command.Bytes.Span)
             : "refused: a command is four bytes";
@@ -34,38 +34,28 @@ public static class CounterExample
     {
         // README.md: start and apply
         var config = ConfigurationFactory.ParseString(hocon).WithFallback(RaftRemoting.Defaults);
-        var settings = RaftSettings.Create(config);
-
-        // Takes the journal's lock, checks that its commits are fsynced, and sets up the Akka.Persistence plugins.
         var storage = RaftStorage.Open(config);
         var system = ActorSystem.Create("raft", storage.Apply(BootstrapSetup.Create().WithConfig(config)));
         storage.ReleaseWith(system);
 
-        IActorRef raft = RaftExtension.Get(system).Start(settings, () => new Counter());
+        IActorRef raft = RaftExtension.Get(system).Start(RaftSettings.Create(config), () => new Counter());
 
         var add = new Apply(BitConverter.GetBytes(5));
-        var answer = await raft.Ask<object>(add, TimeSpan.FromSeconds(5));
-        while (answer is RaftFailure { Outcome: Outcome.NotDone, IsPermanent: false } refusal)
+        var response = await raft.Ask<object>(add, TimeSpan.FromSeconds(5));
+        while (response is RaftFailure { Outcome: Outcome.NotDone, IsPermanent: false })
         {
-            // Certainly not done, and worth another try: no leader yet, another node leads, too much at once.
-            Console.WriteLine(refusal.Message);
+            // Certainly not applied, and safe to retry: for example, there is no leader yet.
             await Task.Delay(TimeSpan.FromMilliseconds(50));
-            answer = await raft.Ask<object>(add, TimeSpan.FromSeconds(5));
+            response = await raft.Ask<object>(add, TimeSpan.FromSeconds(5));
         }
 
-        Console.WriteLine(answer switch
-        {
-            Applied done => $"done, at index {done.Index}: the counter is {done.Result}",
-            RaftFailure failure => $"{failure.Outcome}: {failure.Message}",
-            _ => throw new InvalidOperationException($"unexpected: {answer}"),
-        });
-
-        var read = await raft.Ask<object>(new Read(ReadOnlyMemory<byte>.Empty), TimeSpan.FromSeconds(5));
+        Console.WriteLine(response is Applied applied ? $"The counter is {applied.Result}." : response);
 
         // README.md: end
+        var read = await raft.Ask<object>(new Read(ReadOnlyMemory<byte>.Empty), TimeSpan.FromSeconds(5));
         await CoordinatedShutdown.Get(system).Run(CoordinatedShutdown.ActorSystemTerminateReason.Instance);
-        return answer is Applied && read is ReadResult { Result: long value }
+        return response is Applied && read is ReadResult { Result: long value }
             ? value
-            : throw new InvalidOperationException($"{answer}, {read}");
+            : throw new InvalidOperationException($"{response}, {read}");
     }
 }

@@ -11,6 +11,7 @@ public sealed class FileFuzzTests(ITestOutputHelper output)
 {
     [Fact]
     [Trait("Category", TestSeed.Category)]
+    [Trait("Category", LongTest.Category)]
     public async Task No_damage_of_a_file_makes_a_server_start_wrongly()
     {
         var wanted = Environment.GetEnvironmentVariable("RAFT_FILE_FUZZ")?.Split(' ')

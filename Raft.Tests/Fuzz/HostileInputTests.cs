@@ -21,6 +21,7 @@ public sealed class HostileInputTests(ITestOutputHelper output)
     [InlineData("transport", 20_000)]
     [InlineData("wire", 1000)]
     [InlineData("http", 1000)]
+    [Trait("Category", LongTest.Category)]
     public async Task No_input_does_what_no_input_may_do(string name, int inputs)
     {
         await using var targets = new TargetList();

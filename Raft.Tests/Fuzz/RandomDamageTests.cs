@@ -35,6 +35,7 @@ public sealed class RandomDamageTests(ITestOutputHelper output)
     }
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public async Task Damage_to_any_stored_file_is_harmless_or_detected()
     {
         List<Subject> subjects = [.. await EntitySubjectsAsync(), .. await ServerSubjectsAsync()];

@@ -30,6 +30,7 @@ public sealed class AnswerTests(ITestOutputHelper output) : GroupTest(output, Te
     [InlineData(JournalFault.FailAfterWrite)]
     [InlineData(JournalFault.Reject)]
     [InlineData(JournalFault.Hang)]
+    [Trait("Category", LongTest.Category)]
     public async Task Every_request_is_answered_once_when_the_leaders_journal_breaks(JournalFault fault)
     {
         StartGroup(3);

@@ -8,6 +8,7 @@ namespace Raft.Tests.Groups;
 public sealed class CrashTests(ITestOutputHelper output) : GroupTest(output, TestTime.Real)
 {
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public async Task Each_server_killed_in_turn_under_load_loses_nothing_acknowledged()
     {
         StartGroup(3);
@@ -26,6 +27,7 @@ public sealed class CrashTests(ITestOutputHelper output) : GroupTest(output, Tes
     }
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public async Task The_leader_killed_again_and_again_under_load_loses_nothing_acknowledged()
     {
         StartGroup(5);

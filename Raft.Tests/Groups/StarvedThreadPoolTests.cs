@@ -8,6 +8,7 @@ namespace Raft.Tests.Groups;
 /// scheduler have threads of their own.
 /// </summary>
 [Collection(Alone.Name)]
+[Trait("Category", LongTest.Category)]
 public sealed class StarvedThreadPoolTests(ITestOutputHelper output) : GroupTest(output, TestTime.Real)
 {
     protected override RaftSettings SettingsOf(int number, int size) =>

@@ -127,6 +127,7 @@ public sealed class StateMachineTests(ITestOutputHelper output) : GroupTest(outp
     }
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public async Task A_slow_state_machine_costs_no_election()
     {
         _timeout = TimeSpan.FromSeconds(2);

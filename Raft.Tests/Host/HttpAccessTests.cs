@@ -29,6 +29,7 @@ public sealed class HttpAccessTests
 
     /// <summary>The table of docs/protect.md, cell by cell.</summary>
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public async Task Each_cell_of_the_documented_table_is_so()
     {
         var asked = 0;

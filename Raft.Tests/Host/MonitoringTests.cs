@@ -14,6 +14,7 @@ namespace Raft.Tests.Host;
 /// (opentelemetry-dotnet, issue 6412). A host has only one.
 /// </remarks>
 [Collection(Alone.Name)]
+[Trait("Category", LongTest.Category)]
 public sealed partial class MonitoringTests
 {
     [Fact]

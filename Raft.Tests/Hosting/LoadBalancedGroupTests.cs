@@ -74,6 +74,7 @@ public sealed class LoadBalancedGroupTests(LoadBalancedGroupTests.Deployment dep
     }
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public async Task Partition_whose_replicas_all_differ_raises_an_alarm_and_is_repaired_from_the_chosen_source()
     {
         var slot = deployment[0].GetRequiredService<PartitionClient>().ForSlot(0);
@@ -110,6 +111,7 @@ public sealed class LoadBalancedGroupTests(LoadBalancedGroupTests.Deployment dep
     }
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public async Task Server_that_was_removed_while_down_reports_that_it_is_no_member()
     {
         await deployment.StopAsync(2);

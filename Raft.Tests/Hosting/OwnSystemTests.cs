@@ -19,6 +19,7 @@ public sealed class OwnSystemTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    [Trait("Category", LongTest.Category)]
     public async Task A_system_with_the_librarys_defaults_outlives_a_peer_that_fails_the_handshake(bool hasServer)
     {
         using var directory = new TemporaryDirectory();

@@ -1,8 +1,9 @@
+using Akka.Coordination;
 using Akka.Hosting;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
-using Raft.Actors.Client;
 using Raft.Actors.Settings;
 using Raft.Cluster.Leases;
 using Raft.Collections;
@@ -33,7 +34,8 @@ public sealed class RaftBuilderTests : IDisposable
             static raft => raft.UseApplicationActorSystem("app").UseTemporaryServer().AddLocks(),
         ["its actor system is named 'app'"] = static raft => raft.UseApplicationActorSystem("other").AddLocks(),
         ["call AddLocks too"] = static raft => raft.AddDictionary<int, int>("d").AddAkkaLease(),
-        ["the group may need"] = static raft => raft.AddLocks().AddAkkaLease(new() { OperationTimeout = TimeSpan.FromSeconds(1) }),
+        ["the group may need"] =
+            static raft => raft.AddLocks().AddAkkaLease(new() { OperationTimeout = TimeSpan.FromSeconds(1) }),
         ["partitions need segments"] = static raft => raft.AddHocon("raft.storage.journal = sql").AddLocks(partitions: 2),
         ["partitions need files"] = static raft => raft.AddHocon("raft.storage.provider = sqlite").AddPersistence(partitions: 2),
         ["on disk"] = static raft => raft.AddPartitionedGroup("visits", 2, static () => new VisitsExample.Visits()),
@@ -75,9 +77,9 @@ public sealed class RaftBuilderTests : IDisposable
             await (await application.StartAsync("ann")).WriteAsync("event");
             Assert.Equal(start, (await application.RecoverAsync("ann")).Length);
 
-            var lease = Akka.Coordination.LeaseProvider.Get(application.System).GetLease("l", "akka.coordination.lease.raft", "a");
+            var lease = LeaseOf(host);
             Assert.True(await lease.Acquire());
-            Assert.Null(await services.GetRequiredService<CoordinationClient>().AcquireAsync("l"));
+            Assert.Null(await services.GetRequiredService<CoordinationClient>().AcquireAsync("lease"));
             await lease.Release();
             Assert.Single(services.GetRequiredService<RaftRuntime>().Servers.DistinctBy(static server => server.System));
             await host.StopAsync();
@@ -175,7 +177,8 @@ public sealed class RaftBuilderTests : IDisposable
 
         var refusal = await Record.ExceptionAsync(() => host.StartAsync());
 
-        Assert.Equal(isAkkaFirst, system.Settings.Config.GetString("akka.persistence.journal.plugin") is RaftPersistence.JournalPlugin);
+        var journal = system.Settings.Config.GetString("akka.persistence.journal.plugin");
+        Assert.Equal(isAkkaFirst, journal is RaftPersistence.JournalPlugin);
         Assert.Equal(isAkkaFirst ? null : typeof(RaftConfigurationException), refusal?.GetType());
 
         static IServiceCollection AddRaft(IServiceCollection services) =>
@@ -184,6 +187,7 @@ public sealed class RaftBuilderTests : IDisposable
 
     [Theory]
     [InlineData("raft.server-id = n1", false, "Pass it to the Raft builder's AddHocon")]
+    [InlineData("raft.storage.directory = elsewhere", false, "sets raft.storage.directory")]
     [InlineData("akka.loglevel = OFF", true, "The host starts Raft twice")]
     public async Task Second_source_of_servers_stops_the_start(string hocon, bool callsWithRaft, string expected)
     {
@@ -228,6 +232,65 @@ public sealed class RaftBuilderTests : IDisposable
         }
     }
 
+    /// <summary>Both have the address akka://app, so each took the other for its own dead predecessor.</summary>
+    [Fact]
+    public async Task Akka_lease_has_one_holder_among_actor_systems_without_remoting()
+    {
+        string[] both = [$"Servers:n1=127.0.0.1:{HostGroup.FreePorts(1)[0]}", $"Storage:Directory={_directory.Path}"];
+        using var server = Build(AddLease, Environments.Production, [.. both, "ServerId=n1"]);
+        using var client = Build(AddLease, Environments.Production, [.. both, "ClientOnly=true", "Address=127.0.0.1:0"]);
+        await server.StartAsync();
+        await client.StartAsync();
+
+        Assert.True(await LeaseOf(server).Acquire());
+        Assert.False(await LeaseOf(client).Acquire());
+
+        static void AddLease(RaftBuilder raft) => raft.AddLocks().AddAkkaLease();
+    }
+
+    [Fact]
+    public async Task Akka_lease_without_locks_is_refused_when_it_is_created()
+    {
+        using var host = Build(static raft => raft.UseTemporaryServer().AddGroup("stock", static () => new Counter()));
+        await host.StartAsync();
+        host.Services.GetRequiredService<ActorSystem>().Settings.InjectTopLevelFallback(
+            $$"""akka.coordination.lease.raft { lease-class = "{{typeof(RaftLease).AssemblyQualifiedName}}" }""");
+
+        Assert.Contains("contacts = []", Assert.ThrowsAny<Exception>(() => LeaseOf(host)).GetBaseException().Message);
+    }
+
+    [Fact]
+    public async Task Client_is_not_ready_while_its_group_is_unreachable()
+    {
+        using var host = Build(
+            static raft => raft.AddLocks(), Environments.Production,
+            "Servers=n1@127.0.0.1:1", "ClientOnly=on", "Address=127.0.0.1:0");
+        await host.StartAsync();
+
+        var report = await host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync();
+
+        Assert.Equal(["raft-locks-ready"], report.Entries.Where(static one => one.Value.Status != HealthStatus.Healthy).Select(
+            static one => one.Key));
+    }
+
+    /// <summary>A host whose start has failed is only disposed, and its services may still run under a lock.</summary>
+    [Fact]
+    public async Task Locks_expire_if_the_host_is_disposed_without_a_stop()
+    {
+        var settings = new CoordinationSettings { TimeToLive = TimeSpan.FromMinutes(5) };
+        foreach (var isFree in new[] { true, false })
+        {
+            using var host = Build(
+                raft => raft.AddLocks(settings: settings), Environments.Development, $"Storage:Directory={_directory.Path}");
+            await host.StartAsync();
+
+            Assert.Equal(isFree, await host.Services.GetRequiredService<CoordinationClient>().AcquireAsync("door") is not null);
+        }
+    }
+
+    private static Lease LeaseOf(IHost host) => LeaseProvider.Get(host.Services.GetRequiredService<ActorSystem>())
+        .GetLease("lease", "akka.coordination.lease.raft", "owner");
+
     private static void AddEverything(RaftBuilder raft) => raft
         .AddGroup("stock", static () => new Counter())
         .AddPartitionedGroup("orders", 2, static () => new Counter())
@@ -236,8 +299,8 @@ public sealed class RaftBuilderTests : IDisposable
         .AddAkkaLease()
         .AddPersistence(partitions: 2);
 
-    private static IServiceCollection AddAkka(IServiceCollection services) =>
-        services.AddAkka("app", static akka => akka.AddHocon("akka { loglevel = OFF, stdout-loglevel = OFF }", HoconAddMode.Prepend));
+    private static IServiceCollection AddAkka(IServiceCollection services) => services.AddAkka(
+        "app", static akka => akka.AddHocon("akka { loglevel = OFF, stdout-loglevel = OFF }", HoconAddMode.Prepend));
 
     private static IHost Build(Action<RaftBuilder> configure, string environment = "Production", params string[] settings)
     {

@@ -26,7 +26,7 @@ public sealed class StopOrderTests
     [InlineData(Order.RaftThenAkka, true)]
     [InlineData(Order.AkkaThenRaft, false)]
     [InlineData(Order.OwnSystem, false)]
-    public async Task The_group_is_there_until_all_services_have_stopped_and_all_locks_are_given_back(Order order, bool atOnce)
+    public async Task The_group_is_there_until_all_services_have_stopped(Order order, bool atOnce)
     {
         using var directory = new TemporaryDirectory();
         var port = HostGroup.FreePorts(1)[0];
@@ -38,7 +38,8 @@ public sealed class StopOrderTests
             Assert.Equal(1, host.Services.GetRequiredService<LastWords>().Count);
         }
 
-        if (!atOnce)
+        // In the application's actor system the servers stop before its actors, so its locks are left to expire.
+        if (order == Order.OwnSystem)
         {
             using var next = Build(order, atOnce, directory.Path, port);
             await next.StartAsync();

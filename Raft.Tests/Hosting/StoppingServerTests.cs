@@ -29,6 +29,7 @@ public sealed class StoppingServerTests(ITestOutputHelper output) : IAsyncLifeti
     /// From an actor that is gone it heard nothing for the two seconds that a server may be slow.
     /// </summary>
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public async Task Clients_of_the_others_do_not_wait_for_a_leader_that_stops()
     {
         var ports = HostGroup.FreePorts(Size);

@@ -51,7 +51,7 @@ public sealed class ChildProcess : IDisposable
 
         if (arguments is ["market", ..])
         {
-            Samples.Market.MarketApplication.Build([]).Run();
+            Market.MarketApplication.Build([]).Run();
             return 0;
         }
 

@@ -9,3 +9,10 @@ internal static class SlowTest
     /// <summary>The trait <c>Category</c> of these tests.</summary>
     public const string Category = "Slow";
 }
+
+/// <summary>Tests that take more than about five seconds. <c>dotnet test</c> leaves them out; both CI scripts run them.</summary>
+internal static class LongTest
+{
+    /// <summary>The trait <c>Category</c> of these tests.</summary>
+    public const string Category = "Long";
+}

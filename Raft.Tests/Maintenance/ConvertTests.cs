@@ -84,6 +84,7 @@ public sealed class ConvertTests : IDisposable
     [InlineData(JournalKind.Segments, "half removed")]
     [InlineData(JournalKind.Segments, "half moved")]
     [InlineData(JournalKind.Segments, "moved")]
+    [Trait("Category", LongTest.Category)]
     public async Task After_a_kill_the_server_starts_from_a_whole_journal(JournalKind from, string moment)
     {
         var stored = await StoredFiles.MakeAsync(from, isStopped: true);

@@ -33,6 +33,7 @@ public sealed class DamagedStorageTests : IDisposable
     [InlineData("the snapshots are none", "snapshots.db cannot be used")]
     [InlineData("both kinds", "holds two journals")]
     [InlineData("a copy", "is a copy")]
+    [Trait("Category", LongTest.Category)]
     public async Task Inspect_names_what_a_start_from_SQLite_refuses(string damage, string reason)
     {
         var isKilled = damage.Contains("the log", StringComparison.Ordinal);
@@ -69,6 +70,7 @@ public sealed class DamagedStorageTests : IDisposable
     [InlineData("all files but the mark are gone", "has no journal there")]
     [InlineData("another server's file", "belongs to")]
     [InlineData("a copy", "is a copy")]
+    [Trait("Category", LongTest.Category)]
     public async Task Inspect_names_what_a_start_from_segments_refuses(string damage, string reason)
     {
         var stored = await StoredFiles.MakeAsync(JournalKind.Segments, isStopped: true);

@@ -30,6 +30,7 @@ public sealed class PartitionHostingTests : IAsyncLifetime, IDisposable
     private PartitionClient Client => _hosts[0].Services.GetRequiredService<PartitionClient>();
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public async Task A_state_is_split_and_a_replica_leaves_and_comes_back_and_all_start_again()
     {
         using var authority = new Certificates("authority");

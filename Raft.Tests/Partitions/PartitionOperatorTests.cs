@@ -105,7 +105,8 @@ public sealed class PartitionOperatorTests(ITestOutputHelper output) : IAsyncLif
             ["Raft:Partitions:SlotsPerMove"] = "256",
             ["Raft:Partitions:RetireAfter"] = "1h",
         });
-        builder.Services.AddRaft(raft => raft.AddPartitionedGroup("notes", 2, () => new Notebook(_mayChange.Wait), Notebook.Types));
+        builder.Services.AddRaft(
+            raft => raft.AddPartitionedGroup("notes", 2, () => new Notebook(_mayChange.Wait), Notebook.Types));
         builder.Services.AddAuthorizationBuilder().AddPolicy("all", static policy => policy.RequireAssertion(static _ => true));
         _application = builder.Build();
         _application.Urls.Add(Url);

@@ -61,7 +61,8 @@ public sealed class MarketTests(ITestOutputHelper output) : IDisposable
     private static IEnumerable<int> ListeningPortsOf(HostProcess host)
     {
         const string Listening = "0A";
-        var sockets = new DirectoryInfo($"/proc/{host.ProcessId}/fd").GetFileSystemInfos().Select(fd => fd.LinkTarget).ToHashSet();
+        var sockets = new DirectoryInfo($"/proc/{host.ProcessId}/fd").GetFileSystemInfos()
+            .Select(static file => file.LinkTarget).ToHashSet();
         return new[] { "/proc/net/tcp", "/proc/net/tcp6" }.Where(File.Exists).SelectMany(File.ReadLines)
             .Select(static line => line.Split(' ', StringSplitOptions.RemoveEmptyEntries))
             .Where(columns => columns[3] == Listening && sockets.Contains($"socket:[{columns[9]}]"))

@@ -28,6 +28,7 @@ public sealed class AuthoritiesTests : Akka.TestKit.Xunit2.TestKit
     }
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public void A_file_that_becomes_unusable_keeps_the_authorities_before_and_is_warned_of_once()
     {
         _first.WriteAuthority(_directory["a.pem"]);

@@ -4,6 +4,7 @@ using Raft.Tests.Infrastructure;
 namespace Raft.Tests.Remoting;
 
 [Collection(Alone.Name)]
+[Trait("Category", LongTest.Category)]
 public sealed class BurstTests : TransportTests
 {
     [Fact]

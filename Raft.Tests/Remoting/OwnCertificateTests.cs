@@ -29,6 +29,7 @@ public sealed class OwnCertificateTests : Akka.TestKit.Xunit2.TestKit
     }
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public void A_file_that_becomes_unusable_keeps_the_certificate_before_and_is_warned_of_once()
     {
         _authority.WriteServer(PfxFile.Path);

@@ -1,5 +1,6 @@
 using Raft.Simulation.Commands;
 using Raft.Simulation.Seeds;
+using Raft.Tests.Infrastructure;
 using Run = Raft.Simulation.Seeds.Simulation;
 
 namespace Raft.Tests.Simulation;
@@ -14,6 +15,7 @@ public sealed class DeterminismTests
     private static readonly SimulationOptions Short = new() { Duration = TimeSpan.FromSeconds(5) };
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public void The_same_seed_gives_the_same_history_also_beside_others()
     {
         var alone = Enumerable.Range(1, Seeds).Select(static seed => Run.Run((ulong)seed, Short).Hash).ToArray();

@@ -18,6 +18,7 @@ public sealed class SimulationTests(ITestOutputHelper output)
     private const int Threads = 2;
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public void Fixed_seeds_break_no_rule_and_have_the_recorded_hashes() => CheckSeeds(1, 40);
 
     [Fact]

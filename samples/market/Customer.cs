@@ -1,6 +1,6 @@
 using Akka.Persistence;
 
-namespace Samples.Market;
+namespace Market;
 
 /// <summary>An entity that stores one visit, responds with the number of all visits, and stops.</summary>
 public sealed class Customer : ReceivePersistentActor

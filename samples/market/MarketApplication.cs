@@ -9,7 +9,7 @@ using Raft.Hosting;
 using Raft.Partitions;
 using Raft.Persistence;
 
-namespace Samples.Market;
+namespace Market;
 
 /// <summary>Every feature in one application: one settings section, one Raft port and one data directory.</summary>
 public static class MarketApplication

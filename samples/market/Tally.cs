@@ -1,6 +1,6 @@
 using Raft.Actors.StateMachine;
 
-namespace Samples.Market;
+namespace Market;
 
 /// <summary>A state machine that counts how often each name was sent.</summary>
 public sealed class Tally : IStateMachine

@@ -1,5 +1,6 @@
 using Akka.Persistence.Hosting;
 using Microsoft.Extensions.DependencyInjection;
+using OpenTelemetry.Metrics;
 using Raft.Hosting;
 
 namespace Raft.Persistence;
@@ -46,7 +47,8 @@ public static class PersistenceExtensions
 
         var feature = new PersistenceFeature(group, partitions, journal, isDefaultPlugin);
         raft.Add(feature.Group, []).Features.Add(feature);
-        raft.Services?.AddSingleton(static provider => RaftPersistence.Get(provider.GetRequiredService<RaftRuntime>()));
+        raft.Services?.AddSingleton(static provider => RaftPersistence.Get(provider.GetRequiredService<RaftRuntime>()))
+            .ConfigureOpenTelemetryMeterProvider(static metrics => metrics.AddMeter(RaftPersistence.MeterName));
         return raft;
     }
 }

@@ -25,6 +25,7 @@ public sealed class DiscoveryTests : IAsyncLifetime, IDisposable
     public void Dispose() => _directory.Dispose();
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public async Task Three_form_a_group_a_fourth_joins_and_one_comes_back_elsewhere()
     {
         Start(1);
@@ -58,6 +59,7 @@ public sealed class DiscoveryTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public async Task A_group_whose_servers_all_come_back_elsewhere_finds_itself_again()
     {
         Start(1);

@@ -3,6 +3,7 @@ using Akka.Persistence.Query;
 using Akka.Streams.Dsl;
 using Raft.Persistence.Client;
 using Raft.Persistence.Migration;
+using Raft.Tests.Infrastructure;
 using Raft.Tests.Persistence.Plugin;
 
 namespace Raft.Tests.Persistence.Migration;
@@ -23,6 +24,7 @@ public sealed class ImportedOffsetTests : IAsyncLifetime, IDisposable
     [Theory]
     [InlineData(0)]
     [InlineData(2)]
+    [Trait("Category", LongTest.Category)]
     public async Task Offsets_of_the_source_are_refused_also_after_a_second_copy(int partitions)
     {
         var groups = await StartAsync(partitions, partitions, partitions);
@@ -48,6 +50,7 @@ public sealed class ImportedOffsetTests : IAsyncLifetime, IDisposable
     [Theory]
     [InlineData(0, false)]
     [InlineData(2, true)]
+    [Trait("Category", LongTest.Category)]
     public async Task A_carried_over_projection_gets_exactly_the_events_after_the_import(int partitions, bool usesSnapshot)
     {
         var groups = await StartAsync(0, partitions);

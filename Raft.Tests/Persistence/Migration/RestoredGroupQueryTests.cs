@@ -16,6 +16,7 @@ public sealed class RestoredGroupQueryTests
     [Theory]
     [InlineData(0)]
     [InlineData(2)]
+    [Trait("Category", LongTest.Category)]
     public async Task Running_queries_fail_after_a_restore_and_new_ones_work(int partitions)
     {
         using var backups = new TemporaryDirectory();
@@ -69,6 +70,7 @@ public sealed class RestoredGroupQueryTests
     [Theory]
     [InlineData(0)]
     [InlineData(2)]
+    [Trait("Category", LongTest.Category)]
     public async Task A_backpressured_query_fails_after_its_group_has_started_again_empty(int partitions)
     {
         using var directories = new EntityGroup(1, "persistence.resend-after = 200ms", partitions);

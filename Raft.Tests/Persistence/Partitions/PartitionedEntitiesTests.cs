@@ -5,7 +5,6 @@ using Akka.Persistence.Query;
 using Raft.Actors.Client;
 using Raft.Actors.Settings;
 using Raft.Partitions.Model;
-using Raft.Persistence;
 using Raft.Persistence.Client;
 using Raft.Persistence.Messages;
 using Raft.Persistence.Migration;
@@ -147,6 +146,7 @@ public sealed class PartitionedEntitiesTests(ThreePartitions partitions) : IClas
 
     /// <summary>In one group, only the server without partitions would store the events that all acknowledge.</summary>
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public async Task Servers_that_differ_in_their_partitions_form_no_group()
     {
         using var group = new EntityGroup(2, string.Empty);
@@ -178,7 +178,8 @@ public sealed class PartitionedEntitiesTests(ThreePartitions partitions) : IClas
         await (await group.Application.StartAsync("one")).WriteAsync("kept");
         await group[0].DisposeAsync();
 
-        var refusal = Assert.Throws<RaftConfigurationException>(() => EntityProcess.Start(WithPartitions(now, group.ConfigOf(0))));
+        var refusal = Assert.Throws<RaftConfigurationException>(
+            () => EntityProcess.Start(WithPartitions(now, group.ConfigOf(0))));
         Assert.Contains($"AddPersistence(partitions: {before}), and now it is {now}", refusal.Message);
 
         group.Start(0);

@@ -6,6 +6,7 @@ namespace Raft.Tests.Persistence.Plugin;
 
 /// <summary>The entities' server lives in the application's process, whatever that does to .NET's thread pool.</summary>
 [Collection(Alone.Name)]
+[Trait("Category", LongTest.Category)]
 public sealed class BusyApplicationTests(EntityGroup group) : IClassFixture<EntityGroup>
 {
     private const string Server = "/user/raft-entities";

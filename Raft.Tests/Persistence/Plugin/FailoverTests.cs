@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using Akka.Persistence.Query;
 using Raft.Persistence;
+using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Persistence.Plugin;
 
@@ -8,6 +9,7 @@ namespace Raft.Tests.Persistence.Plugin;
 public sealed class FailoverTests(EntityGroup group) : IClassFixture<EntityGroup>
 {
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public async Task No_write_fails_and_a_projection_sees_each_event_once()
     {
         await using var application = new Application(group.Contacts);

@@ -21,7 +21,11 @@ internal sealed class FaultyWay : IAsyncDisposable
         var own = group[1].SettingsWith($"resend-after = 200ms\n{settings}");
         var way = system.ActorOf(actor => actor.Receive<IRaftRequest>(
             static request => request is not GetStatus, (request, context) => _ = PassAsync(request, context.Sender)));
-        var client = new RaftClientSettings { Group = own.Group, Contacts = [.. group.Addresses], AttemptTimeout = own.ResendAfter };
+        var client = group[1].Runtime.ClientSettingsOf(own.Group) with
+        {
+            Contacts = [.. group.Addresses],
+            AttemptTimeout = own.ResendAfter,
+        };
         _client = new RaftClient(system.ActorOf(RaftClientActor.Props(client, _ => way, seed: 1)));
         var servers = group.Addresses.Select(address => system.Provider.ResolveActorRef($"{address}/user/raft-entities"));
         Application = new Application(group[1].With(new EntityClient(own, _client, [.. servers], system.Scheduler)));

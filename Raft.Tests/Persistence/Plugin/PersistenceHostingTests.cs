@@ -153,13 +153,15 @@ public sealed class PersistenceHostingTests : IDisposable
 
         var tagged = await application.AllAsync(application.Queries.CurrentEventsByTag("red", Offset.NoOffset()));
         Assert.Equal(["word red", "word green"], tagged.Select(static envelope => envelope.Event));
-        var report = await host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync(static one => one.Name == "own");
+        var report = await host.Services.GetRequiredService<HealthCheckService>()
+            .CheckHealthAsync(static one => one.Name == "own");
         Assert.Equal(HealthStatus.Healthy, Assert.Single(report.Entries).Value.Status);
         await host.StopAsync();
     }
 
     /// <summary>Version 0.1 gave entities a port of their own, and that address is in the group's log.</summary>
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public async Task Entities_survive_a_move_of_all_servers_to_another_port()
     {
         foreach (var (addresses, expected) in new[] { (_addresses[..2], 1), (_addresses[2..], 2) })

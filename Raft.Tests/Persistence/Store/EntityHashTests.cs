@@ -5,6 +5,7 @@ using Raft.Persistence.Migration;
 using Raft.Persistence.Store.Sqlite;
 using Raft.Simulation.Entities;
 using Raft.TestKit.World;
+using Raft.Tests.Infrastructure;
 using static Raft.Tests.Persistence.Store.Replica;
 
 namespace Raft.Tests.Persistence.Store;
@@ -21,6 +22,7 @@ public sealed class EntityHashTests
 
     [Theory]
     [MemberData(nameof(Seeds))]
+    [Trait("Category", LongTest.Category)]
     public void The_hash_equals_one_from_scratch_after_restarts_transfers_cleaning_and_upgrades(int seed)
     {
         var random = SeededRandom.Stream((ulong)seed, "hash");

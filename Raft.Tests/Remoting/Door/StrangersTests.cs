@@ -1,4 +1,5 @@
 using Raft.Actors.Serialization;
+using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Remoting.Door;
 
@@ -124,6 +125,7 @@ public sealed class StrangersTests() : DoorTest(Sizes)
     }
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
     public async Task A_transport_without_a_door_is_warned_of_once()
     {
         var early = await StartAsync(more: """

@@ -132,7 +132,8 @@ internal sealed class LockEndpoints
     private async Task<CoordinationAnswer> EnterTwiceAsync(ICoordinationGroup group, Enter enter, CancellationToken aborted)
     {
         var results = await Task.WhenAll(
-            group.ApplyAsync(enter, _settings.RequestTimeout, aborted), group.ApplyAsync(enter, _settings.RequestTimeout, aborted));
+            group.ApplyAsync(enter, _settings.RequestTimeout, aborted),
+            group.ApplyAsync(enter, _settings.RequestTimeout, aborted));
         return results.MinBy(static result => (result as Entered)?.Life ?? 0)!;
     }
 

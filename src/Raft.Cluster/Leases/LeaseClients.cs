@@ -38,7 +38,7 @@ internal sealed class LeaseClients : IExtension
     /// <exception cref="Actors.Settings.RaftConfigurationException">A setting is wrong.</exception>
     public Func<CoordinationClient> ClientOf(LeaseSettings settings)
     {
-        var group = LeaseGroup.Read(settings, _system.Settings.Config, hasRuntime: RaftRuntime.Locate(_system) is not null);
+        var group = LeaseGroup.Read(settings, _system.Settings.Config, RaftRuntime.SettingsOf(_system));
         var client = _clients.GetOrAdd(group, _ => new Lazy<CoordinationClient>(() => Start(group)));
         return () => client.Value;
     }
@@ -70,7 +70,12 @@ internal sealed class LeaseClients : IExtension
         var own = _system.Provider.DefaultAddress.ToString();
         if (group.UsesRuntime())
         {
-            return RaftRuntime.Of(_system).CreateLockClient(group.ToSettings(own));
+            // A holder replaces an earlier one with the same address at once, so no two live holders may share it. The runtime's
+            // address is unique, because servers connect to it. Without remoting nothing tells two actor systems apart.
+            var runtime = RaftRuntime.Of(_system);
+            var settings = group.ToSettings($"{own} {((ExtendedActorSystem)runtime.ActorSystem).Provider.DefaultAddress}");
+            return runtime.CreateLockClient(
+                _system.Provider.DefaultAddress.HasGlobalScope ? settings : settings with { Address = null });
         }
 
         var client = RaftClient.Start(

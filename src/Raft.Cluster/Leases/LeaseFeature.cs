@@ -37,7 +37,7 @@ internal class LeaseFeature(string name, RaftLeaseOption lease) : RaftFeature(na
 
     private async Task<HealthCheckResult> CheckHealthAsync(ActorSystem system, CancellationToken cancellation)
     {
-        var own = ((ExtendedActorSystem)system).Provider.DefaultAddress.ToString();
+        var own = ((ExtendedActorSystem)RaftRuntime.Of(system).ActorSystem).Provider.DefaultAddress.ToString();
         try
         {
             var probe = LeaseProvider.Get(system).GetLease($"{own} {ConfigPath} health", ConfigPath, own);

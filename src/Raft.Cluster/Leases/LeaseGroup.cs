@@ -5,6 +5,7 @@ using Akka.Configuration;
 using Akka.Coordination;
 using Raft.Actors.Settings;
 using Raft.Coordination.Client;
+using Raft.Hosting;
 
 namespace Raft.Cluster.Leases;
 
@@ -27,24 +28,25 @@ internal sealed record LeaseGroup(
 
     /// <param name="settings">The lease's settings.</param>
     /// <param name="system">The configuration of the actor system, which may have a server of the group.</param>
-    /// <param name="hasRuntime">Whether a Raft builder's locks hold a lease that names neither a group nor contacts.</param>
+    /// <param name="runtime">The system's runtime, whose locks hold a lease that names neither a group nor contacts.</param>
     /// <exception cref="RaftConfigurationException">A setting is wrong.</exception>
-    public static LeaseGroup Read(LeaseSettings settings, Config system, bool hasRuntime = false)
+    public static LeaseGroup Read(LeaseSettings settings, Config system, RuntimeSettings? runtime = null)
     {
         var lease = settings.LeaseConfig;
         var times = settings.TimeoutSettings;
         var name = lease.GetString("group", string.Empty);
         var contacts = lease.GetStringList("contacts", []);
-        var usesRuntime = hasRuntime && name.Length == 0 && contacts.Count == 0;
-        var own = !usesRuntime && system.GetString("raft.server-id", string.Empty).Length > 0
-            ? name.Length > 0 ? RaftSettings.Create(system, name) : RaftSettings.Create(system)
-            : null;
-        if (contacts.Count == 0 && !usesRuntime)
+        var locks = name.Length == 0 && contacts.Count == 0 ? runtime?.Builder.Locks?.Group : null;
+        var own = locks is not null ? runtime!.IsClientOnly ? null : RaftSettings.Create(runtime.Config, locks)
+            : system.GetString("raft.server-id", string.Empty).Length == 0 ? null
+            : name.Length > 0 ? RaftSettings.Create(system, name)
+            : RaftSettings.Create(system);
+        if (contacts.Count == 0 && locks is null)
         {
             contacts = own is not { InitialConfiguration.IsEmpty: false }
                 ? throw new RaftConfigurationException(
                     $"Lease '{settings.LeaseName}': contacts = []: list addresses of the group's servers, such as "
-                    + "akka.tcp://raft@10.0.0.1:4053")
+                    + "akka.tcp://raft@10.0.0.1:4053, or call AddLocks on the Raft builder")
                 : [.. own.InitialConfiguration.Servers.Select(static server => server.Address)];
         }
 

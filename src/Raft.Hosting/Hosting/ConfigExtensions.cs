@@ -1,10 +1,20 @@
 using Akka.Configuration;
+using Akka.Configuration.Hocon;
 
 namespace Raft.Hosting;
 
 internal static class ConfigExtensions
 {
-    /// <summary>Like <see cref="Config.WithFallback"/>, which throws if both are the same object, such as two empty ones.</summary>
+    /// <summary>Like <see cref="Config.WithFallback"/>, which throws if both are one object, such as two empty ones.</summary>
     public static Config Over(this Config config, Config fallback) =>
         ReferenceEquals(config, fallback) ? config : config.WithFallback(fallback);
+
+    /// <summary>Returns every value that is not a section, with its path.</summary>
+    public static IEnumerable<(string Path, HoconValue Value)> Leaves(this Config config) =>
+        config.IsEmpty ? [] : Leaves(string.Empty, config.Root.GetObject());
+
+    private static IEnumerable<(string Path, HoconValue Value)> Leaves(string prefix, HoconObject section) => section.Items
+        .SelectMany(item => item.Value.IsObject()
+            ? Leaves($"{prefix}{item.Key}.", item.Value.GetObject())
+            : [(prefix + item.Key, item.Value)]);
 }

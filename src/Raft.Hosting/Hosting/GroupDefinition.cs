@@ -30,7 +30,7 @@ internal sealed record GroupDefinition(string Name, string AddedBy, Func<Config,
     /// <summary>Settings below <c>raft</c> that replace those of reference.conf for this group.</summary>
     public Config Defaults { get; init; } = Config.Empty;
 
-    /// <summary>The key of the group's actor in Akka.Hosting's registry, and the way to register it; null if it has none.</summary>
+    /// <summary>The key of the group's actor in Akka.Hosting's registry, and how to register it; null if none.</summary>
     public (Type Key, Action<ActorRegistry, IActorRef> Register)? Registration { get; private init; }
 
     /// <param name="name">The group's name.</param>
@@ -56,9 +56,13 @@ internal sealed record GroupDefinition(string Name, string AddedBy, Func<Config,
 
     /// <summary>Defines a group with one of the library's state machines; it is partitioned unless the number is 0.</summary>
     public static GroupDefinition BuiltIn(
-        string addedBy, string name, int partitions, Func<ChangeFeed?, IStateMachine> stateMachine, bool isWatched) =>
-        (partitions == 0 ? Single(name, stateMachine, isWatched) : Partitioned(name, partitions, stateMachine, isWatched))
-            with { AddedBy = addedBy };
+        string addedBy, string name, int partitions, Func<ChangeFeed?, IStateMachine> stateMachine, bool isWatched)
+    {
+        var group = partitions == 0
+            ? Single(name, stateMachine, isWatched)
+            : Partitioned(name, partitions, stateMachine, isWatched);
+        return group with { AddedBy = addedBy };
+    }
 
     public GroupDefinition KeyedBy<TKey>() =>
         this with { Registration = (typeof(TKey), static (registry, actor) => registry.TryRegister<TKey>(actor)) };

@@ -32,14 +32,21 @@ internal sealed class HostedRuntime : Setup, IHostedLifecycleService, IAsyncDisp
         (_builder, _provider) = (builder, provider);
         _settings = new(() => new RuntimeSettings(
             builder,
-            provider.GetService<IConfiguration>()?.GetSection(RuntimeSettings.SectionName),
+            provider.GetService<IConfiguration>(),
             provider.GetService<IHostEnvironment>()?.IsDevelopment() == true,
             builder.UsesApplicationActorSystem ? _akka!.Configuration.GetOrElse(Akka.Configuration.Config.Empty) : null));
-        _runtime = new(StartRuntime);
+        _runtime = new(() =>
+        {
+            var runtime = StartRuntime();
+            runtime.IsStoppedByHost = true;
+            return runtime;
+        });
         _logging = ChooseLogging();
     }
 
     public RaftRuntime Runtime => _runtime.Value;
+
+    public RuntimeSettings Settings => _settings.Value;
 
     private bool HasAkkaHosting =>
         _akka is not null
@@ -90,13 +97,15 @@ internal sealed class HostedRuntime : Setup, IHostedLifecycleService, IAsyncDisp
                 (_prepared = settings.WithSettingPaths(() => new PreparedServers(settings))).AddTo(akka);
             }
 
-            akka.AddSetup(this).AddHocon(RuntimeSettings.NoShutdownHook, HoconAddMode.Prepend);
-            akka.WithActors((system, _) => Attach(system));
+            akka.AddHocon(RuntimeSettings.NoShutdownHook, HoconAddMode.Prepend).WithActors((system, _) => Attach(system));
             _builder.Features.ForEach(feature => feature.Configure(akka, settings.Config));
+
+            // Last, so that an actor system whose configuration has failed is never taken for a configured one.
+            akka.AddSetup(this);
         }
     }
 
-    /// <summary>For <c>WithRaft</c>, which cannot add a hosted service: stops the runtime after the application's actors.</summary>
+    /// <summary>For <c>WithRaft</c>, which has no hosted service: stops the runtime after the application's actors.</summary>
     public void StopAfter(ActorSystem application)
     {
         // WhenTerminated waits only for the callback that was registered last, so register again in the last phase.
@@ -108,7 +117,7 @@ internal sealed class HostedRuntime : Setup, IHostedLifecycleService, IAsyncDisp
         });
 
         // It blocks, because the process may exit once the system has terminated. Hosted services may still hold locks.
-        void Stop() => Runtime.StopAsync(releasesLocks: false).GetAwaiter().GetResult();
+        void Stop() => StopRuntimeAsync(releasesLocks: false).GetAwaiter().GetResult();
     }
 
     public Task StartingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
@@ -135,7 +144,7 @@ internal sealed class HostedRuntime : Setup, IHostedLifecycleService, IAsyncDisp
 
     public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
-    /// <summary>After the host's shutdown timeout a service may still run under a lock, so the locks are left to expire.</summary>
+    /// <summary>After the host's shutdown timeout a service may still run under a lock, so the locks must expire.</summary>
     public Task StoppedAsync(CancellationToken cancellationToken) =>
         StopAllAsync(releasesLocks: !cancellationToken.IsCancellationRequested);
 
@@ -157,13 +166,19 @@ internal sealed class HostedRuntime : Setup, IHostedLifecycleService, IAsyncDisp
                 + "PersistKeysToRaft needs AddRaft.");
         }
 
-        if (!_builder.UsesApplicationActorSystem && akka.Configuration is { HasValue: true, Value: var hocon }
-            && hocon.GetString("raft.server-id", string.Empty).Length > 0)
+        // Ignoring one of these could start an empty group in the default directory, or one without TLS.
+        if (!_builder.UsesApplicationActorSystem
+            && akka.Configuration.GetOrElse(Akka.Configuration.Config.Empty).GetConfig("raft") is { } raft
+            && raft.Leaves().FirstOrDefault(IsServerSetting).Path is { } path)
         {
             throw new RaftConfigurationException(
-                "The HOCON of AddAkka sets raft.server-id, but the servers have an actor system of their own, which does not "
+                $"The HOCON of AddAkka sets raft.{path}, but the servers have an actor system of their own, which does not "
                 + "read it. Pass it to the Raft builder's AddHocon, or call UseApplicationActorSystem.");
         }
+
+        static bool IsServerSetting((string Path, Akka.Configuration.Hocon.HoconValue Value) leaf) =>
+            leaf.Path.Split('.')[0] is "server-id" or "servers" or "storage" or "groups" or "tls"
+            && RaftSettings.DefaultConfig().GetValue($"raft.{leaf.Path}")?.ToString() != leaf.Value.ToString();
     }
 
     private RaftRuntime StartRuntime()
@@ -217,14 +232,14 @@ internal sealed class HostedRuntime : Setup, IHostedLifecycleService, IAsyncDisp
             await ShutDownAsync(_application).ConfigureAwait(false);
         }
 
-        if (_runtime.IsValueCreated)
-        {
-            await Runtime.StopAsync(releasesLocks).ConfigureAwait(false);
-        }
-
+        // While the application's actors still run, one of them may be working under a lock.
+        await StopRuntimeAsync(releasesLocks && _application?.WhenTerminated.IsCompleted != false).ConfigureAwait(false);
         await ShutDownAsync(_application).ConfigureAwait(false);
         _prepared?.Dispose();
     }
+
+    private Task StopRuntimeAsync(bool releasesLocks) =>
+        _runtime.IsValueCreated ? Runtime.StopAsync(releasesLocks) : Task.CompletedTask;
 
     /// <summary>Chooses the host's loggers, unless they discard everything and the application has an actor system.</summary>
     private Setup ChooseLogging()

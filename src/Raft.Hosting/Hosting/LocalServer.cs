@@ -1,59 +1,93 @@
+using System.Net;
+using System.Net.Sockets;
+using System.Text;
 using Akka.Configuration;
 using Raft.Actors.Settings;
+using static Raft.Actors.Settings.HoconText;
 
 namespace Raft.Hosting;
 
-/// <summary>A single server on a free loopback port, for development and for tests.</summary>
+/// <summary>A single server on a loopback port, for development and for tests.</summary>
+/// <param name="Port">The port; 0: any free one.</param>
 /// <param name="TemporaryDirectory">The directory to delete at the end; null if the data is kept.</param>
-internal sealed record LocalServer(string? TemporaryDirectory)
+internal sealed record LocalServer(int Port, string? TemporaryDirectory)
 {
     private const string Tcp = ListeningAddress.Tcp;
 
-    private const string Membership = """
-        server-id = local
-        servers = [{ id = local, address = "akka.tcp://raft@127.0.0.1:0" }]
-        discovery.enabled = off
-        """;
+    // A single server has no peer to wait for. The three depend on each other, so they change together or not at all.
+    private const string ShortTimeouts =
+        "raft { heartbeat-timeout = 100ms, election-timeout = 100ms, leader-lease-timeout = 100ms }";
 
-    private static readonly string[] Timeouts = ["heartbeat-timeout", "election-timeout", "leader-lease-timeout"];
+    /// <summary>
+    /// Prefers the same port at each start, derived from the data directory: the address is in the groups' logs, and partitions
+    /// are unreachable for several seconds after it has changed.
+    /// </summary>
+    public static LocalServer Development(Config given)
+    {
+        var directory = Path.GetFullPath(given.GetString("raft.storage.directory", "."));
+        var port = 20_000 + (int)(Abilities.Hash(Encoding.UTF8.GetBytes(directory)) % 10_000);
+        return new(IsFree(port) ? port : 0, TemporaryDirectory: null);
+    }
 
-    public static LocalServer Development() => new(TemporaryDirectory: null);
-
-    public static LocalServer Temporary() => new(Path.Combine(Path.GetTempPath(), $"raft-{Guid.NewGuid():N}"));
+    public static LocalServer Temporary() => new(0, Path.Combine(Path.GetTempPath(), $"raft-{Guid.NewGuid():N}"));
 
     /// <summary>Whether any setting shows that the process is meant to be part of a real deployment.</summary>
     public static bool IsConfigured(Config config) =>
-        ListeningAddress.IsIn(config) || GroupSections.Sections(config).Values
-            .Select(static section => GroupSections.Under("raft", section))
-            .Prepend(config)
-            .Any(static one => one.HasPath("raft.server-id") || one.HasPath("raft.servers") || one.HasPath("raft.client-only")
-                || one.HasPath("raft.discovery"));
+        ListeningAddress.IsIn(config) || SetsAny(config, "server-id", "servers", "client-only", "discovery");
 
     /// <summary>Overrides each group's own section too, so that a test never reaches real servers or real data.</summary>
     public Config Apply(Config given, IEnumerable<string> groups)
     {
-        var storage = TemporaryDirectory is null ? string.Empty : $$"""
-            storage { provider = files, journal = auto, connection-string = "", directory = {{HoconText.Quote(TemporaryDirectory)}} }
-            journal.plugin = ""
-            snapshots.plugin = ""
-            """;
-        var sections = groups.Select(group => $"{HoconText.Quote(group)} {{\n{Membership}\n{storage}\n}}");
         var config = ConfigurationFactory.ParseString($$"""
             raft {
               client-only = off
               tls { authority = "", identities = off }
               groups {
-                {{string.Join('\n', sections)}}
+                {{string.Join('\n', groups.Select(group => SectionOf(group, given)))}}
               }
             }
             akka.actor.provider = remote
-            {{Tcp}} { hostname = 127.0.0.1, port = 0, public-hostname = 127.0.0.1, public-port = 0, enable-ssl = off }
+            {{Tcp}} { hostname = 127.0.0.1, port = {{Port}}, public-hostname = 127.0.0.1, public-port = 0, enable-ssl = off }
             """).WithFallback(given).WithFallback("raft.partitions.interval = 100ms");
+        return SetsAny(given, "heartbeat-timeout", "election-timeout", "leader-lease-timeout")
+            ? config
+            : config.WithFallback(ShortTimeouts);
+    }
 
-        // A single server has no peer to wait for. The three timeouts depend on each other, so they change together or not at all.
-        return GroupSections.Sections(given).Values.Select(static section => GroupSections.Under("raft", section)).Prepend(given)
-            .Any(static one => Timeouts.Any(key => one.HasPath($"raft.{key}")))
-                ? config
-                : config.WithFallback("raft { heartbeat-timeout = 100ms, election-timeout = 100ms, leader-lease-timeout = 100ms }");
+    private static bool SetsAny(Config config, params string[] keys) => GroupSections.Sections(config).Values
+        .Select(static section => GroupSections.Under("raft", section))
+        .Prepend(config)
+        .Any(one => keys.Any(key => one.HasPath($"raft.{key}")));
+
+    private static bool IsFree(int port)
+    {
+        try
+        {
+            using var probe = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+            probe.Bind(new IPEndPoint(IPAddress.Loopback, port));
+            return true;
+        }
+        catch (SocketException)
+        {
+            return false;
+        }
+    }
+
+    private string SectionOf(string group, Config given)
+    {
+        var own = GroupSections.Sections(given).ContainsKey(group) ? GroupSections.Of(given, group) : given;
+        var storage = TemporaryDirectory is null ? string.Empty : $$"""
+            storage { provider = files, journal = auto, connection-string = "", directory = {{Quote(TemporaryDirectory)}} }
+            journal.plugin = ""
+            snapshots.plugin = "{{(own.GetString("raft.snapshots.plugin", null) == "none" ? "none" : string.Empty)}}"
+            """;
+        return $$"""
+            {{Quote(group)}} {
+              server-id = local
+              servers = [{ id = local, address = "akka.tcp://raft@127.0.0.1:{{Port}}" }]
+              discovery.enabled = off
+              {{storage}}
+            }
+            """;
     }
 }

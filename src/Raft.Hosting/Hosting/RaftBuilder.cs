@@ -227,7 +227,8 @@ public sealed class RaftBuilder
     /// <summary>
     /// Runs servers and clients in the actor system of <c>AddAkka</c>, on its port, and reads that system's HOCON too. Use it for
     /// discovery through the application's Akka.Cluster. By default they have an actor system of their own, which survives the
-    /// downing of the application's member and leaves the application's transport as it is.
+    /// downing of the application's member and leaves the application's transport as it is. With this call, locks that are still
+    /// held at shutdown expire instead of being released.
     /// </summary>
     /// <param name="name">The name that is passed to <c>AddAkka</c>. It is part of the servers' addresses.</param>
     public RaftBuilder UseApplicationActorSystem(string name)

@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Raft.Actors.Client;
 using Raft.Actors.Health;
 
 namespace Raft.Hosting;
@@ -14,7 +15,8 @@ internal sealed record RaftHealthCheck(
         .SelectMany(group => Enum.GetValues<HealthQuestion>().Select(kind => OfServer(group.Name, kind, builder.HealthOptions)))
         .Concat(builder.Features.SelectMany(static feature => feature.HealthChecks));
 
-    public HealthCheckRegistration ToRegistration(Func<RaftRuntime> runtime) => new(Name, new Bound(this, runtime), Failure, Tags);
+    public HealthCheckRegistration ToRegistration(Func<RaftRuntime> runtime) =>
+        new(Name, new Bound(this, runtime), Failure, Tags);
 
     private static RaftHealthCheck OfServer(string group, HealthQuestion kind, RaftHealthOptions options)
     {
@@ -22,12 +24,31 @@ internal sealed record RaftHealthCheck(
         var failure = kind is HealthQuestion.Live or HealthQuestion.Ready ? HealthStatus.Unhealthy : HealthStatus.Degraded;
         var limits = new HealthLimits(options.MinFreeBytes, options.MaxLag, options.MaxSnapshotAge);
         return new($"raft-{group}-{tag}", failure, ["raft", tag], async (runtime, cancellation) =>
-            runtime.IsClientOnly
-                ? HealthCheckResult.Healthy("This process is only a client")
-                : await new ServerHealth(runtime.ActorSystem, group, limits).WhyNotAsync(kind, options.Timeout, cancellation)
-                    is { } reason
-                    ? new HealthCheckResult(failure, reason)
-                    : HealthCheckResult.Healthy());
+        {
+            var problem = !runtime.IsClientOnly
+                ? await new ServerHealth(runtime.ActorSystem, group, limits).WhyNotAsync(kind, options.Timeout, cancellation)
+                : kind == HealthQuestion.Ready ? await FindClientProblemAsync(runtime, group, options.Timeout, cancellation)
+                : null;
+            return problem is null ? HealthCheckResult.Healthy() : new HealthCheckResult(failure, problem);
+        });
+    }
+
+    /// <summary>A client is ready if a server responds that knows a leader. That does not wake a quiescent group.</summary>
+    private static async Task<string?> FindClientProblemAsync(
+        RaftRuntime runtime, string group, TimeSpan timeout, CancellationToken cancellation)
+    {
+        var client = runtime.Builder.FindGroup(group)!.IsPartitioned
+            ? runtime.GetPartitionClient(group).MapGroup
+            : runtime.GetClient(group);
+        try
+        {
+            var known = await client.RequestAsync<LeaderInfo>(new GetLeader(), timeout, cancellation);
+            return known.LeaderId.IsNone ? "the server that responded knows no leader" : null;
+        }
+        catch (RaftRequestException failed)
+        {
+            return $"no server has responded to this client: {failed.Message}";
+        }
     }
 
     private sealed class Bound(RaftHealthCheck check, Func<RaftRuntime> runtime) : IHealthCheck

@@ -57,13 +57,15 @@ public static class RaftHostingExtensions
         var builder = new RaftBuilder(services: null);
         configure(builder);
         var hosted = new HostedRuntime(builder, provider);
-        hosted.Configure(akka);
+
+        // First, so that the servers stop even if a later step of the start fails.
+        hosted.Configure(akka.WithActors((system, _) => hosted.StopAfter(system)));
         foreach (var check in RaftHealthCheck.AllOf(builder))
         {
             akka.WithHealthCheck(
                 check.Name, (_, _, cancellation) => check.RunAsync(hosted.Runtime, cancellation), check.Failure, check.Tags);
         }
 
-        return akka.WithActors((system, _) => hosted.StopAfter(system));
+        return akka;
     }
 }

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using Akka.Actor.Setup;
 using Akka.Hosting.Logging;
+using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Logging;
 using Raft.Actors;
 using Raft.Actors.Client;
@@ -16,7 +17,7 @@ namespace Raft.Hosting;
 /// <see cref="Of"/>. Without a host, call <see cref="Start"/>, and pass the result as a setup to an actor system that uses Akka
 /// leases or Akka.Persistence. Thread-safe.
 /// </summary>
-public sealed class RaftRuntime : Setup, IAsyncDisposable
+public sealed class RaftRuntime : Setup, IAsyncDisposable, IDisposable
 {
     private static readonly TimeSpan TerminationTimeout = TimeSpan.FromSeconds(30);
 
@@ -29,7 +30,12 @@ public sealed class RaftRuntime : Setup, IAsyncDisposable
     internal RaftRuntime(RuntimeSettings settings, ActorSystem system)
     {
         (Settings, ActorSystem) = (settings, system);
-        _locks = new(() => CreateLockClient(Builder.Locks?.Settings));
+        _locks = new(() =>
+        {
+            var client = CreateLockClient(Builder.Locks?.Settings);
+            client.IsStoppedByOwner = true;
+            return client;
+        });
 
         // Clients start on first use, except those whose wrong settings would otherwise show only then.
         foreach (var group in Builder.Groups)
@@ -49,29 +55,35 @@ public sealed class RaftRuntime : Setup, IAsyncDisposable
     /// <summary>Whether this process runs no servers (<c>Raft:ClientOnly</c>).</summary>
     public bool IsClientOnly => Settings.IsClientOnly;
 
-    /// <summary>This process's client of the locks of <see cref="RaftBuilder.AddLocks"/>.</summary>
+    /// <summary>This process's client of the locks of <see cref="RaftBuilder.AddLocks"/>. It stops with the runtime.</summary>
     /// <exception cref="InvalidOperationException">The builder has no locks.</exception>
     public CoordinationClient Locks => _locks.Value;
 
     internal RuntimeSettings Settings { get; }
 
+    /// <summary>Whether a host decides when it stops. The host's container disposes of it too early for that.</summary>
+    internal bool IsStoppedByHost { get; set; }
+
     internal RaftBuilder Builder => Settings.Builder;
 
     internal ImmutableList<StartedServer> Servers => RaftExtension.Get(ActorSystem).Servers;
 
-    /// <summary>Opens the storage, binds the port and starts the servers, without a host. It does not wait for a leader.</summary>
-    /// <param name="configure">Adds groups, and their settings by <see cref="RaftBuilder.AddHocon"/>.</param>
+    /// <summary>Starts the servers without a host. It does not wait for a leader.</summary>
+    /// <param name="configure">Declares groups, dictionaries, locks and so on.</param>
+    /// <param name="configuration">A configuration with the section <c>Raft</c>; null: only
+    /// <see cref="RaftBuilder.AddHocon"/> gives settings.</param>
     /// <param name="loggers">The destination of the log; null: as the HOCON says.</param>
     /// <returns>The runtime. Dispose of it after every actor system that uses it has terminated.</returns>
     /// <exception cref="RaftConfigurationException">A setting is wrong, or the storage or the port is unavailable.</exception>
-    public static RaftRuntime Start(Action<RaftBuilder> configure, ILoggerFactory? loggers = null)
+    public static RaftRuntime Start(
+        Action<RaftBuilder> configure, IConfiguration? configuration = null, ILoggerFactory? loggers = null)
     {
         ArgumentNullException.ThrowIfNull(configure);
         var builder = new RaftBuilder(services: null);
         configure(builder);
         HostedRuntime.RefuseWithoutAkkaHosting(builder);
         return PreparedServers.StartOwnSystem(
-            new RuntimeSettings(builder, section: null, isDevelopment: false, application: null),
+            new RuntimeSettings(builder, configuration, isDevelopment: false, application: null),
             loggers is null ? null : new LoggerFactorySetup(loggers));
     }
 
@@ -85,7 +97,7 @@ public sealed class RaftRuntime : Setup, IAsyncDisposable
     /// <param name="group">The group's name.</param>
     /// <exception cref="InvalidOperationException">The builder has no such group, or the group is partitioned.</exception>
     public RaftClient GetClient(string group) => ClientOf(Require(group)) as RaftClient ?? throw new InvalidOperationException(
-        $"Group '{group}' is partitioned; inject PartitionClient or call GetPartitionClient, and send commands through For(key).");
+        $"Group '{group}' is partitioned; inject PartitionClient, and send commands through its For(key).");
 
     /// <summary>Returns the client of a partitioned group.</summary>
     /// <param name="group">The group's name.</param>
@@ -109,9 +121,15 @@ public sealed class RaftRuntime : Setup, IAsyncDisposable
     public IActorRef GetServer(string group) => Servers.Find(server => server.Settings.Group == Require(group).Name)?.Actor
         ?? throw new InvalidOperationException($"This process runs no server of group '{group}': it is only a client.");
 
-    /// <summary>Releases this process's locks, transfers leadership and stops the servers. Idempotent.</summary>
+    /// <summary>
+    /// Releases this process's locks, transfers leadership and stops the servers. Idempotent. It does nothing for the runtime of
+    /// a host, which stops with that host.
+    /// </summary>
     /// <exception cref="TimeoutException">The servers did not stop within 30 seconds after their shutdown.</exception>
-    public ValueTask DisposeAsync() => new(StopAsync(releasesLocks: true));
+    public ValueTask DisposeAsync() => IsStoppedByHost ? ValueTask.CompletedTask : new(StopAsync(releasesLocks: true));
+
+    /// <inheritdoc cref="DisposeAsync"/>
+    public void Dispose() => DisposeAsync().AsTask().GetAwaiter().GetResult();
 
     /// <summary>Finds the way to an actor system's runtime without starting that; null if it has none.</summary>
     internal static Func<RaftRuntime>? Locate(ActorSystem application)
@@ -123,11 +141,17 @@ public sealed class RaftRuntime : Setup, IAsyncDisposable
             : null;
     }
 
+    /// <summary>Returns the settings of an actor system's runtime without starting that; null if it has none.</summary>
+    internal static RuntimeSettings? SettingsOf(ActorSystem application) =>
+        application.Settings.Setup.Get<RaftRuntime>().GetOrElse(null!)?.Settings
+        ?? application.Settings.Setup.Get<HostedRuntime>().GetOrElse(null!)?.Settings;
+
     /// <summary>Returns what a <see cref="RaftFeature"/> has started; null if the builder has no such feature.</summary>
     internal TService? Find<TService>()
         where TService : class => _services.OfType<TService>().FirstOrDefault();
 
-    internal RaftClientSettings ClientSettingsOf(string group) => Settings.ClientOf(group, Settings.ContactsOf(group, ActorSystem));
+    internal RaftClientSettings ClientSettingsOf(string group) =>
+        Settings.ClientOf(group, Settings.ContactsOf(group, ActorSystem));
 
     /// <summary>A dictionary stays in one slot, so that it has transactions and one order of changes in partitions too.</summary>
     internal RaftClient ClientOfDictionary(string name) => Builder.GroupOfDictionary(name) is { } group

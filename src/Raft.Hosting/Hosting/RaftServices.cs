@@ -100,7 +100,7 @@ internal static class RaftServices
             })));
     }
 
-    /// <summary>Covers an application that resolves its actor system before the host starts, if <c>AddAkka</c> came first.</summary>
+    /// <summary>Covers an actor system that is resolved before the host starts, if <c>AddAkka</c> came first.</summary>
     private static void ConfigureActorSystemBeforeCreation(this IServiceCollection services)
     {
         if (services.LastOrDefault(static service => !service.IsKeyedService && service.ServiceType == typeof(ActorSystem))
@@ -114,7 +114,8 @@ internal static class RaftServices
         }
     }
 
-    private static RaftClient DefaultClient(RaftRuntime runtime) => runtime.GetClient(DefaultGroup(runtime, isPartitioned: false));
+    private static RaftClient DefaultClient(RaftRuntime runtime) =>
+        runtime.GetClient(DefaultGroup(runtime, isPartitioned: false));
 
     private static PartitionClient DefaultPartitionClient(RaftRuntime runtime) =>
         runtime.GetPartitionClient(DefaultGroup(runtime, isPartitioned: true));

@@ -1,5 +1,4 @@
 using Akka.Configuration;
-using Akka.Configuration.Hocon;
 using Microsoft.Extensions.Configuration;
 using Raft.Actors.Client;
 using Raft.Actors.Remoting;
@@ -23,13 +22,14 @@ internal sealed class RuntimeSettings
     private readonly Dictionary<string, ImmutableArray<string>> _addresses = new(StringComparer.Ordinal);
 
     /// <param name="builder">The groups and features.</param>
-    /// <param name="section">The host's section <c>Raft</c>; null without a host.</param>
+    /// <param name="configuration">The configuration with the section <c>Raft</c>, if there is one.</param>
     /// <param name="isDevelopment">Whether a local server may stand in for missing settings.</param>
     /// <param name="application">The application's HOCON, if the servers run in its actor system.</param>
     /// <exception cref="RaftConfigurationException">A setting is wrong, or features do not combine.</exception>
-    public RuntimeSettings(RaftBuilder builder, IConfigurationSection? section, bool isDevelopment, Config? application)
+    public RuntimeSettings(RaftBuilder builder, IConfiguration? configuration, bool isDevelopment, Config? application)
     {
         Builder = builder;
+        var section = configuration?.GetSection(SectionName);
         var reference = builder.Features.Aggregate(Reference, static (all, feature) => all.WithFallback(feature.Defaults));
         var hocon = builder.Hocon.Over(application ?? Config.Empty);
 
@@ -43,7 +43,7 @@ internal sealed class RuntimeSettings
             var given = _reader?.Read() ?? hocon;
             RequireKnownKeys(given, reference);
             Local = builder.UsesTemporaryServer ? LocalServer.Temporary()
-                : isDevelopment && application is null && !LocalServer.IsConfigured(given) ? LocalServer.Development()
+                : isDevelopment && application is null && !LocalServer.IsConfigured(given) ? LocalServer.Development(given)
                 : null;
             Config = Complete(Local?.Apply(given, builder.Groups.Select(static one => one.Name)) ?? given, reference);
             Validate();
@@ -79,7 +79,7 @@ internal sealed class RuntimeSettings
     public RaftClientSettings ClientOf(string group, ImmutableArray<string> contacts) =>
         Builder.ClientSettings(new RaftClientSettings { Group = group, Contacts = contacts });
 
-    /// <summary>Runs a step of the start, and rewrites its configuration errors with the paths that the user has written.</summary>
+    /// <summary>Runs a step of the start, and rewrites its errors with the paths that the user has written.</summary>
     public T WithSettingPaths<T>(Func<T> step)
     {
         try
@@ -92,15 +92,10 @@ internal sealed class RuntimeSettings
         }
     }
 
-    private static IEnumerable<(string Path, HoconValue Value)> Leaves(string prefix, HoconObject section) => section.Items
-        .SelectMany(item => item.Value.IsObject()
-            ? Leaves($"{prefix}{item.Key}.", item.Value.GetObject())
-            : [(prefix + item.Key, item.Value)]);
-
     /// <summary>A group's own defaults rank below the user's settings for all groups, so those are left out here.</summary>
     private static string SectionOf(GroupDefinition group, Config given)
     {
-        var defaults = (group.Defaults.IsEmpty ? [] : Leaves(string.Empty, group.Defaults.Root.GetObject()))
+        var defaults = group.Defaults.Leaves()
             .Where(leaf => !given.HasPath($"raft.{leaf.Path}"))
             .Select(static leaf => $"{leaf.Path} = {Quote(leaf.Value.GetString())}");
         return $"{Quote(group.Name)} {{ {string.Join(", ", defaults)} }}";

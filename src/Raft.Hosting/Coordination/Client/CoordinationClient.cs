@@ -69,6 +69,9 @@ public sealed class CoordinationClient : IAsyncDisposable
 
     internal TimeProvider Time => _time;
 
+    /// <summary>Whether disposal does nothing: a container would release the locks while services still run under them.</summary>
+    internal bool IsStoppedByOwner { get; set; }
+
     /// <summary>Takes a permit of a resource: a lock, a lease or an election has one, a semaphore several.</summary>
     /// <param name="name">The resource's name.</param>
     /// <param name="waitUpTo">How long to stand in line, also while the group is away; null: not at all.
@@ -183,7 +186,7 @@ public sealed class CoordinationClient : IAsyncDisposable
             : throw CoordinationException.Of(answer);
 
     /// <summary>Gives back all that this process holds.</summary>
-    public ValueTask DisposeAsync() => StopAsync(isLeaving: true);
+    public ValueTask DisposeAsync() => IsStoppedByOwner ? ValueTask.CompletedTask : StopAsync(isLeaving: true);
 
     /// <summary>Ends what this process holds, for others at once or when its time is over.</summary>
     internal async ValueTask StopAsync(bool isLeaving)
