@@ -1,9 +1,9 @@
 using Raft.Tests.Infrastructure;
 
-namespace Raft.Tests.Groups;
+namespace Raft.Tests.NetworkPartitions;
 
 /// <summary>What a cut network does to a group, and that mending it is all that is ever needed.</summary>
-public sealed class PartitionTests(ITestOutputHelper output) : GroupTest(output, TestTime.Real)
+public sealed class NetworkPartitionTests(ITestOutputHelper output) : GroupTest(output, TestTime.Real)
 {
     [Fact]
     public async Task Each_server_isolated_in_turn_costs_no_acknowledged_command()
