@@ -30,14 +30,14 @@ public sealed class PayloadException : SerializationException
         Size = size;
     }
 
-    /// <summary>One for an object that is to be written.</summary>
-    internal static PayloadException NotListed(Type type) => new(
+    /// <summary>Creates the error for an object that cannot be serialized because its type is not listed.</summary>
+    public static PayloadException NotListed(Type type) => new(
         $"the type '{type}' is not listed; add '{type.FullName}, {type.Assembly.GetName().Name}' to raft.types on every server "
         + "and client");
 
-    /// <summary>One for an object that came from somewhere.</summary>
-    /// <param name="name">The name that it gives its type.</param>
-    internal static PayloadException NotListed(string name) => new(
+    /// <summary>Creates the error for a received object whose type is not listed.</summary>
+    /// <param name="name">The type's name in the payload.</param>
+    public static PayloadException NotListed(string name) => new(
         $"the type '{name}' is not listed in raft.types; if it was renamed, give the type its old name by [PayloadName]");
 
     /// <summary>The encoded size in bytes, where the object was too large; otherwise null.</summary>

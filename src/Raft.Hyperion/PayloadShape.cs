@@ -1,9 +1,7 @@
 using System.Collections;
 using System.Collections.Immutable;
 using System.Reflection;
-using System.Text;
 using Hyperion;
-using Raft.Actors.Protocol;
 using Raft.Actors.Serialization;
 
 namespace Raft.Hyperion;
@@ -57,8 +55,8 @@ internal sealed record PayloadShape(Type Type, string Name, ImmutableArray<Paylo
     }
 
     /// <summary>Two builds in which a type has other fields must not take one's objects for the other's.</summary>
-    private static ulong HashOf(Type type, string name) => Abilities.Hash(Encoding.UTF8.GetBytes(
-        $"{name}({string.Join(',', FieldsOf(type).Select(static field => $"{field.Name} {NameOf(field.FieldType)}"))})"));
+    private static ulong HashOf(Type type, string name) => CarriedType.HashOf(
+        $"{name}({string.Join(',', FieldsOf(type).Select(static field => $"{field.Name} {NameOf(field.FieldType)}"))})");
 
     private static void Refuse(Type type)
     {

@@ -60,7 +60,7 @@ internal sealed class HostedRuntime : Setup, IHostedLifecycleService, IAsyncDisp
             : builder.Features.Find(static feature => feature.RequiresAkkaHosting)?.Name) is { } call)
         {
             throw new RaftConfigurationException(
-                $"{call} configures the actor system of Akka.Hosting, and there is none; call services.AddAkka(…), or remove it.");
+                $"{call} configures the actor system of Akka.Hosting, and there is none; call AddAkka, or remove it.");
         }
     }
 
