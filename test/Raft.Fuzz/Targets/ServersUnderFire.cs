@@ -35,8 +35,8 @@ internal sealed class ServersUnderFire : IDisposable
 
     private ServersUnderFire()
     {
-        RemotePorts = FreePorts();
-        HttpPorts = FreePorts();
+        var ports = FreePorts(2 * Servers);
+        (RemotePorts, HttpPorts) = (ports[..Servers], ports[Servers..]);
         var file = Path.Combine(_directory, "fuzz.conf");
         File.WriteAllText(file, string.Create(CultureInfo.InvariantCulture, $$"""
             raft.storage { directory = {{HoconText.Quote(Path.Combine(_directory, "data"))}} }
@@ -164,9 +164,10 @@ internal sealed class ServersUnderFire : IDisposable
         Directory.Delete(_directory, recursive: true);
     }
 
-    private static int[] FreePorts()
+    /// <summary>All are open at once, so that no port is returned twice.</summary>
+    private static int[] FreePorts(int count)
     {
-        var listeners = Enumerable.Range(0, Servers).Select(static _ => new TcpListener(IPAddress.Loopback, 0)).ToArray();
+        var listeners = Enumerable.Range(0, count).Select(static _ => new TcpListener(IPAddress.Loopback, 0)).ToArray();
         Array.ForEach(listeners, static listener => listener.Start());
         var ports = listeners.Select(static listener => ((IPEndPoint)listener.LocalEndpoint).Port).ToArray();
         Array.ForEach(listeners, static listener => listener.Stop());
