@@ -92,7 +92,7 @@ public sealed class RaftConfigurationTests
     [InlineData("Types:0=No.Such, Thing", "Raft:Types: there is no type")]
     [InlineData("Tls:Certificate=/no/such.pfx", "Raft:Tls:Certificate = '/no/such.pfx'")]
     [InlineData("Tls:Authority=authority.pem", "Raft:Tls:Certificate = '': name the .pfx file")]
-    [InlineData("Hocon=raft.prevote = on", "In HOCON, 'raft.prevote is no setting")]
+    [InlineData("Hocon=raft.prevote = on", "In HOCON, raft.prevote is no setting; the nearest is raft.pre-vote")]
     [InlineData("ClientOnly=true", "Raft:Address: not set; say where")]
     public void A_wrong_setting_stops_the_start_and_names_its_path(string setting, string expected)
     {

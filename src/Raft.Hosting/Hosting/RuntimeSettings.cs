@@ -38,10 +38,12 @@ internal sealed class RuntimeSettings
             ? new SectionReader(section, builder.SystemName, [.. builder.Groups.Select(static one => one.Name)], reference, hocon)
             : null;
         Config = Config.Empty;
+        var given = WithSettingPaths(() => _reader?.Read() ?? hocon);
+
+        // The section's own keys have been checked by now, so these errors are about HOCON and keep its paths.
+        RequireKnownKeys(given, reference);
         WithSettingPaths(() =>
         {
-            var given = _reader?.Read() ?? hocon;
-            RequireKnownKeys(given, reference);
             Local = builder.UsesTemporaryServer ? LocalServer.Temporary()
                 : isDevelopment && application is null && !LocalServer.IsConfigured(given) ? LocalServer.Development(given)
                 : null;
@@ -105,8 +107,7 @@ internal sealed class RuntimeSettings
     {
         if (ConfigurationKeys.UnknownIn(given, reference) is [var unknown, ..])
         {
-            // The section's own keys have been checked, so this one is from HOCON.
-            throw new RaftConfigurationException($"In HOCON, '{unknown}'");
+            throw new RaftConfigurationException($"In HOCON, {unknown}");
         }
 
         if (GroupSections.Sections(given).Keys.FirstOrDefault(name => Builder.FindGroup(name) is null) is { } stray)
