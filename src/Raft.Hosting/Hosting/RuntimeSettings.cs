@@ -47,6 +47,9 @@ internal sealed class RuntimeSettings
             Local = builder.UsesTemporaryServer ? LocalServer.Temporary()
                 : isDevelopment && application is null && !LocalServer.IsConfigured(given) ? LocalServer.Development(given)
                 : null;
+            RaftSettings.Check(
+                Local is not null || application is not null || LocalServer.IsConfigured(given), "raft.server-id", string.Empty,
+                "no server is configured; set it and raft.servers. Only a host in the Development environment needs neither");
             Config = Complete(Local?.Apply(given, builder.Groups.Select(static one => one.Name)) ?? given, reference);
             Validate();
             return this;
