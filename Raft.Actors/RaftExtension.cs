@@ -17,7 +17,19 @@ using Raft.Actors.Watching;
 
 namespace Raft.Actors;
 
-/// <summary>Starts the Raft groups of an actor system.</summary>
+/// <summary>The Akka.NET extension that starts Raft servers in an actor system, one for each group.</summary>
+/// <remarks>This type is thread-safe. To send commands and queries to a group, use a <c>RaftClient</c>.</remarks>
+/// <example>
+/// Open the storage, create the actor system, and start a server. <c>Counter</c> is the application's state machine.
+/// <code>
+/// var config = ConfigurationFactory.ParseString(hocon).WithFallback(RaftRemoting.Defaults);
+/// var storage = RaftStorage.Open(config);
+/// var system = ActorSystem.Create("raft", storage.Apply(BootstrapSetup.Create().WithConfig(config)));
+/// storage.ReleaseWith(system);
+/// RaftExtension.Get(system).Start(RaftSettings.Create(config), () =&gt; new Counter());
+/// await system.WhenTerminated;
+/// </code>
+/// </example>
 public sealed class RaftExtension : IExtension
 {
     private readonly ExtendedActorSystem _system;
@@ -42,39 +54,48 @@ public sealed class RaftExtension : IExtension
         _codec = RaftSerialization.CodecOf(system);
     }
 
-    /// <summary>The servers that were started here, in their order.</summary>
+    /// <summary>The servers of this actor system, in the order in which they were started.</summary>
     internal ImmutableList<StartedServer> Servers => Volatile.Read(ref _servers);
 
-    /// <summary>The pace of elections that this system's groups share.</summary>
+    /// <summary>The election rate limiter that all groups of this actor system share.</summary>
     internal ElectionPace Elections { get; } = new();
 
     /// <summary>By group: the evidence that this server was removed without being notified; null if there is none.</summary>
     internal ConcurrentDictionary<string, string?> MissedRemovals { get; } = new();
 
-    /// <summary>The extension of an actor system; made at the first call, which registers the library's serializer.</summary>
+    /// <summary>
+    /// Returns the extension of an actor system. The first call creates it and registers the library's serializer.
+    /// </summary>
+    /// <param name="system">The actor system.</param>
+    /// <returns>The actor system's only instance of the extension.</returns>
     /// <exception cref="RaftConfigurationException">
-    /// The actor system has another serializer in its place, or serializes what its actors tell one another.
+    /// Another serializer is registered in place of the library's, or the actor system is configured to serialize local
+    /// messages.
     /// </exception>
     public static RaftExtension Get(ActorSystem system) =>
         system.WithExtension<RaftExtension, RaftExtensionProvider>();
 
-    /// <summary>
-    /// Starts this system's server of a group at <c>/user/raft-{group}</c>. Send requests to the actor that is returned. It
-    /// lives as long as the system. If the node fails, it restarts it, and answers <see cref="Unavailable"/> meanwhile. The
-    /// node is shut down in good order with the system.
-    /// </summary>
-    /// <remarks>
-    /// Let the process's <c>Main</c> wait for <see cref="ActorSystem.WhenTerminated"/>: on SIGTERM, Akka.NET ends the actor
-    /// system, but not the process.
-    /// </remarks>
-    /// <param name="settings">The server's settings.</param>
-    /// <param name="stateMachine">Makes a state machine without any state; called again after each restart of the node.</param>
-    /// <param name="changes">The feed of the state machine's changes, for watchers (<see cref="ReadChanges"/>); null: changes
-    /// cannot be watched.</param>
+    /// <summary>Starts this actor system's server of a Raft group at <c>/user/raft-{group}</c>.</summary>
+    /// <param name="settings">The server's settings, usually from <c>RaftSettings.Create</c>.</param>
+    /// <param name="stateMachine">
+    /// A factory that creates an empty state machine. It is called again after each restart of the node.
+    /// </param>
+    /// <param name="changes">
+    /// The state machine's change feed, which serves watches (<see cref="ReadChanges"/>). The default,
+    /// <see langword="null"/>, disables watches.
+    /// </param>
+    /// <returns>
+    /// The actor that accepts the server's requests. It lives as long as the actor system. If the node fails, this actor
+    /// restarts it and responds with <see cref="Unavailable"/> in the meantime.
+    /// </returns>
     /// <exception cref="RaftConfigurationException">
-    /// The settings do not fit together or do not fit the actor system.
+    /// The settings are inconsistent with each other or with the actor system's configuration.
     /// </exception>
-    /// <exception cref="InvalidActorNameException">The group was started here already.</exception>
+    /// <exception cref="InvalidActorNameException">The group has already been started in this actor system.</exception>
+    /// <remarks>
+    /// The node shuts down gracefully with the actor system. Await <see cref="ActorSystem.WhenTerminated"/> in <c>Main</c>:
+    /// on SIGTERM, Akka.NET terminates the actor system but not the process.
+    /// </remarks>
     public IActorRef Start(RaftSettings settings, Func<IStateMachine> stateMachine, ChangeFeed? changes = null)
     {
         settings = settings.Validate() with
@@ -127,8 +148,9 @@ public sealed class RaftExtension : IExtension
         new ShortcutResolver(new RemotePeerResolver(_system, group), Shortcuts.Of(_system, group), _codec);
 
     /// <summary>
-    /// The process's pulse, which runs where the first group's node does. A group on another dispatcher never rests: it may have
-    /// that one because the first is starved at times.
+    /// Returns the actor that sends the process's coalesced heartbeats. It runs on the dispatcher of the first group's node.
+    /// A group on another dispatcher gets null and never quiesces, because it may have been moved there to escape starvation
+    /// on the first one.
     /// </summary>
     internal IActorRef? PulseFor(RaftSettings settings)
     {
@@ -143,11 +165,16 @@ public sealed class RaftExtension : IExtension
             _system.Provider.ResolveActorRef($"{process}/system/{PulseActor.Name}"), Shortcuts.Of(_system), _codec);
     }
 
-    /// <summary>Stops a node in good order; its supervisor stays. Bounded: a node that hangs must not hold its process.</summary>
+    /// <summary>
+    /// Shuts a node down gracefully and leaves its supervisor running. The wait is bounded, so that a hung node cannot keep
+    /// the process alive.
+    /// </summary>
     internal static Task ShutDownAsync(IActorRef supervisor, RaftSettings settings) => supervisor.Ask<object>(
         new Shutdown { WithSystem = true }, settings.ElectionTimeout + settings.Journal.StallTimeout + settings.HeartbeatTimeout);
 
-    /// <summary>Port 0 in a server's own entry stands for the port that Akka.Remote has bound.</summary>
+    /// <summary>
+    /// Replaces this server's address in the initial configuration with the one that Akka.Remote has bound, if its port is 0.
+    /// </summary>
     private Configuration WithBoundPort(RaftSettings settings) => new(
     [
         .. settings.InitialConfiguration.Servers.Select(server =>
@@ -178,7 +205,7 @@ public sealed class RaftExtension : IExtension
         _system.ActorOf(DiscoveryActor.Props(environment), DiscoveryActor.NameOf(settings.Group));
     }
 
-    /// <summary>Whether every entry fits into a frame. An actor system without remoting has none.</summary>
+    /// <summary>Verifies that the largest log entry fits into an Akka.Remote frame. Does nothing without remoting.</summary>
     private void RequireFrames(RaftSettings settings)
     {
         if (_system.Provider is Akka.Remote.IRemoteActorRefProvider)
@@ -188,15 +215,16 @@ public sealed class RaftExtension : IExtension
     }
 
     /// <summary>
-    /// Whether each message is held against its sender's certificate: only then it proves that a server of the group sent it.
+    /// Returns whether each message is checked against its sender's certificate. Only then is a message known to come from a
+    /// server of the group.
     /// </summary>
     internal bool ArePeersProven() => _arePeersProven ??=
         _system.Provider is Akka.Remote.IRemoteActorRefProvider
         && IdentitySettings.Create(_system.Settings.Config).Mode == IdentityMode.On;
 
     /// <summary>
-    /// One line for each transport that lets in whatever Akka.NET reads. An application that has only a client is not warned:
-    /// the traffic of its own actors is not our business, and the door would keep it out.
+    /// Logs a warning for each transport that has no inbound filter. A client-only application is not warned, because the
+    /// filter would block the traffic of its own actors.
     /// </summary>
     private void WarnWithoutDoor()
     {
@@ -221,8 +249,9 @@ public sealed class RaftExtension : IExtension
     }
 
     /// <summary>
-    /// The host refuses to start instead; the library does not, because an application may have a safe network that
-    /// the library cannot see, and an upgrade of the library must not keep it from starting.
+    /// Logs a warning if the remoting port is exposed without protection. The host refuses to start in that case. The library
+    /// only warns, because the network may be secured in a way that it cannot see, and an upgrade must not keep an
+    /// application from starting.
     /// </summary>
     private void WarnOfExposure()
     {
@@ -238,8 +267,8 @@ public sealed class RaftExtension : IExtension
     }
 
     /// <summary>
-    /// The group's own journal, if <see cref="RaftStorage"/> has one. Otherwise the system's, unless that is Akka's default, in
-    /// memory.
+    /// Selects the journal plugin: the configured one, else the group's own from <see cref="RaftStorage"/>, else the actor
+    /// system's default. Akka's in-memory journal is rejected unless it is named explicitly.
     /// </summary>
     private string JournalPluginOf(RaftSettings settings)
     {
@@ -260,7 +289,8 @@ public sealed class RaftExtension : IExtension
     }
 
     /// <summary>
-    /// The group's own snapshot store, if there is one. Otherwise the system's, unless that is Akka's default, in local files.
+    /// Selects the snapshot store plugin: the configured one, else the group's own, else the actor system's default. Akka's
+    /// local-file and in-memory stores are rejected unless they are named explicitly.
     /// </summary>
     private string SnapshotPluginOf(RaftSettings settings)
     {
@@ -282,7 +312,7 @@ public sealed class RaftExtension : IExtension
                 + "with it, name a snapshot store plugin, or say none, and the log grows for ever");
     }
 
-    // Randomness enters only here: each server gets a seed of its own.
+    // This is the only source of randomness: each server gets its own seed.
     internal static int NewSeed() => System.Security.Cryptography.RandomNumberGenerator.GetInt32(int.MaxValue);
 
     private void ShutDownWithSystem(IActorRef supervisor, RaftSettings settings) =>
@@ -296,7 +326,10 @@ public sealed class RaftExtension : IExtension
             });
 }
 
-/// <summary>Makes the <see cref="RaftExtension"/>.</summary>
+/// <summary>
+/// The Akka.NET extension provider that creates the <see cref="RaftExtension"/>. Applications call
+/// <see cref="RaftExtension.Get"/> instead.
+/// </summary>
 public sealed class RaftExtensionProvider : ExtensionIdProvider<RaftExtension>
 {
     /// <inheritdoc />

@@ -3,13 +3,13 @@ using Raft.Actors.Watching;
 
 namespace Raft.Actors;
 
-/// <summary>A server of this process, for whatever shows them all.</summary>
-/// <param name="System">Its actor system.</param>
-/// <param name="Settings">The settings with which it started.</param>
-/// <param name="Actor">The actor that takes its requests.</param>
-/// <param name="StateMachineType">Gives the type of its state machine; null until the node has made one.</param>
+/// <summary>A server that was started in this process, as seen by components that list all servers.</summary>
+/// <param name="System">The server's actor system.</param>
+/// <param name="Settings">The settings that the server was started with.</param>
+/// <param name="Actor">The actor that accepts the server's requests.</param>
+/// <param name="StateMachineType">Returns the type of the state machine, or null until the node has created one.</param>
 internal sealed record StartedServer(ActorSystem System, RaftSettings Settings, IActorRef Actor, Func<Type?> StateMachineType)
 {
-    /// <summary>The feed of its changes; null if they cannot be watched.</summary>
+    /// <summary>The state machine's change feed; null if watches are not supported.</summary>
     public ChangeFeed? Changes { get; init; }
 }

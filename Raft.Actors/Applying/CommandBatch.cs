@@ -3,21 +3,20 @@ using Raft.Actors.StateMachine;
 namespace Raft.Actors.Applying;
 
 /// <summary>
-/// Commands that the state machine is given at once, or one after the other if it has no ApplyBatch of its own; and their
-/// results.
+/// A reusable batch of commands and their results. The commands are applied in one call, or one at a time if the state
+/// machine does not implement ApplyBatch.
 /// </summary>
 internal sealed class CommandBatch
 {
-    // They grow with the batches: a process may have a thousand quiet groups.
+    // The arrays start small and grow on demand, because a process may host a thousand idle groups.
     private Command[] _commands = new Command[4];
     private object?[] _results = new object?[4];
     private int _count;
     private bool? _isTakenAtOnce;
 
-    /// <summary>The results, in the order of the commands, once they were applied.</summary>
+    /// <summary>The results in command order. Valid after <see cref="ApplyTo"/>.</summary>
     public ReadOnlySpan<object?> Results => _results.AsSpan(0, _count);
 
-    /// <summary>Adds a command.</summary>
     public void Add(in Command command)
     {
         if (_count == _commands.Length)
@@ -29,7 +28,7 @@ internal sealed class CommandBatch
         _commands[_count++] = command;
     }
 
-    /// <summary>Forgets the commands and their results.</summary>
+    /// <summary>Removes all commands and results.</summary>
     public void Clear()
     {
         Array.Clear(_commands, 0, _count);
@@ -38,8 +37,8 @@ internal sealed class CommandBatch
     }
 
     /// <summary>Applies all commands.</summary>
-    /// <param name="stateMachine">The state machine; the same one each time.</param>
-    /// <returns>Null; or what it threw, and at which command or commands.</returns>
+    /// <param name="stateMachine">The state machine. It must be the same on every call.</param>
+    /// <returns>Null on success; otherwise the exception and the range of commands that caused it.</returns>
     public StateMachineFault? ApplyTo(IStateMachine stateMachine)
     {
         var length = (_isTakenAtOnce ??= HasOwnApplyBatch(stateMachine)) ? Math.Max(_count, 1) : 1;
@@ -60,8 +59,8 @@ internal sealed class CommandBatch
     }
 
     /// <summary>
-    /// Whether the state machine has its own ApplyBatch. Otherwise one command at a time is the same, and shows which one
-    /// failed.
+    /// Returns whether the state machine implements ApplyBatch. If it does not, applying one command at a time is equivalent
+    /// and identifies the command that failed.
     /// </summary>
     private static bool HasOwnApplyBatch(IStateMachine stateMachine)
     {

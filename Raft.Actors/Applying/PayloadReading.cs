@@ -3,14 +3,15 @@ using Raft.Actors.StateMachine;
 
 namespace Raft.Actors.Applying;
 
-/// <summary>Reads payloads for the state machine and its clients: bytes as they are, objects decoded.</summary>
-/// <param name="codec">Decodes them.</param>
+/// <summary>
+/// Decodes commands, queries and results for the state machine and its clients. Raw bytes pass through unchanged.
+/// </summary>
 internal sealed class PayloadReading(PayloadCodec codec)
 {
-    /// <summary>The command that an entry of the log holds.</summary>
-    /// <param name="entry">The entry, of kind <see cref="EntryKind.Command"/>.</param>
-    /// <param name="version">The group's version of the state machine at that entry.</param>
-    /// <exception cref="PayloadException">It cannot be read here.</exception>
+    /// <summary>Decodes the command in a log entry.</summary>
+    /// <param name="entry">An entry of kind <see cref="EntryKind.Command"/>.</param>
+    /// <param name="version">The group's state machine version at that entry.</param>
+    /// <exception cref="PayloadException">This server cannot decode the command.</exception>
     public Command CommandOf(LogEntry entry, int version)
     {
         var isBytes = entry.Data.Format == PayloadFormat.Bytes;
@@ -26,9 +27,9 @@ internal sealed class PayloadReading(PayloadCodec codec)
         };
     }
 
-    /// <summary>A query as the state machine is asked it.</summary>
-    /// <param name="query">The query as it came: encoded, bytes, or an object of this process.</param>
-    /// <exception cref="PayloadException">It cannot be read here.</exception>
+    /// <summary>Converts a query to the form that the state machine receives.</summary>
+    /// <param name="query">The query as received: an encoded payload, bytes, or a local object.</param>
+    /// <exception cref="PayloadException">This server cannot decode the query.</exception>
     public object QueryOf(object query) => query switch
     {
         EncodedPayload encoded => codec.Decode(encoded) ?? throw new PayloadException("a query may not be null"),
@@ -37,11 +38,14 @@ internal sealed class PayloadReading(PayloadCodec codec)
     };
 
     /// <summary>
-    /// An answer as its client is told it. One that a session has kept is decoded when somebody wants it, and only then.
+    /// Prepares a response for the client. A result that a session has retained in encoded form is decoded only now, when a
+    /// client asks for it.
     /// </summary>
-    /// <param name="answer">The answer.</param>
-    /// <param name="entry">The entry that it answers.</param>
-    /// <returns>The answer; <see cref="AnswerNotKept"/> if what was kept cannot be read here.</returns>
+    /// <param name="answer">The response.</param>
+    /// <param name="entry">The entry that the response belongs to.</param>
+    /// <returns>
+    /// The decoded response, or <see cref="AnswerNotKept"/> if this server cannot decode the retained result.
+    /// </returns>
     public IRaftReply Readable(IRaftReply answer, LogEntry entry)
     {
         try

@@ -7,8 +7,8 @@ using Raft.Actors.StateMachine;
 namespace Raft.Actors.Applying;
 
 /// <summary>
-/// A state on disk (docs/durable-state.md): it is opened, held against the log, committed and synced. One rule keeps it whole:
-/// the state is synced up to each checkpoint before that counts.
+/// Manages on-disk state (docs/durable-state.md): opens it, verifies it against the log, commits it and syncs it. Invariant:
+/// a checkpoint takes effect only after the state has been synced up to it.
 /// </summary>
 internal sealed partial class StateMachineActor
 {
@@ -20,12 +20,15 @@ internal sealed partial class StateMachineActor
     private long _lastSkip;
     private bool _isCommitDue;
 
-    // Why the state on disk is wrong; null while nothing speaks against it. The next life finds that out again.
+    // The reason why the on-disk state conflicts with the log; null if no conflict is known. It is not persisted, because the
+    // next incarnation detects the conflict again.
     private string? _overruled;
 
     private Bookmark Bookmark => new(_group, _lastApplied, _lastAppliedTerm, _version, _lastSkip);
 
-    /// <summary>After a sync that failed, nobody knows what the disk has: the node starts again.</summary>
+    /// <summary>
+    /// Escalates worker failures. After a failed sync the disk's content is unknown, so the node must restart.
+    /// </summary>
     protected override SupervisorStrategy SupervisorStrategy() => new OneForOneStrategy(static _ => Directive.Escalate);
 
     private void OnMessageOfDisk(object message)
@@ -78,7 +81,7 @@ internal sealed partial class StateMachineActor
         }
         catch (StateDamagedException damage)
         {
-            // The files stay where they are until a leader offers its state: they may be the only copy.
+            // Leave the files in place until a leader offers its state: they may be the only copy.
             _disk = disk;
             Context.Parent.Tell(new StateOpened(0));
             IsolateDamaged(damage.Message);
@@ -86,20 +89,22 @@ internal sealed partial class StateMachineActor
         }
         catch (Exception thrown)
         {
-            // Akka calls no PostStop for an actor that has not started.
+            // Akka does not call PostStop on an actor that failed to start.
             disk.Dispose();
             throw new InvalidOperationException(
                 $"{settings.PersistenceId} cannot open its state on disk (docs/durable-state.md, Failures): {thrown.Message}",
                 thrown);
         }
 
-        // An empty state has nothing to keep, and an operator who has emptied it needs no move.
+        // An empty state, such as one that an operator has cleared, does not need to be quarantined.
         (_disk, _mustMoveState) = (disk, _mustMoveState && _lastApplied > 0);
         Context.Parent.Tell(new StateOpened(_lastApplied));
         ScheduleScrub(isFirst: true);
     }
 
-    /// <summary>The state machine has the state of a bookmark; an empty one stands for a new state.</summary>
+    /// <summary>
+    /// Resumes from the serialized bookmark of the state machine's current state. Empty bytes mean a new state.
+    /// </summary>
     private void GoOnFrom(ReadOnlyMemory<byte> bytes)
     {
         (var bookmark, _sessions) = bytes.IsEmpty ? (new Bookmark(default, 0, 0, 0, 0), new SessionTable(codec)) : Read(bytes);
@@ -118,10 +123,10 @@ internal sealed partial class StateMachineActor
     }
 
     /// <summary>
-    /// Holds the state against the committed log, which the state may be ahead of. The node learns of applied entries only as it
-    /// learns of their commit.
+    /// Verifies the on-disk state against the committed log. The state may be ahead of the commit index, so entries are
+    /// reported to the node as applied only once it knows that they are committed.
     /// </summary>
-    /// <returns>False if the group has taken back an entry of the state.</returns>
+    /// <returns>False if the state contains an entry that the group has discarded or skipped.</returns>
     private bool TryMatch(ApplyCommitted committed)
     {
         Join(committed.Group);
@@ -145,7 +150,9 @@ internal sealed partial class StateMachineActor
         return _overruled is null;
     }
 
-    /// <summary>Whether the state has a committed entry. A state with another entry in its place is given up.</summary>
+    /// <summary>
+    /// Returns whether the state includes a committed entry. Invalidates the state if it has a conflicting entry.
+    /// </summary>
     private bool Has(long index, long term)
     {
         if (_overruled is null && Bookmark.Contradicts(index, term))
@@ -162,7 +169,10 @@ internal sealed partial class StateMachineActor
         Context.Parent.Tell(new StateOverruled(reason));
     }
 
-    /// <summary>The state of another group is never replaced: it may be the last copy of that group's data.</summary>
+    /// <summary>
+    /// Binds the state to a group, and throws if it belongs to another one. Such a state is never replaced, because it may be
+    /// the last copy of that group's data.
+    /// </summary>
     private void Join(GroupIdentity group)
     {
         if (!_group.IsNone && _group != group)
@@ -175,7 +185,9 @@ internal sealed partial class StateMachineActor
         _group = group;
     }
 
-    /// <summary>Commands share a commit: most of its cost does not depend on their number.</summary>
+    /// <summary>
+    /// Schedules a commit that covers many commands, because most of a commit's cost is independent of their number.
+    /// </summary>
     private void CommitSoon()
     {
         if (_disk is not null && !_isCommitDue)
@@ -188,7 +200,9 @@ internal sealed partial class StateMachineActor
         }
     }
 
-    /// <summary>Commits what is new. A state machine that has thrown may hold half a command, and commits nothing.</summary>
+    /// <summary>
+    /// Commits pending changes. Does nothing after a fault, because the state machine may hold a partially applied command.
+    /// </summary>
     private void Commit()
     {
         if (_isCommitDue && _fault is null)
@@ -198,7 +212,9 @@ internal sealed partial class StateMachineActor
         }
     }
 
-    /// <summary>The state is committed up to a checkpoint. The node is told once that would survive a power failure.</summary>
+    /// <summary>
+    /// Syncs a state that is committed up to a checkpoint, and notifies the node once the checkpoint is durable.
+    /// </summary>
     private void Sync(StoredSnapshot checkpoint)
     {
         if (_mustMoveState)
@@ -225,8 +241,10 @@ internal sealed partial class StateMachineActor
         }
     }
 
-    /// <summary>The order to restore, where the snapshot has no state or the disk has it already.</summary>
-    /// <returns>False if the snapshot's blocks must be read.</returns>
+    /// <summary>
+    /// Handles a restore request without reading the snapshot, if the disk already has its state or the snapshot is only a
+    /// checkpoint.
+    /// </summary>
     private bool TryRestoreFromDisk(StoredSnapshot snapshot)
     {
         var content = snapshot.Content;

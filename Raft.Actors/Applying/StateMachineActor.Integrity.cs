@@ -11,13 +11,13 @@ using Raft.Actors.StateMachine;
 namespace Raft.Actors.Applying;
 
 /// <summary>
-/// The state machine's part of integrity (docs/integrity.md): it hashes the state at a check entry, scrubs a state on disk, and
-/// isolates a state that is damaged or outvoted. An outvoted state stops before the entry with the result, and is marked, so
-/// that a restart does not make it trusted.
+/// Integrity checks (docs/integrity.md): hashes the state at a check entry, scrubs on-disk state, and isolates a state that
+/// is damaged or outvoted. An outvoted state stops before the entry that holds the check's result, and is marked on disk so
+/// that it stays untrusted after a restart.
 /// </summary>
 internal sealed partial class StateMachineActor
 {
-    // The children that read the state in the background, until they have terminated.
+    // The child actors that read the state in the background. Each is removed when it terminates.
     private readonly HashSet<IActorRef> _readers = [];
     private long _readersStarted;
     private (IActorRef Reader, long Index, StateHasher Hasher)? _hashing;
@@ -30,7 +30,9 @@ internal sealed partial class StateMachineActor
     private ReplicaMarks _marks = ReplicaMarks.None;
     private bool _areMarksStored = true;
 
-    /// <summary>A state machine that keeps its own state may be ahead of the index at which it is asked for a hash.</summary>
+    /// <summary>
+    /// Whether the state corresponds to the applied index. A state machine that persists its own state may be ahead of it.
+    /// </summary>
     private bool IsAtAppliedIndex => _disk is not null || settings.Snapshots.RestoreOnStart;
 
     private bool OnIntegrityMessage(object message)
@@ -44,7 +46,8 @@ internal sealed partial class StateMachineActor
                 Mark(_marks with { IsCopy = marked.IsCopy });
                 return true;
             case ForgetOutvoted:
-                // The node starts again with a new actor. It must not if the mark stays, so a failure is not caught.
+                // The node restarts with a new actor, which must not happen while the mark remains, so a write failure is not
+                // caught.
                 files.WriteMarks(_marks with { Outvoted = null });
                 Context.Stop(Self);
                 return true;
@@ -94,18 +97,17 @@ internal sealed partial class StateMachineActor
         }
         catch (Exception unwritable) when (unwritable is IOException or UnauthorizedAccessException)
         {
-            // A server with its journal in a database may have no writable directory. Each check tries again.
+            // A server whose journal is in a database may have no writable directory. Each check retries the write.
             Context.GetLogger().Warning(
                 "{Server} failed to store its integrity marks in raft.storage.directory: {Reason}",
                 settings.PersistenceId, unwritable.Message);
         }
     }
 
-    /// <summary>Handles an entry of a consistency check, after all entries before it.</summary>
-    /// <returns>False if the state is isolated now.</returns>
+    /// <summary>Handles a consistency check entry. All earlier entries have been applied.</summary>
     private bool TryCheck(LogEntry entry, ApplyCommitted committed)
     {
-        // A recovery from one server makes its state the group's, whatever an earlier check has found.
+        // Recovering a group from one server makes that server's state authoritative, whatever an earlier check found.
         if (TermLimits.IsRecoveryBetween(entry.Term, committed.Log.LastTerm))
         {
             return true;
@@ -137,7 +139,7 @@ internal sealed partial class StateMachineActor
                 }
                 else
                 {
-                    // A state that was rebuilt from the log ends a repair too.
+                    // Rebuilding the state from the log also completes a repair.
                     Mark(_marks with { IsQuarantined = false });
                 }
 
@@ -182,6 +184,7 @@ internal sealed partial class StateMachineActor
         }
     }
 
+    /// <summary>Takes a canonical snapshot for hashing. Returns null if the state machine provides none.</summary>
     /// <param name="isHashable">Whether the state has a canonical snapshot; null if taking a snapshot failed.</param>
     private ICanonicalSnapshot? TakeCanonicalSnapshot(out bool? isHashable)
     {
@@ -310,7 +313,7 @@ internal sealed partial class StateMachineActor
     {
         if (_isolation is null && _disk is not null && _isWaitingForState)
         {
-            // The state serves nobody anyway, and a difference must not be fetched into its files.
+            // The state is not serving requests anyway, and an incremental transfer must not be applied to damaged files.
             IsolateDamaged(damage.Message);
         }
         else if (_isolation is null)
@@ -319,7 +322,9 @@ internal sealed partial class StateMachineActor
         }
     }
 
-    /// <summary>A state on disk fetches the leader's present state, so any checkpoint repairs it.</summary>
+    /// <summary>
+    /// Isolates a damaged state. An on-disk state fetches the leader's current state, so any checkpoint repairs it.
+    /// </summary>
     private void IsolateDamaged(string reason) => Isolate(
         new StateIsolated($"its state is damaged: {reason}", Math.Max(_disk is null ? _lastApplied : 0, _isolation?.Index ?? 0)));
 
@@ -328,7 +333,7 @@ internal sealed partial class StateMachineActor
         _isolation = isolation;
         (_overruled, _isWaitingForState, _mustMoveState) = (isolation.Reason, true, _stateMachine is IDurableStateMachine);
 
-        // The open transaction may hold half a command.
+        // The open transaction may hold a partially applied command.
         _isCommitDue = false;
         _batch.Clear();
         Array.Clear(_answers);
@@ -339,7 +344,10 @@ internal sealed partial class StateMachineActor
         FailFetch(isolation.Reason);
     }
 
-    /// <summary>Saves an outvoted in-memory state. A state on disk is moved when the leader's is about to arrive.</summary>
+    /// <summary>
+    /// Saves an outvoted in-memory state to the quarantine. An on-disk state is moved there later, just before the leader's
+    /// state arrives.
+    /// </summary>
     private void SaveToQuarantine()
     {
         if (_disk is not null || _quarantineWriter is not null || TakeCanonicalSnapshot(out _) is not { } snapshot)

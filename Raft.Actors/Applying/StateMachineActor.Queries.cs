@@ -4,12 +4,17 @@ using Raft.Actors.StateMachine;
 
 namespace Raft.Actors.Applying;
 
-/// <summary>Queries: answered in their order among the commands, or begun there and answered by a worker.</summary>
+/// <summary>
+/// Query handling. A query runs in order with the commands, or is started in that order and completed by a disk worker.
+/// </summary>
 internal sealed partial class StateMachineActor
 {
     private readonly List<DiskWork> _begun = [];
 
-    /// <summary>Damage is no fault of the query: the client retries on another server.</summary>
+    /// <summary>
+    /// Converts a query's exception to a failure. Damaged state is reported as <see cref="Unavailable"/>, so that the client
+    /// retries on another server.
+    /// </summary>
     private static RaftFailure Failed(Exception thrown, IActorRef self)
     {
         if (thrown is not StateDamagedException damage)
@@ -84,7 +89,9 @@ internal sealed partial class StateMachineActor
         }
     }
 
-    /// <summary>Workers see only what is committed.</summary>
+    /// <summary>
+    /// Hands the started queries to the disk workers. Commits first, because workers see only committed state.
+    /// </summary>
     private void PassToWorkers()
     {
         try

@@ -6,16 +6,15 @@ using Raft.Actors.StateMachine;
 
 namespace Raft.Actors.Applying;
 
-/// <summary>Where a state machine finds the chunks that it restores.</summary>
+/// <summary>The store from which snapshot chunks are loaded during a restore, and the retry policy.</summary>
 /// <param name="Store">The snapshot store plugin; <c>ActorRefs.Nobody</c> if there is none.</param>
-/// <param name="Keys">Their keys.</param>
-/// <param name="MinBackoff">How long it waits before it asks a store again that could not be reached; doubled each
-/// time.</param>
-/// <param name="MaxBackoff">The longest such wait.</param>
-/// <param name="Seed">For the backoff's randomness.</param>
+/// <param name="Keys">Maps chunks to their keys in the store.</param>
+/// <param name="MinBackoff">The initial delay before an unreachable store is retried. It doubles with each failure.</param>
+/// <param name="MaxBackoff">The maximum retry delay.</param>
+/// <param name="Seed">The seed for the backoff's jitter.</param>
 internal sealed record SnapshotSource(IActorRef Store, SnapshotKeys Keys, TimeSpan MinBackoff, TimeSpan MaxBackoff, int Seed);
 
-/// <summary>How the state goes into a snapshot and comes out of one.</summary>
+/// <summary>Takes snapshots of the state and restores the state from snapshots.</summary>
 internal sealed partial class StateMachineActor
 {
     private readonly Random _random = new(snapshots.Seed);
@@ -23,7 +22,9 @@ internal sealed partial class StateMachineActor
     private StateRestoration? _restoration;
     private StateReplacement _replacement = new();
 
-    /// <summary>From the order to restore until a restore has succeeded, nothing is applied and no query answered.</summary>
+    /// <summary>
+    /// True from a restore request until a restore succeeds. No entries are applied and no queries run in that time.
+    /// </summary>
     private bool _isWaitingForState;
 
     protected override void PostStop()
@@ -75,12 +76,16 @@ internal sealed partial class StateMachineActor
         Context.Parent.Tell(new ReplacementChecked(check.RestoreId, answer, isWhole));
     }
 
-    /// <summary>Replaces the state at an entry's place in the log; false if that fails, and with it this replica.</summary>
+    /// <summary>
+    /// Replaces the state with an uploaded snapshot at the entry's index. Returns false if that fails, which faults this
+    /// replica.
+    /// </summary>
     private bool TryReplace(LogEntry entry, out IRaftReply? answer)
     {
         try
         {
-            // A leader with its state in memory has taken it in. A bookmark holds no earlier steps, so this server would differ.
+            // A leader with in-memory state accepted this restore. A bookmark does not hold the earlier restore steps, so a
+            // server with on-disk state would diverge.
             answer = _disk is null
                 ? _replacement.Complete(entry, _stateMachine.BeginRestore)
                 : throw new NotSupportedException(StateReplacement.NotOnDisk);
@@ -102,7 +107,8 @@ internal sealed partial class StateMachineActor
     }
 
     /// <summary>
-    /// The latest order counts: the log goes on after a snapshot that a leader sent while an older one was being read.
+    /// Starts a restore and cancels the one in progress. The latest request wins, because the log continues from a snapshot
+    /// that the leader sent while an older one was being read.
     /// </summary>
     private void OnRestore(RestoreState restore)
     {
@@ -137,7 +143,7 @@ internal sealed partial class StateMachineActor
 
     private void OnChunk(LoadSnapshotResult loaded)
     {
-        // The answer of an order that another has replaced.
+        // Ignore a chunk that was loaded for a superseded restore.
         if (_restoration is not { } restoration
             || loaded.ToSequenceNr != SnapshotKeys.SequenceNr(restoration.Snapshot.Number, restoration.NextChunk))
         {
@@ -151,7 +157,8 @@ internal sealed partial class StateMachineActor
         }
         catch (Exception thrown)
         {
-            // The user's restore runs here too; after any exception this snapshot cannot be had, and the state is as it was.
+            // This also runs the application's restore code. After any exception the snapshot is unusable and the state is
+            // unchanged.
             FailRestore(restoration.Snapshot, thrown.Message);
             return;
         }
@@ -179,7 +186,7 @@ internal sealed partial class StateMachineActor
         OnRestored(restoration.Snapshot);
     }
 
-    /// <summary>The state has all that is in a snapshot.</summary>
+    /// <summary>Completes a restore: the state now includes everything in the snapshot.</summary>
     private void OnRestored(StoredSnapshot snapshot)
     {
         _isWaitingForState = false;
@@ -225,7 +232,7 @@ internal sealed partial class StateMachineActor
             return;
         }
 
-        // The store cannot be reached just now. There is no sense in giving up: a snapshot of the leader would need it as well.
+        // The store is temporarily unreachable. Keep retrying, because a snapshot from the leader would need the store too.
         restoration.LoadFailures++;
         Timers.StartSingleTimer(
             Tick.Load,
@@ -234,7 +241,8 @@ internal sealed partial class StateMachineActor
     }
 
     /// <summary>
-    /// The node sends again, with the next state, what is committed meanwhile. The clients that wait for it are told here.
+    /// Fails the restore and the clients that wait for deferred entries. The node resends those entries after the next
+    /// successful restore.
     /// </summary>
     private void FailRestore(StoredSnapshot snapshot, string reason)
     {

@@ -2,7 +2,7 @@ using Raft.Actors.StateMachine;
 
 namespace Raft.Actors.Applying;
 
-/// <summary>Commands that no client sends: the state machine says which one is due, and when.</summary>
+/// <summary>Timed commands, which the state machine schedules for itself instead of receiving them from a client.</summary>
 internal sealed partial class StateMachineActor
 {
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1);
@@ -20,7 +20,7 @@ internal sealed partial class StateMachineActor
             return;
         }
 
-        // Log time stands still until the next entry, which then accounts for all of the wait.
+        // Log time advances only with the next entry, which then accounts for the whole wait.
         var wait = IsDueWithinInterval(next)
             ? TimeSpan.FromMilliseconds(Math.Max(1, next.LogTime - _sessions.Time))
             : settings.LogTimeInterval;
@@ -28,8 +28,9 @@ internal sealed partial class StateMachineActor
     }
 
     /// <summary>
-    /// Proposes the timed command, or a barrier while that is far off: the next leader continues from the log time of the last
-    /// entry. The proposal is repeated until an entry is applied, because the leader may be full or there may be none.
+    /// Proposes the timed command if it is due. If it is still far off, proposes a barrier to record the log time, because
+    /// the next leader continues from the last entry's log time. The proposal is repeated until an entry is applied, because
+    /// the leader may be overloaded or absent.
     /// </summary>
     private void OnCommandDue()
     {

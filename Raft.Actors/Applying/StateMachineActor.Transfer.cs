@@ -8,8 +8,9 @@ using Raft.Actors.StateMachine;
 namespace Raft.Actors.Applying;
 
 /// <summary>
-/// A state on disk goes from the leader's state machine into a follower's, with no copy between them. The follower asks, sets the
-/// pace, and gives up. It gets the leader's present state, which is at the leader's checkpoint or beyond.
+/// Streams on-disk state directly from the leader's state machine to a follower's, without an intermediate copy. The follower
+/// requests the chunks, controls the rate and decides when to give up. It receives the leader's current state, which is at or
+/// beyond the leader's checkpoint.
 /// </summary>
 internal sealed partial class StateMachineActor
 {
@@ -21,7 +22,7 @@ internal sealed partial class StateMachineActor
     private bool _isReopened;
     private Fetch? _fetch;
 
-    /// <summary>Whether nothing is applied and no query is answered.</summary>
+    /// <summary>Whether the state is being restored or fetched, so that no entries are applied and no queries run.</summary>
     private bool IsWithoutState => _isWaitingForState || _fetch is not null;
 
     private void OnSend(SendState send)
@@ -69,10 +70,11 @@ internal sealed partial class StateMachineActor
     }
 
     /// <summary>
-    /// Makes the state that of its last commit. After an exception that takes a new state machine. It applies nothing either, but
-    /// it can give its state to a follower, and take a leader's. An isolated state is replaced by an empty one.
+    /// Brings the state to a commit boundary. After a fault this reopens the state in a new state machine, which still
+    /// applies nothing but can send its state to a follower or receive the leader's. An isolated state is replaced by an
+    /// empty one.
     /// </summary>
-    /// <returns>False while other threads use the state machine that is to be replaced.</returns>
+    /// <returns>False while other threads still use the state machine that must be replaced.</returns>
     private bool TryGoToCommit()
     {
         if (!_mustMoveState && (_fault is null || _isReopened))
@@ -128,7 +130,10 @@ internal sealed partial class StateMachineActor
         Ask(_fetch);
     }
 
-    /// <summary>Begins to take a leader's state, unless its bookmark speaks against it.</summary>
+    /// <summary>
+    /// Starts restoring the leader's state. Throws if its bookmark is of another group, too old, or of an unsupported
+    /// version.
+    /// </summary>
     private IStateMachineRestore BeginRestore(Bookmark offered, SnapshotDescriptor checkpoint)
     {
         var needed = Math.Max(checkpoint.Index, _reported.Index);
@@ -177,7 +182,7 @@ internal sealed partial class StateMachineActor
         }
         catch (Exception thrown) when (thrown is not StateDamagedException)
         {
-            // The user's restore runs here too. After any exception the state is as it was.
+            // This also runs the application's restore code. After any exception the state is unchanged.
             FailFetch(thrown.Message);
             return;
         }
@@ -217,10 +222,10 @@ internal sealed partial class StateMachineActor
         }
     }
 
-    /// <summary>One attempt to get the leader's state.</summary>
+    /// <summary>One attempt to fetch the leader's state.</summary>
     private sealed record Fetch(ReachCheckpoint Order, StateWanted Wanted, IncomingState State)
     {
-        /// <summary>For so long the stream has not come further.</summary>
+        /// <summary>The time since the stream last made progress.</summary>
         public TimeSpan Silence { get; set; }
     }
 }

@@ -10,19 +10,20 @@ using Raft.Actors.Telemetry;
 namespace Raft.Actors.Applying;
 
 /// <summary>
-/// Runs the user's state machine: applies committed entries in the order of the log, in batches, and answers the clients that
-/// wait for them. It passes on commands of client sessions once. It has its own dispatcher, so that a slow command does not
-/// cost an election.
+/// Runs the application's state machine: applies committed entries in log order, in batches, and responds to the waiting
+/// clients. Commands of client sessions are deduplicated. The actor has its own dispatcher, so that a slow command cannot
+/// trigger an election.
 /// </summary>
-/// <param name="factory">Makes the state machine.</param>
+/// <param name="factory">Creates the state machine.</param>
 /// <param name="codec">Decodes commands.</param>
 /// <param name="settings">The server's settings.</param>
-/// <param name="snapshots">Where it finds the state that it is to restore.</param>
-/// <param name="directory">Makes the directory of a state on disk.</param>
-/// <param name="failed">The entries at which an earlier state machine threw; null if none threw. They are applied one at a
-/// time, so that it is known which one it is.</param>
-/// <param name="metrics">Is told how long batches take.</param>
-/// <param name="files">Keeps the replica's marks, and a state that a repair replaces.</param>
+/// <param name="snapshots">The store from which snapshots are restored.</param>
+/// <param name="directory">Creates the directory for on-disk state and returns its path.</param>
+/// <param name="failed">
+/// The entries at which a previous state machine threw, or null. They are applied one at a time to identify the faulty one.
+/// </param>
+/// <param name="metrics">Records how long each batch takes.</param>
+/// <param name="files">Stores the replica's integrity marks and quarantined state.</param>
 /// <param name="reportsBuild">Whether the node waits for <see cref="StateMachineCreated"/>.</param>
 internal sealed partial class StateMachineActor(
     Func<IStateMachine> factory, PayloadCodec codec, RaftSettings settings, SnapshotSource snapshots, Func<string> directory,
@@ -39,7 +40,7 @@ internal sealed partial class StateMachineActor(
     private int _version;
     private StateMachineFault? _fault;
 
-    // The last entry that the node knows to be applied. A state on disk may be ahead of it, and of the node's commit index.
+    // The last entry reported to the node as applied. On-disk state may be ahead of it, and of the node's commit index.
     private (long Index, long Term) _reported;
 
     /// <inheritdoc />
@@ -49,7 +50,7 @@ internal sealed partial class StateMachineActor(
 
     protected override void PreStart()
     {
-        // The node elects nobody before it knows the build, and so not before it knows the marks.
+        // Read the marks first: the node takes no part in elections until it has the build, so it then has the marks too.
         ReadMarks();
         if (reportsBuild)
         {
@@ -71,7 +72,7 @@ internal sealed partial class StateMachineActor(
         }
         catch (StateDamagedException damage)
         {
-            // Reads handle their own exceptions, so this was a write, and the state cannot follow the log any more.
+            // Reads handle their own exceptions, so a write failed, and the state can no longer follow the log.
             IsolateDamaged(damage.Message);
         }
     }
@@ -139,7 +140,8 @@ internal sealed partial class StateMachineActor(
 
         foreach (var pending in committed.Replies.AsSpan()[reply..])
         {
-            // It failed before them, or they wait until it is decided whether an entry is skipped.
+            // These entries were not applied: the state machine failed earlier, or a skip of an earlier entry is still
+            // undecided.
             var reason = _fault?.Cause.Message ?? _isolation?.Reason ?? "an entry before it may be skipped";
             pending.Client.Tell(new StateMachineFailed(pending.Index, reason, Outcome.Unknown));
         }
@@ -185,9 +187,9 @@ internal sealed partial class StateMachineActor(
     }
 
     /// <summary>
-    /// Collects the commands of the next batch, and the answers to the entries that have no business with the state machine.
+    /// Collects the commands of the next batch, and the responses to entries that the state machine does not execute.
     /// </summary>
-    /// <returns>The last entry of the batch.</returns>
+    /// <returns>The index of the last entry in the batch.</returns>
     private long Collect(ApplyCommitted committed)
     {
         long lastIndex;
@@ -214,7 +216,7 @@ internal sealed partial class StateMachineActor(
             {
                 if (lastIndex > _lastApplied)
                 {
-                    // The entries before it are applied first.
+                    // End the batch here, so that earlier entries are applied before the observer sees the configuration.
                     break;
                 }
 
@@ -226,7 +228,7 @@ internal sealed partial class StateMachineActor(
 
             if (entry.Kind == EntryKind.CompleteRestore && lastIndex > _lastApplied)
             {
-                // The entries before it are applied first, here too.
+                // End the batch here, so that earlier entries are applied before the state is replaced.
                 break;
             }
 
@@ -266,9 +268,8 @@ internal sealed partial class StateMachineActor(
     }
 
     /// <summary>
-    /// Leaves an entry out. A command of a session counts as answered there, or its client would send it again and stop the
-    /// group once more.
-    /// False where the session's other commands must be applied first.
+    /// Skips an entry. A session's command is recorded as completed, because its client would otherwise resend it and halt
+    /// the group again. Returns false if the session's earlier commands must be applied first.
     /// </summary>
     private bool TrySkip(LogEntry entry, out IRaftReply? answer)
     {
@@ -358,13 +359,14 @@ internal sealed partial class StateMachineActor(
     }
 
     /// <summary>
-    /// From here on nothing is applied: the node stops, and its successor builds a fresh state machine from the log.
+    /// Records a fault, after which nothing is applied. The node stops, and its next incarnation rebuilds a new state machine
+    /// from the log.
     /// </summary>
     private void Fault(StateMachineFault fault)
     {
         if (fault.Cause is StateDamagedException damage)
         {
-            // The fault is this replica's and not the command's: the others apply it.
+            // Damage is local to this replica. The command is valid, and the other replicas apply it.
             IsolateDamaged(damage.Message);
             return;
         }

@@ -3,19 +3,19 @@ using Raft.Actors.Serialization;
 
 namespace Raft.Actors.Applying;
 
-/// <summary>From the node: the log is committed up to an index; and which client waits for which entry.</summary>
+/// <summary>From the node: apply the log up to the commit index, and respond to the listed clients.</summary>
 internal sealed record ApplyCommitted(LogView Log, long CommitIndex, ImmutableArray<PendingReply> Replies)
 {
-    /// <summary>Entries that are not to be applied.</summary>
+    /// <summary>The entries that must be skipped.</summary>
     public ImmutableArray<SkippedEntry> Skips { get; init; } = [];
 
-    /// <summary>The group whose log it is.</summary>
+    /// <summary>The identity of the group that owns the log.</summary>
     public GroupIdentity Group { get; init; }
 
-    /// <summary>This server's journal, by which the result of a consistency check names it.</summary>
+    /// <summary>This server's journal identity, which identifies it in the result of a consistency check.</summary>
     public JournalIdentity Journal { get; init; }
 
-    /// <summary>Whether an entry is not to be applied.</summary>
+    /// <summary>Returns whether an entry must be skipped.</summary>
     public bool IsSkipped(LogEntry entry)
     {
         foreach (var skip in Skips)
@@ -30,57 +30,59 @@ internal sealed record ApplyCommitted(LogView Log, long CommitIndex, ImmutableAr
     }
 }
 
-/// <summary>The client that is told the result of an entry.</summary>
+/// <summary>A client that is waiting for the result of an entry.</summary>
 internal readonly record struct PendingReply(long Index, IActorRef Client);
 
-/// <summary>From the node: answer clients from the state as it is once all that was sent before has been applied.</summary>
+/// <summary>From the node: run these queries after all previously sent entries have been applied.</summary>
 internal sealed record RunQueries(ImmutableArray<ClientQuery> Queries)
 {
     public static RunQueries One(object query, IActorRef client, TimeSpan? staleness = null) =>
         new([new ClientQuery(query, client, staleness)]);
 }
 
-/// <summary>The client's query.</summary>
+/// <summary>A query and the client that is waiting for its result.</summary>
 /// <param name="Query">The query.</param>
-/// <param name="Client">The client.</param>
-/// <param name="Staleness">How old the answer may be, as the client is told.</param>
+/// <param name="Client">The actor that receives the result.</param>
+/// <param name="Staleness">The upper bound on the result's age that is reported to the client.</param>
 internal readonly record struct ClientQuery(object Query, IActorRef Client, TimeSpan? Staleness = null);
 
-/// <summary>To the node: the state machine has applied everything up to an index.</summary>
-/// <param name="Index">The index.</param>
-/// <param name="Restore">The snapshot that is being restored by hand there; null if there is none.</param>
+/// <summary>To the node: the state machine has applied all entries up to an index.</summary>
+/// <param name="Index">The index of the last applied entry.</param>
+/// <param name="Restore">The manual snapshot restore in progress at that index; null if there is none.</param>
 internal sealed record AppliedUpTo(long Index, RestoreStatus? Restore)
 {
     /// <summary>The check of an <see cref="StateMachine.IRemovalGuard"/> at that index; null for other state machines.</summary>
     public Func<ServerId, string?>? RemovalCheck { get; init; }
 }
 
-/// <summary>To the node: the version that the state machine supports, if it is above 0 or the node has asked.</summary>
+/// <summary>
+/// To the node: the version that the state machine supports. Sent at startup if it is above 0, and on request.
+/// </summary>
 internal sealed record VersionSupported(int Version);
 
-/// <summary>From the node: which version does the state machine support?</summary>
+/// <summary>From the node: report the version that the state machine supports.</summary>
 internal sealed record TellVersion
 {
     public static readonly TellVersion Instance = new();
 }
 
 /// <summary>
-/// To the node: a timed command is due, or a barrier that records the log time until then. Only a leader handles it, like the
-/// request of a client that waits for no response.
+/// To the node: propose a timed command, or a barrier that records the log time until the command is due. Only a leader
+/// handles it, as a client request that needs no response.
 /// </summary>
 internal sealed record CommandDue(IRaftRequest Command);
 
-/// <summary>To the node: the state machine threw, and its state can be trusted no more.</summary>
-/// <param name="Index">The entry at which it threw, or the first one of the batch.</param>
-/// <param name="Term">The term of that entry.</param>
-/// <param name="LastIndex">The same entry, or the last one of the batch.</param>
-/// <param name="Cause">The exception.</param>
+/// <summary>To the node: the state machine threw an exception, and its state can no longer be trusted.</summary>
 internal sealed record StateMachineFault(long Index, long Term, long LastIndex, Exception Cause)
 {
-    /// <summary>Which entry it is, for people and for <see cref="SkipEntry"/>.</summary>
+    /// <summary>
+    /// Describes the failed entry or range for operators, who need its index and term for <see cref="SkipEntry"/>.
+    /// </summary>
     public string Place => Index == LastIndex ? $"entry {Index} of term {Term}" : $"one of the entries {Index} to {LastIndex}";
 
-    /// <summary>Whether this release does not read the entry's command, and so the state machine never saw it.</summary>
+    /// <summary>
+    /// Whether this release failed to decode the command, in which case the state machine never received it.
+    /// </summary>
     public bool IsUnreadable => Cause is PayloadException;
 
     public string InWords => IsUnreadable
@@ -92,12 +94,15 @@ internal sealed record StateMachineFault(long Index, long Term, long LastIndex, 
     public StateMachineFailure AsFailure => new(Index, Term, Cause.Message);
 }
 
-/// <summary>Entries at one of which the state machine threw. If it has its own ApplyBatch, it is not known at which.</summary>
-/// <param name="First">The first of them.</param>
-/// <param name="Last">The last of them.</param>
-/// <param name="Times">In how many lives in a row it threw there.</param>
+/// <summary>
+/// A range that contains the entry at which the state machine threw. If the state machine implements ApplyBatch, the exact
+/// entry is unknown.
+/// </summary>
+/// <param name="First">The first index of the range.</param>
+/// <param name="Last">The last index of the range.</param>
+/// <param name="Times">The number of consecutive incarnations that failed in this range.</param>
 internal sealed record FailedEntries(long First, long Last, int Times)
 {
-    /// <summary>Whether a later fault may be the same one.</summary>
+    /// <summary>Returns whether a later fault lies within this range, and so may be the same fault.</summary>
     public bool Holds(StateMachineFault fault) => fault.Index >= First && fault.LastIndex <= Last;
 }

@@ -1,20 +1,20 @@
 namespace Raft.Actors.Client;
 
 /// <summary>
-/// When something is to be done about each request: one timer serves them all. Nearly all are answered before that, so they are
-/// put in order only when the timer fires.
+/// Tracks when each pending call is next due for a retry or a timeout, so that one timer serves all calls. Most calls
+/// complete before they are due, so they are sorted only when the timer fires.
 /// </summary>
 internal sealed class CallTimes
 {
     private readonly Dictionary<long, ClientCall> _calls = [];
 
-    /// <summary>All requests: each has a deadline at least.</summary>
+    /// <summary>All pending calls.</summary>
     public IReadOnlyCollection<ClientCall> All => _calls.Values;
 
-    /// <summary>Looks for the earliest time; <see cref="TimeSpan.MaxValue"/> if there is none.</summary>
+    /// <summary>Returns the earliest due time, or <see cref="TimeSpan.MaxValue"/> if no call is pending.</summary>
     public TimeSpan FindNext() => _calls.Count == 0 ? TimeSpan.MaxValue : _calls.Values.Min(static call => call.DueAt);
 
-    /// <summary>A request is due at another time than before, or at its deadline if that is earlier.</summary>
+    /// <summary>Sets a call's due time, capped at its deadline.</summary>
     public void Set(ClientCall call, TimeSpan at)
     {
         call.DueAt = at < call.Deadline ? at : call.Deadline;
@@ -23,7 +23,9 @@ internal sealed class CallTimes
 
     public void Remove(ClientCall call) => _calls.Remove(call.Number);
 
-    /// <summary>The requests that are due, the earliest first. One that is removed or put off meanwhile is left out.</summary>
+    /// <summary>
+    /// Returns the calls that are due, earliest first. Skips calls that are removed or rescheduled during the enumeration.
+    /// </summary>
     public IEnumerable<ClientCall> Due(TimeSpan now) => _calls.Values
         .Where(call => call.DueAt <= now)
         .OrderBy(static call => (call.DueAt, call.Number))

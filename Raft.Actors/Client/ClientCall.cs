@@ -3,14 +3,13 @@ using Raft.Actors.Dispatch;
 namespace Raft.Actors.Client;
 
 /// <summary>
-/// One request under way: what was sent, what came back, and whether it is sent again. Its client's actor owns it, and does
-/// what it decides.
+/// The retry state of one pending request. It decides whether to retry; the client's actor owns it and does the sending.
 /// </summary>
-/// <param name="number">Counts the client's requests.</param>
+/// <param name="number">The request's position in the client's order of arrival.</param>
 /// <param name="request">The request.</param>
-/// <param name="way">By which way it goes.</param>
-/// <param name="user">The actor that gets the answer; null: the client's actor itself.</param>
-/// <param name="deadline">When its time is over.</param>
+/// <param name="way">How the request is queued and sent.</param>
+/// <param name="user">The actor that receives the response; null for the client actor's own requests.</param>
+/// <param name="deadline">The time at which the request times out.</param>
 internal sealed class ClientCall(long number, IRaftRequest request, CallWay way, IActorRef? user, TimeSpan deadline)
 {
     private readonly IRaftRequest _request = request;
@@ -28,19 +27,21 @@ internal sealed class ClientCall(long number, IRaftRequest request, CallWay way,
 
     public TimeSpan Deadline => deadline;
 
-    /// <summary>Whether a second copy does no harm.</summary>
+    /// <summary>Whether the request can safely be sent more than once.</summary>
     public bool IsRepeatable => way != CallWay.Plain || _rules.IsRepeatable;
 
-    /// <summary>Whether the leader is asked first.</summary>
+    /// <summary>Whether the request is sent to the leader first.</summary>
     public bool IsForLeader => _rules.Answerer != Answerer.AnyServer;
 
-    /// <summary>Whether it is a read that a server of the client's own process can answer, whichever server leads.</summary>
+    /// <summary>
+    /// Whether the request is a read that a server in the client's own process can serve, even as a follower.
+    /// </summary>
     public bool IsLocalRead => _request is Read && !IsForLeader;
 
-    /// <summary>The size of its command, if that is bytes; otherwise 0.</summary>
+    /// <summary>The size of the command if it is raw bytes; otherwise 0.</summary>
     public long CommandBytes => _request is Apply { Command: byte[] or ReadOnlyMemory<byte> } ? _rules.Bytes : 0;
 
-    /// <summary>Whether nobody but a leader does what it asks for.</summary>
+    /// <summary>Whether only a leader can respond successfully, so that a success identifies the leader.</summary>
     public bool ProvesLeader => _rules.Answerer == Answerer.Log;
 
     /// <summary>Set if the request belongs to a watch.</summary>
@@ -55,33 +56,35 @@ internal sealed class ClientCall(long number, IRaftRequest request, CallWay way,
     /// <summary>When the last attempt was sent.</summary>
     public TimeSpan SentAt { get; private set; }
 
-    /// <summary>Where its answers come in; null once it has its answer.</summary>
+    /// <summary>The reference that receives the servers' responses; null once the call has completed.</summary>
     public AnswerRef? Answers { get; set; }
 
-    /// <summary>Its number in the session; null: it has none yet, or needs none.</summary>
+    /// <summary>The command's session and sequence number; null if it has none yet or needs none.</summary>
     public CommandSession? Session { get; set; }
 
-    /// <summary>Whether it waits for its turn to be sent.</summary>
+    /// <summary>Whether the call is queued and has not been sent yet.</summary>
     public bool IsWaiting { get; set; }
 
-    /// <summary>When something is to be done about it; see <see cref="CallTimes"/>.</summary>
+    /// <summary>The time of the next retry or timeout; see <see cref="CallTimes"/>.</summary>
     public TimeSpan DueAt { get; set; }
 
-    /// <summary>The server that was asked last.</summary>
+    /// <summary>The address of the server that received the last attempt.</summary>
     public string Address { get; private set; } = string.Empty;
 
-    /// <summary>How many copies were sent.</summary>
+    /// <summary>The number of attempts so far.</summary>
     public int Sent { get; private set; }
 
-    /// <summary>Whether it is sent again when it is due. Otherwise that is when its server counts as silent.</summary>
+    /// <summary>
+    /// Whether the call is waiting for a retry at <see cref="DueAt"/>. Otherwise that is when the current attempt times out.
+    /// </summary>
     public bool IsPausing { get; private set; }
 
-    /// <summary>The request as it is sent now.</summary>
+    /// <summary>The request to send, with the current session numbers.</summary>
     public IRaftRequest Request => Session is null ? _request : (Apply)_request with { Session = Session };
 
     private bool MayBeDone => (_isOpen || _unanswered > 0) && _rules.Effect != Effect.None;
 
-    /// <summary>A copy was sent.</summary>
+    /// <summary>Records an attempt.</summary>
     public void OnSent(string address, TimeSpan now)
     {
         (Address, SentAt) = (address, now);
@@ -90,8 +93,8 @@ internal sealed class ClientCall(long number, IRaftRequest request, CallWay way,
         _unanswered++;
     }
 
-    /// <summary>A copy was refused, or failed.</summary>
-    /// <returns>How long to wait before the next copy; null: this is the answer.</returns>
+    /// <summary>Records a failed attempt.</summary>
+    /// <returns>The delay before the next attempt, or null if the failure is final.</returns>
     public TimeSpan? OnFailure(RaftFailure failure, RaftClientSettings settings, Random random)
     {
         _unanswered--;
@@ -112,7 +115,10 @@ internal sealed class ClientCall(long number, IRaftRequest request, CallWay way,
         };
     }
 
-    /// <summary>The only copy there ever was met a session that had ended: it was not applied, and begins anew.</summary>
+    /// <summary>
+    /// Resets the call after its only attempt was rejected because the session had expired. The command was not applied, so
+    /// it can start over in a new session.
+    /// </summary>
     public void BeginAnew()
     {
         Session = null;
@@ -120,15 +126,16 @@ internal sealed class ClientCall(long number, IRaftRequest request, CallWay way,
     }
 
     /// <summary>
-    /// The answer after the last copy has failed. A server speaks of the copy that it got, and another one may have been applied.
-    /// Only a session knows that a command was skipped with all its copies.
+    /// Returns the failure to report after the last attempt. A server reports only on the attempt that it received, so the
+    /// outcome becomes unknown if another attempt may have been applied. The exception is a skipped command in a session,
+    /// where the skip covers all attempts.
     /// </summary>
     public RaftFailure OnLastFailure(RaftFailure failure) =>
         failure.Outcome == Outcome.NotDone && MayBeDone && !(failure is CommandSkipped && Request is Apply { Session: not null })
             ? failure with { Outcome = Outcome.Unknown }
             : failure;
 
-    /// <summary>The answer when the time is over.</summary>
+    /// <summary>Creates the failure to report when the deadline has passed.</summary>
     public DeadlinePassed OnDeadline()
     {
         var reason = _lastFailure?.Message ?? (Sent > 0 ? "no server answered"
@@ -138,15 +145,15 @@ internal sealed class ClientCall(long number, IRaftRequest request, CallWay way,
     }
 }
 
-/// <summary>By which way a request goes to the group.</summary>
+/// <summary>How a request is queued and sent to the group.</summary>
 internal enum CallWay
 {
-    /// <summary>As it is, when not too many are under way.</summary>
+    /// <summary>Sent without a session, subject to the limit on requests in flight.</summary>
     Plain,
 
-    /// <summary>In the client's session, when that has room for another answer.</summary>
+    /// <summary>Sent in the client's session, once the session can retain another result.</summary>
     InSession,
 
-    /// <summary>As it is, and before all that waits.</summary>
+    /// <summary>Sent immediately without a session, ahead of all queued requests.</summary>
     AtOnce,
 }

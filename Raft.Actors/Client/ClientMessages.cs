@@ -1,16 +1,19 @@
 namespace Raft.Actors.Client;
 
 /// <summary>
-/// To a client's actor: have a request answered by the group. Answered once: by the request's own answer, or by a
-/// <see cref="RaftFailure"/>, at the latest when the time is over (<see cref="DeadlinePassed"/>).
+/// A request with its own timeout, for actors that send to <see cref="RaftClient.Actor"/>. The sender receives exactly one
+/// response: the request's result or a <see cref="RaftFailure"/>, which is <see cref="DeadlinePassed"/> if the timeout
+/// expires.
 /// </summary>
-/// <param name="Request">The request.</param>
-/// <param name="Timeout">How long it may take; null takes the client's setting.</param>
+/// <param name="Request">The request to send to the group.</param>
+/// <param name="Timeout">
+/// The time limit, including retries. The default, <see langword="null"/>, uses <see cref="RaftClientSettings.Timeout"/>.
+/// </param>
 public sealed record ClientRequest(IRaftRequest Request, TimeSpan? Timeout = null)
 {
     /// <summary>
-    /// A second copy does no harm, although the request is a command. It needs no session then, and goes before all that
-    /// waits: a renewal that stands behind thousands of commands comes too late.
+    /// Whether the command is safe to apply twice. It then needs no session and bypasses the queue: a renewal queued behind
+    /// thousands of commands would arrive too late.
     /// </summary>
     internal bool IsIdempotent { get; init; }
 

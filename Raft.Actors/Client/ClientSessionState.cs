@@ -1,11 +1,12 @@
 namespace Raft.Actors.Client;
 
-/// <summary>A client's own session: which numbers it has given away, and which of them it still waits for.</summary>
+/// <summary>The client side of a session: assigns sequence numbers and tracks the pending ones (dissertation 6.3).</summary>
 /// <remarks>
-/// The session keeps an answer until the client waits for nothing up to it, and it keeps only so many
-/// (<c>raft.sessions.max-answers</c>). So the client has no number under way that is so far above the lowest one. The answer
-/// that begins a session says how many it keeps. That may change while the session lives, and all sessions share one bound for
-/// bytes. A client that is refused all the same takes half, and then one more for each round that went well, as TCP does.
+/// The group retains a result until the client has no pending command at or below its sequence number, and it retains at most
+/// <c>raft.sessions.max-results</c> per session. The client therefore keeps its sequence numbers within a window of that
+/// size, which it learns at registration. The group may still reject a command, because the limit can change and all sessions
+/// share a byte limit. The client then halves the window, and grows it by one after each successful round, like TCP's
+/// congestion control.
 /// </remarks>
 internal sealed class ClientSessionState
 {
@@ -15,21 +16,21 @@ internal sealed class ClientSessionState
     private int _window;
     private int _answered;
 
-    // Refusals of older commands say nothing new.
+    // The last sequence number assigned when the window was halved. Rejections of commands up to it do not halve it again.
     private long _halvedAt;
 
-    /// <summary>The session; 0 while there is none.</summary>
+    /// <summary>The session id; 0 while there is no session.</summary>
     public long Id { get; private set; }
 
-    /// <summary>The lowest number whose answer is waited for, or the next one.</summary>
+    /// <summary>The lowest pending sequence number, or the next one to assign if none is pending.</summary>
     public long LowestUnanswered { get; private set; } = 1;
 
-    /// <summary>Whether another command may have a number now.</summary>
+    /// <summary>Whether the window allows another command.</summary>
     public bool HasRoom => Id > 0 && _sequence + 1 - LowestUnanswered < _window;
 
-    /// <summary>A session has begun.</summary>
-    /// <param name="id">The session.</param>
-    /// <param name="maxAnswers">How many answers it keeps.</param>
+    /// <summary>Starts using a newly registered session.</summary>
+    /// <param name="id">The session id.</param>
+    /// <param name="maxAnswers">The number of results that the session retains.</param>
     public void Begin(long id, int maxAnswers)
     {
         Id = id;
@@ -41,18 +42,20 @@ internal sealed class ClientSessionState
 
     public void End() => Begin(0, 0);
 
-    /// <summary>Gives a command the next number.</summary>
+    /// <summary>Assigns the next sequence number to a command.</summary>
     public CommandSession Next()
     {
         _inFlight.Add(++_sequence);
         return new CommandSession(Id, _sequence, LowestUnanswered);
     }
 
-    /// <summary>A command as it is sent now: with what is waited for now.</summary>
+    /// <summary>Updates a command's lowest pending sequence number before it is resent.</summary>
     public CommandSession Stamp(CommandSession command) =>
         command with { LowestUnanswered = Math.Min(LowestUnanswered, command.Sequence) };
 
-    /// <summary>A command has its answer, or its client no longer waits for it: it will never be sent again.</summary>
+    /// <summary>
+    /// Releases the sequence number of a command that has completed or was abandoned. It will never be sent again.
+    /// </summary>
     public void Finish(CommandSession command)
     {
         if (command.SessionId != Id || !_inFlight.Remove(command.Sequence))
@@ -72,7 +75,7 @@ internal sealed class ClientSessionState
         }
     }
 
-    /// <summary>The session had no room for a command.</summary>
+    /// <summary>Halves the window after the group rejected a command because the session was full.</summary>
     public void OnRefused(CommandSession command)
     {
         if (command.SessionId == Id && command.Sequence > _halvedAt)

@@ -1,20 +1,33 @@
 namespace Raft.Actors.Client;
 
-/// <summary>A group whose commands are of one type and are answered by another.</summary>
-/// <typeparam name="TCommand">The type of its commands; listed in <c>raft.types</c>, or bytes.</typeparam>
-/// <typeparam name="TResult">The type of its results.</typeparam>
+/// <summary>A strongly typed client of a Raft group.</summary>
+/// <typeparam name="TCommand">The command type: bytes, or a type listed in <c>raft.types</c>.</typeparam>
+/// <typeparam name="TResult">The type of the results that the state machine returns for commands.</typeparam>
 public interface IRaftGroup<in TCommand, TResult>
     where TCommand : notnull
 {
-    /// <summary>Has a command applied and returns its result.</summary>
+    /// <summary>Replicates a command and returns the state machine's result.</summary>
+    /// <param name="command">The command to apply.</param>
+    /// <param name="timeout">The time limit, including retries. The default is the client's timeout.</param>
+    /// <param name="cancellation">Stops waiting. The command may still be applied.</param>
+    /// <returns>The state machine's result.</returns>
     /// <exception cref="RaftRequestException">
-    /// The command was not applied, or that is not known. Or it was applied, and its result is no TResult: then the outcome is
-    /// done.
+    /// The command failed; <see cref="RaftRequestException.Outcome"/> tells whether it was not applied or may have been. If
+    /// it was applied but its result is not a <typeparamref name="TResult"/>, the outcome is <see cref="Outcome.Done"/>.
     /// </exception>
     Task<TResult> ApplyAsync(TCommand command, TimeSpan? timeout = null, CancellationToken cancellation = default);
 
-    /// <summary>Asks the state machine.</summary>
-    /// <exception cref="RaftRequestException">There was no answer that is fresh enough.</exception>
+    /// <summary>Runs a read-only query against the state machine (dissertation 6.4).</summary>
+    /// <typeparam name="TAnswer">The type of the query's result.</typeparam>
+    /// <param name="query">The query to pass to the state machine.</param>
+    /// <param name="consistency">The required consistency. The default is linearizable.</param>
+    /// <param name="timeout">The time limit, including retries. The default is the client's timeout.</param>
+    /// <param name="cancellation">Stops waiting.</param>
+    /// <returns>The query's result.</returns>
+    /// <exception cref="RaftRequestException">
+    /// No server could serve the query at the required consistency in time, the query failed, or its result is not a
+    /// <typeparamref name="TAnswer"/>.
+    /// </exception>
     Task<TAnswer> ReadAsync<TAnswer>(
         object query,
         ReadConsistency consistency = ReadConsistency.Linearizable,
@@ -22,7 +35,10 @@ public interface IRaftGroup<in TCommand, TResult>
         CancellationToken cancellation = default);
 }
 
-/// <summary>A typed front of a <see cref="RaftClient"/>.</summary>
+/// <summary>A strongly typed wrapper around a <see cref="RaftClient"/>. This type is thread-safe.</summary>
+/// <typeparam name="TCommand">The command type: bytes, or a type listed in <c>raft.types</c>.</typeparam>
+/// <typeparam name="TResult">The type of the results that the state machine returns for commands.</typeparam>
+/// <param name="client">The client that sends the requests.</param>
 public sealed class RaftGroup<TCommand, TResult>(RaftClient client) : IRaftGroup<TCommand, TResult>
     where TCommand : notnull
 {

@@ -9,7 +9,7 @@ internal sealed class KnownServers(Func<ImmutableArray<string>> contacts, int ne
     // Each request to an unresponsive server costs an attempt timeout, and a watch polls all servers in turn.
     private static readonly TimeSpan Avoidance = TimeSpan.FromSeconds(30);
 
-    // Longer than a deposed leader takes to step down, and than the members take to respond to a few rounds of probes.
+    // Longer than a deposed leader needs to step down, and longer than a few rounds of probes.
     private static readonly TimeSpan TakeoverDelay = TimeSpan.FromSeconds(10);
 
     private readonly Dictionary<string, TimeSpan> _avoidedUntil = [];
@@ -20,24 +20,27 @@ internal sealed class KnownServers(Func<ImmutableArray<string>> contacts, int ne
     private int _next = next;
 
     /// <summary>
-    /// Whether the leader's configuration replaces the contacts. False where the contacts are kept current from outside, by
-    /// Akka.Cluster or by the map of a partitioned state.
+    /// Whether the leader's configuration replaces the contacts. False if the contacts are maintained externally, by
+    /// Akka.Cluster or by the partition map.
     /// </summary>
     public bool FollowsMembership { get; init; } = true;
 
-    /// <summary>The leader's address; null: it is not known.</summary>
+    /// <summary>The leader's address; null if it is unknown.</summary>
     public string? Leader { get; private set; }
 
     /// <summary>The group's identity, which changes when it is bootstrapped again; null until a leader has reported it.</summary>
     public string? Identity { get; private set; }
 
-    /// <summary>The servers that get requests.</summary>
+    /// <summary>The addresses of the servers that receive requests.</summary>
     public ImmutableArray<string> Current => _members.IsEmpty ? contacts() : _members;
 
-    /// <summary>The servers to probe for the leader. The contacts stay among them: their names may lead to new servers.</summary>
+    /// <summary>
+    /// The servers to probe for the leader. The contacts are always included, because their host names may resolve to new
+    /// servers.
+    /// </summary>
     public IEnumerable<string> All => _members.Append(Leader).OfType<string>().Union(contacts());
 
-    /// <summary>Whether the client's own process has a member of the group.</summary>
+    /// <summary>Whether the client's own process hosts a member of the group.</summary>
     public bool IsOwnServerMember => _members.Contains(_own);
 
     /// <summary>Chooses the server for a call's next attempt; null if no server is known.</summary>
@@ -62,7 +65,8 @@ internal sealed class KnownServers(Func<ImmutableArray<string>> contacts, int ne
         // A watch has its own rotation. In a shared one, three watches on three servers would each keep polling the same server.
         var position = (int)((call.Poll is { } poll ? poll.Number + call.Sent : _next) % all.Length);
 
-        // Only first attempts avoid a server: it may be back, and the only one that can respond.
+        // Only first attempts skip an unresponsive server, because it may have recovered and be the only one that can
+        // respond.
         for (var skipped = 0; call.Sent == 0 && skipped < all.Length && IsAvoided(all[position], now); skipped++)
         {
             position = (position + 1) % all.Length;
@@ -72,7 +76,9 @@ internal sealed class KnownServers(Func<ImmutableArray<string>> contacts, int ne
         return all[position];
     }
 
-    /// <summary>The server at a position in this order: the own server, the leader, the others. Null beyond the last.</summary>
+    /// <summary>
+    /// Returns the server at a position in this order: the local server, the leader, the others. Returns null past the end.
+    /// </summary>
     public string? At(int position) =>
         Current.OrderBy(address => address == _own ? 0 : address == Leader ? 1 : 2).ElementAtOrDefault(position);
 
@@ -105,8 +111,8 @@ internal sealed class KnownServers(Func<ImmutableArray<string>> contacts, int ne
             return;
         }
 
-        // An older term may be a deposed leader's, and another group may have moved in at the address of a former server. Either
-        // is the group itself, restored or bootstrapped again, only if the known members stay away.
+        // An older term may come from a deposed leader, and another group may now use a former server's address. Accept such
+        // a leader as this group, restored or bootstrapped again, only if no known member responds within the takeover delay.
         var contradicts = identity == Identity ? status.Term < _term && address != Leader : Identity is not null && !isMember;
         if (contradicts && now - (_contradictedSince ??= now) < TakeoverDelay)
         {
@@ -117,7 +123,7 @@ internal sealed class KnownServers(Func<ImmutableArray<string>> contacts, int ne
         (Leader, Identity, _term) = (address, identity, status.Term);
         if (FollowsMembership)
         {
-            // A nonvoter may be far behind or far away, so it gets requests only if the user has listed it.
+            // A nonvoter may be lagging or distant, so it receives requests only if it is listed in the contacts.
             var listed = contacts();
             _members =
             [
@@ -130,7 +136,10 @@ internal sealed class KnownServers(Func<ImmutableArray<string>> contacts, int ne
         }
     }
 
-    /// <summary>A server that does what only a leader can is the leader, whichever server was asked.</summary>
+    /// <summary>
+    /// Records the sender of a response as the leader, if only a leader can produce that response. The request may have been
+    /// forwarded to it.
+    /// </summary>
     public void LearnFromAnswer(ClientCall call, IActorRef sender)
     {
         if (!call.ProvesLeader || sender.IsNobody())
@@ -145,14 +154,14 @@ internal sealed class KnownServers(Func<ImmutableArray<string>> contacts, int ne
         }
     }
 
-    /// <summary>Records that a server has refused a request, or has not responded.</summary>
-    /// <param name="address">The server.</param>
-    /// <param name="failure">Its response; null if there was none.</param>
+    /// <summary>Records that a server rejected a request or did not respond.</summary>
+    /// <param name="address">The server's address.</param>
+    /// <param name="failure">The rejection; null if there was no response.</param>
     public void LearnFromFailure(string address, RaftFailure? failure)
     {
         if (failure is ChangesForgotten)
         {
-            // Any other server may remember them.
+            // Any other server may still have the compacted changes.
             _avoidedUntil.Clear();
         }
 

@@ -1,17 +1,22 @@
 namespace Raft.Actors.Client;
 
-/// <summary>Consistency checks on demand.</summary>
+/// <summary>On-demand consistency checks of the replicas.</summary>
 public sealed partial class RaftClient
 {
     private static readonly TimeSpan DefaultVerifyTimeout = TimeSpan.FromMinutes(10);
     private static readonly TimeSpan VerifyPollInterval = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>Compares the states of all replicas now, and returns the result (docs/integrity.md).</summary>
-    /// <param name="source">See <see cref="VerifyReplicas.Source"/>; none by default.</param>
-    /// <param name="timeout">How long the replicas may take to hash their states; 10 minutes by default.</param>
-    /// <param name="cancellation">Stops waiting. The check goes on.</param>
-    /// <returns>The result of this check, or of a later one that has replaced it.</returns>
-    /// <exception cref="RaftRequestException">The leader refused the check, or there was no result in time.</exception>
+    /// <summary>
+    /// Starts a consistency check that compares the state of all replicas, and waits for its result (docs/integrity.md).
+    /// </summary>
+    /// <param name="source">
+    /// The server whose state is trusted if no state has a majority; none by default. See
+    /// <see cref="VerifyReplicas.Source"/>.
+    /// </param>
+    /// <param name="timeout">The time that the replicas may take to hash their state. The default is 10 minutes.</param>
+    /// <param name="cancellation">Stops waiting. The check continues.</param>
+    /// <returns>The result of this check, or of a later check that superseded it.</returns>
+    /// <exception cref="RaftRequestException">The leader refused the check, or no result was available in time.</exception>
     public async Task<ConsistencyCheck> VerifyReplicasAsync(
         ServerId source = default, TimeSpan? timeout = null, CancellationToken cancellation = default)
     {
@@ -23,7 +28,7 @@ public sealed partial class RaftClient
         {
             while (true)
             {
-                // Requests for the status go to the servers in turn, so an isolated one does not hold this up.
+                // Status requests rotate through the servers, so an isolated server cannot block this loop.
                 await Task.Delay(VerifyPollInterval, deadline.Token).ConfigureAwait(false);
                 var status = await RequestAsync<RaftStatus>(new GetStatus(), null, deadline.Token).ConfigureAwait(false);
                 if (status.Integrity.LastCheck is { } check && check.Index >= started.Index)

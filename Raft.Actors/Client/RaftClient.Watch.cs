@@ -2,23 +2,30 @@ using System.Runtime.CompilerServices;
 
 namespace Raft.Actors.Client;
 
-/// <summary>Watching keys: in order, without gaps, whichever server is asked and whichever is gone.</summary>
+/// <summary>Watches, which deliver committed key changes in log order and without gaps, even if servers fail.</summary>
 public sealed partial class RaftClient
 {
     /// <summary>
-    /// Tells an actor of committed changes by <see cref="KeysChanged"/>, until it stops or <see cref="WatchEnded"/> comes. It
-    /// answers each by <see cref="ContinueWatch"/>. The same as sending <see cref="Client.Watch"/> to <see cref="Actor"/>.
+    /// Subscribes an actor to committed key changes, which are delivered in log order and without gaps, even if servers fail.
     /// </summary>
-    /// <param name="subscriber">The actor that is told; it belongs to this process.</param>
-    /// <param name="from">The lowest index that is wanted; 0: what changes from now on.</param>
-    /// <param name="prefix">The prefix of the wanted keys; empty: all.</param>
+    /// <param name="subscriber">
+    /// A local actor. It receives <see cref="KeysChanged"/> messages and must acknowledge each with
+    /// <see cref="ContinueWatch"/>.
+    /// </param>
+    /// <param name="from">The first log index to report, or 0 for changes from now on.</param>
+    /// <param name="prefix">The key prefix to watch. The default, an empty prefix, matches all keys.</param>
+    /// <remarks>
+    /// The watch runs until the subscriber stops or receives <see cref="WatchEnded"/>. Calling this method is equivalent to
+    /// sending <see cref="Client.Watch"/> to <see cref="Actor"/>.
+    /// </remarks>
     public void Watch(IActorRef subscriber, long from, ReadOnlyMemory<byte> prefix = default) =>
         Actor.Tell(new Watch(subscriber, from, prefix));
 
-    /// <summary>Committed changes, as they come; ends by an exception, or when it is cancelled.</summary>
-    /// <param name="from">The lowest index that is wanted; 0: what changes from now on.</param>
-    /// <param name="prefix">The prefix of the wanted keys; empty: all.</param>
-    /// <param name="cancellation">Ends it.</param>
+    /// <summary>Streams committed key changes in log order and without gaps, even if servers fail.</summary>
+    /// <param name="from">The first log index to report, or 0 for changes from now on.</param>
+    /// <param name="prefix">The key prefix to watch. The default, an empty prefix, matches all keys.</param>
+    /// <param name="cancellation">Ends the stream.</param>
+    /// <returns>A stream that ends only by cancellation or with an exception.</returns>
     /// <exception cref="RaftRequestException">
     /// The changes are no longer available, or the group was bootstrapped again (<see cref="ChangesForgotten"/>); the state
     /// machine has no change feed (<see cref="InvalidRequest"/>); or no server with a leader has responded for
@@ -36,11 +43,14 @@ public sealed partial class RaftClient
         }
     }
 
-    /// <summary>Reads linearizably, and adds the group's identity, by which a stream notices a replaced group.</summary>
+    /// <summary>
+    /// Performs a linearizable read. The result includes the group's identity, so that a paged stream can detect a replaced
+    /// group.
+    /// </summary>
     internal Task<ReadResult> ReadPageAsync(object query, TimeSpan timeout, CancellationToken cancellation) =>
         AskAsync<ReadResult>(new ClientRequest(new Read(query), timeout) { Poll = new WatchPoll(0, null) }, cancellation);
 
-    /// <summary>Returns the servers' responses, including empty ones. A server waits for a change up to a given time.</summary>
+    /// <summary>Long-polls the servers for changes and yields every response, including empty ones.</summary>
     internal async IAsyncEnumerable<ChangesRead> ReadChangesAsync(
         long from, ReadOnlyMemory<byte> prefix, TimeSpan wait, [EnumeratorCancellation] CancellationToken cancellation)
     {

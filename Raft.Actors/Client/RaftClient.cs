@@ -10,21 +10,42 @@ using Raft.Actors.Telemetry;
 namespace Raft.Actors.Client;
 
 /// <summary>
-/// A group's client, with tasks. It finds and follows the leader and tries again what is safe to try again. It throws a
-/// <see cref="RaftRequestException"/> that says what you may conclude. Use it in actor systems inside and outside the group.
-/// Actors send requests such as <see cref="Apply"/> to its <see cref="Actor"/>, in a <see cref="ClientRequest"/> for a timeout.
+/// A client of one Raft group. It discovers the leader, follows leader and membership changes, and retries requests when that
+/// is safe (dissertation chapter 6).
 /// </summary>
+/// <remarks>
+/// This type is thread-safe. It works in any actor system, whether or not that system hosts a server of the group.
+/// <para>By default, commands use a client session, so a retried command is applied only once
+/// (<see cref="RaftClientSettings.ExactlyOnce"/>). A failed request throws a <see cref="RaftRequestException"/>, whose
+/// outcome tells whether the command may have been applied.</para>
+/// <para>Actors can send requests such as <see cref="Apply"/> directly to <see cref="Actor"/>, wrapped in a
+/// <see cref="ClientRequest"/> to set a timeout.</para>
+/// </remarks>
+/// <example>
+/// Apply a command, then run a linearizable query. The state machine defines the meaning of both.
+/// <code>
+/// var client = RaftClient.Start(system, new RaftClientSettings
+/// {
+///     Group = "counter",
+///     Contacts = ["akka.tcp://raft@10.0.0.1:4053"],
+/// });
+/// Applied applied = await client.ApplyAsync(5);
+/// ReadResult read = await client.ReadAsync("total");
+/// </code>
+/// </example>
 public sealed partial class RaftClient
 {
-    // The actor keeps the time; this is for when it is gone.
+    // The client's actor enforces timeouts. This extra wait is a fallback in case the actor never responds.
     private static readonly TimeSpan Grace = TimeSpan.FromSeconds(5);
 
     private readonly Lazy<CancellationToken> _stopped;
     private readonly StrongBox<int> _awaited = new();
 
-    /// <summary>Makes a front for a client's actor.</summary>
-    /// <param name="actor">The actor.</param>
-    /// <param name="timeout">How long a request may take that names no timeout; null: 10 seconds.</param>
+    /// <summary>
+    /// Creates a client that wraps an existing client actor. To start a new client, use <see cref="Start"/>.
+    /// </summary>
+    /// <param name="actor">The client actor.</param>
+    /// <param name="timeout">The timeout for requests that do not specify one. The default is 10 seconds.</param>
     public RaftClient(IActorRef actor, TimeSpan? timeout = null)
         : this(actor, new RaftClientSettings { Group = string.Empty, Timeout = timeout ?? TimeSpan.FromSeconds(10) })
     {
@@ -41,18 +62,22 @@ public sealed partial class RaftClient
     internal RaftClient(RaftClient other, IActorRef wrapper) =>
         (Actor, Settings, _stopped, _awaited) = (wrapper, other.Settings, other._stopped, other._awaited);
 
-    /// <summary>The client's actor.</summary>
+    /// <summary>
+    /// The actor that implements this client. It accepts Raft requests, <see cref="ClientRequest"/> and
+    /// <see cref="Client.Watch"/>.
+    /// </summary>
     public IActorRef Actor { get; }
 
     /// <summary>The client's settings; the defaults if it was created from an actor alone.</summary>
     internal RaftClientSettings Settings { get; }
 
-    /// <summary>Starts a client in an actor system.</summary>
-    /// <param name="system">The system, which need not have a server of the group.</param>
-    /// <param name="settings">Where the group is.</param>
-    /// <param name="name">The name of the client's actor; null: <c>raft-client-{group}</c>.</param>
-    /// <exception cref="RaftConfigurationException">A setting is wrong.</exception>
-    /// <exception cref="InvalidActorNameException">The system has a client of this name already.</exception>
+    /// <summary>Starts a client in an actor system. Returns without waiting for the group to respond.</summary>
+    /// <param name="system">The actor system. It does not need to host a server of the group.</param>
+    /// <param name="settings">The group's name and contact addresses, and the retry policy.</param>
+    /// <param name="name">The name of the client's actor. The default is <c>raft-client-{group}</c>.</param>
+    /// <returns>The client, which runs until its <see cref="Actor"/> or the actor system stops.</returns>
+    /// <exception cref="RaftConfigurationException">A setting is invalid.</exception>
+    /// <exception cref="InvalidActorNameException">The actor system already has an actor with this name.</exception>
     public static RaftClient Start(ActorSystem system, RaftClientSettings settings, string? name = null)
     {
         _ = RaftExtension.Get(system);
@@ -85,13 +110,38 @@ public sealed partial class RaftClient
         ];
     }
 
-    /// <summary>Has a command applied.</summary>
-    /// <exception cref="RaftRequestException">It was not, or that is not known.</exception>
+    /// <summary>
+    /// Replicates a command and returns the state machine's result once the command is committed and applied (dissertation
+    /// 3.5 and 6.3).
+    /// </summary>
+    /// <param name="command">
+    /// The command: bytes, a string, a number, a boolean, or an object of a type listed in <c>raft.types</c>.
+    /// </param>
+    /// <param name="timeout">
+    /// The time limit, including retries. The default is <see cref="RaftClientSettings.Timeout"/>.
+    /// </param>
+    /// <param name="cancellation">Stops waiting. The command may still be applied.</param>
+    /// <returns>The state machine's result, with the index and term of the command's log entry.</returns>
+    /// <exception cref="RaftRequestException">
+    /// The command failed. <see cref="RaftRequestException.Outcome"/> is <see cref="Outcome.NotDone"/> if it was not applied,
+    /// <see cref="Outcome.Unknown"/> if it may have been, and <see cref="Outcome.Done"/> if it was applied but its result is
+    /// unavailable.
+    /// </exception>
     public Task<Applied> ApplyAsync(object command, TimeSpan? timeout = null, CancellationToken cancellation = default) =>
         RequestAsync<Applied>(new Apply(command), timeout, cancellation);
 
-    /// <summary>Asks the state machine.</summary>
-    /// <exception cref="RaftRequestException">There was no answer that is fresh enough.</exception>
+    /// <summary>Runs a read-only query against the state machine, without appending to the log (dissertation 6.4).</summary>
+    /// <param name="query">The query to pass to the state machine.</param>
+    /// <param name="consistency">The required consistency. The default is linearizable.</param>
+    /// <param name="timeout">
+    /// The time limit, including retries. The default is <see cref="RaftClientSettings.Timeout"/>.
+    /// </param>
+    /// <param name="cancellation">Stops waiting.</param>
+    /// <returns>The query's result, with the applied index at which it was read.</returns>
+    /// <exception cref="RaftRequestException">
+    /// No server could serve the query at the required consistency in time, or the query failed. A read is always safe to
+    /// retry.
+    /// </exception>
     public Task<ReadResult> ReadAsync(
         object query,
         ReadConsistency consistency = ReadConsistency.Linearizable,
@@ -100,17 +150,26 @@ public sealed partial class RaftClient
         RequestAsync<ReadResult>(new Read(query, consistency), timeout, cancellation);
 
     /// <summary>
-    /// Replaces the group's state by a snapshot's (see <see cref="RestoreRequest"/>), a piece at a time. It goes on under the
-    /// next leader, and from where an earlier attempt with the same content ended.
+    /// Replaces the group's state with a snapshot, which is uploaded in chunks (see <see cref="RestoreRequest"/>). The upload
+    /// survives leader changes, and resumes where an earlier attempt with the same content stopped.
     /// </summary>
-    /// <param name="content">The snapshot's content, read from where it stands.</param>
-    /// <param name="bytes">How long it is.</param>
-    /// <param name="checksum">Its CRC-32C.</param>
-    /// <param name="timeout">How long one step may take; null: the client's time. The last step takes as long as the state
-    /// machines take to read the state.</param>
-    /// <param name="cancellation">Gives up; the state then stays as it is, unless the last step had been sent.</param>
-    /// <exception cref="RaftRequestException">The state was not replaced, or that is not known.</exception>
-    /// <exception cref="EndOfStreamException">The content is shorter.</exception>
+    /// <param name="content">The snapshot's content, read from the stream's current position.</param>
+    /// <param name="bytes">The length of the content, in bytes.</param>
+    /// <param name="checksum">The CRC-32C of the content.</param>
+    /// <param name="timeout">
+    /// The time limit for each step. The default is <see cref="RaftClientSettings.Timeout"/>. The last step lasts as long as
+    /// the state machines need to load the snapshot.
+    /// </param>
+    /// <param name="cancellation">
+    /// Abandons the upload. The state is unchanged unless the last step has already been sent.
+    /// </param>
+    /// <returns>The confirmation, with the log index at which the state was replaced.</returns>
+    /// <exception cref="RaftRequestException">
+    /// The state was not replaced, or the outcome is unknown; see <see cref="RaftRequestException.Outcome"/>.
+    /// </exception>
+    /// <exception cref="EndOfStreamException">
+    /// The stream ended before <paramref name="bytes"/> bytes were read. The state is unchanged.
+    /// </exception>
     public async Task<SnapshotRestored> RestoreSnapshotAsync(
         Stream content, long bytes, uint checksum, TimeSpan? timeout = null, CancellationToken cancellation = default)
     {
@@ -126,28 +185,53 @@ public sealed partial class RaftClient
         };
     }
 
-    /// <summary>Asks the state machine of any server whose state is at most this old.</summary>
-    /// <exception cref="RaftRequestException">No server was.</exception>
+    /// <summary>
+    /// Runs a read-only query with bounded staleness. Any server whose state is recent enough can serve it.
+    /// </summary>
+    /// <param name="query">The query to pass to the state machine.</param>
+    /// <param name="maxStaleness">
+    /// The maximum age of the state. The result reflects every write that was committed at least this long ago.
+    /// </param>
+    /// <param name="timeout">
+    /// The time limit, including retries. The default is <see cref="RaftClientSettings.Timeout"/>.
+    /// </param>
+    /// <param name="cancellation">Stops waiting.</param>
+    /// <returns>The query's result, with the applied index at which it was read.</returns>
+    /// <exception cref="RaftRequestException">
+    /// No server with a sufficiently recent state responded in time, or the query failed.
+    /// </exception>
     public Task<ReadResult> ReadBoundedAsync(
         object query, TimeSpan maxStaleness, TimeSpan? timeout = null, CancellationToken cancellation = default) =>
         RequestAsync<ReadResult>(new Read(query, ReadConsistency.Bounded) { MaxStaleness = maxStaleness }, timeout, cancellation);
 
-    /// <summary>Has any request answered.</summary>
-    /// <exception cref="RaftRequestException">It failed.</exception>
+    /// <summary>
+    /// Sends any request to the group, such as a membership change or a status request, and returns the response.
+    /// </summary>
+    /// <typeparam name="T">The type of the request's successful response.</typeparam>
+    /// <param name="request">The request to send.</param>
+    /// <param name="timeout">
+    /// The time limit, including retries. The default is <see cref="RaftClientSettings.Timeout"/>.
+    /// </param>
+    /// <param name="cancellation">Stops waiting. The request may still take effect.</param>
+    /// <returns>The successful response.</returns>
+    /// <exception cref="RaftRequestException">
+    /// The request failed; <see cref="RaftRequestException.Outcome"/> tells whether it may have taken effect.
+    /// </exception>
+    /// <exception cref="InvalidOperationException">The response is not a <typeparamref name="T"/>.</exception>
     public Task<T> RequestAsync<T>(
         IRaftRequest request, TimeSpan? timeout = null, CancellationToken cancellation = default) =>
         AskAsync<T>(new ClientRequest(request, timeout ?? Settings.Timeout), cancellation);
 
     /// <summary>
-    /// Has a command applied that may be applied twice, such as a renewal. It goes before the commands that wait here.
+    /// Replicates a command that is safe to apply twice, such as a renewal. It bypasses the client's queue.
     /// </summary>
-    /// <exception cref="RaftRequestException">It was not applied, or that is not known.</exception>
+    /// <exception cref="RaftRequestException">The command was not applied, or its outcome is unknown.</exception>
     internal Task<Applied> ApplyIdempotentAsync(object command, TimeSpan timeout, CancellationToken cancellation) =>
         AskAsync<Applied>(new ClientRequest(new Apply(command), timeout) { IsIdempotent = true }, cancellation);
 
     /// <summary>
-    /// Returns a reference to whichever server is at a position in the client's current view: the own server, the leader, then
-    /// the others. Requests to it are sent once, and dropped if there is no such server.
+    /// Returns a reference to the server at a position in the client's current view: the local server, the leader, then the
+    /// others. Requests to it are sent once, and dropped if there is no such server.
     /// </summary>
     internal IActorRef ServerAt(int position) =>
         new WrappingRef(Actor, $"server-{position}", request => new ServerRequest(position, request));
@@ -202,8 +286,9 @@ public sealed partial class RaftClient
     }
 
     /// <summary>
-    /// A single caller's thread does what its request sets off: the node appends it and sends it to the followers. Many callers
-    /// would each send a message of their own that way. So their requests gather until a thread of the pool comes to them.
+    /// Sends a request to the client's actor. With a single caller, the resulting work (appending and replicating) runs
+    /// inline on the caller's thread. With concurrent callers that would send one message per request, so their requests are
+    /// left to a pool thread, which batches them.
     /// </summary>
     private void Send(ClientRequest request, AnswerTask asked, bool isAlone)
     {
@@ -218,8 +303,8 @@ public sealed partial class RaftClient
     }
 
     /// <summary>
-    /// Cancelled when the actor has stopped. It answers nobody then, neither who is under way nor who stands in its mailbox, and
-    /// they would wait until their time is over.
+    /// Returns a token that is cancelled when the actor stops. A stopped actor responds neither to pending requests nor to
+    /// those in its mailbox, so their callers would otherwise wait for the full timeout.
     /// </summary>
     private static CancellationToken StoppedOf(IActorRef actor)
     {
@@ -237,15 +322,20 @@ public sealed partial class RaftClient
     }
 }
 
-/// <summary>A request was not carried out, or it is not known whether it was.</summary>
+/// <summary>
+/// The exception that is thrown when a request to a Raft group fails. Check <see cref="Outcome"/> before retrying a command,
+/// because it may have been applied.
+/// </summary>
+/// <param name="failure">The failure that the group or the client reported.</param>
+/// <param name="cause">The underlying exception, if any.</param>
 public sealed class RaftRequestException(RaftFailure failure, Exception? cause = null) : Exception(failure.Message, cause)
 {
-    /// <summary>The failure that the group, or the client, reported.</summary>
+    /// <summary>The failure that the group or the client reported. Its type identifies the cause.</summary>
     public RaftFailure Failure { get; } = failure;
 
-    /// <summary>The command's outcome, as far as it is known.</summary>
+    /// <summary>Whether the request took effect, did not take effect, or may have.</summary>
     public Outcome Outcome => Failure.Outcome;
 
-    /// <summary>Whether the very same request can never succeed.</summary>
+    /// <summary>Whether the same request can never succeed, so that retrying is pointless.</summary>
     public bool IsPermanent => Failure.IsPermanent;
 }

@@ -11,7 +11,7 @@ internal sealed partial class RaftClientActor
 {
     private static readonly TimeSpan RefreshInterval = TimeSpan.FromSeconds(5);
 
-    // Such a client can always ask its own server, and its process may have a thousand quiescent groups.
+    // A client next to a server can always query it locally, and its process may host a thousand quiescent groups.
     private static readonly TimeSpan RefreshIntervalBesideServer = TimeSpan.FromMinutes(1);
 
     private readonly Dictionary<string, Probe> _probes = [];
@@ -19,7 +19,9 @@ internal sealed partial class RaftClientActor
     private bool _isCheckScheduled;
     private bool _isViewSuspect;
 
-    /// <summary>The time after which a missing response makes the client probe, and the time between two such rounds.</summary>
+    /// <summary>
+    /// The time without a response after which the client probes the servers, and the interval between rounds of probes.
+    /// </summary>
     private TimeSpan CheckInterval => _settings.AttemptTimeout / 8;
 
     /// <inheritdoc />
@@ -38,7 +40,9 @@ internal sealed partial class RaftClientActor
             Tick.Refresh, Tick.Refresh, _servers.IsOwnServerMember ? RefreshIntervalBesideServer : RefreshInterval);
     }
 
-    /// <summary>Makes each check probe all servers, until a leader has reported its status.</summary>
+    /// <summary>
+    /// Marks the view as possibly stale. Each check then probes all servers, until a leader reports its status.
+    /// </summary>
     private void SuspectView()
     {
         _isViewSuspect = true;
@@ -60,7 +64,7 @@ internal sealed partial class RaftClientActor
         _isCheckScheduled = false;
         var now = Now;
 
-        // Beyond the attempt timeout a call was resent, or is one that takes long by nature, such as adding a voter.
+        // A call older than the attempt timeout has already been resent, or is inherently slow, such as adding a voter.
         if (_isViewSuspect || _calls.All.Any(call => IsLate(call, now) && now - call.SentAt < _settings.AttemptTimeout))
         {
             ProbeRound(_servers.All);
@@ -92,8 +96,7 @@ internal sealed partial class RaftClientActor
         }
     }
 
-    /// <param name="probe">The probe.</param>
-    /// <param name="response">The server's response; null if the probe has timed out.</param>
+    /// <summary>Updates the view with the result of a probe. The response is null if the probe timed out.</summary>
     private void OnProbeEnded(Probe probe, object? response)
     {
         if (response is not (null or RaftStatus or RaftFailure) || _probes.GetValueOrDefault(probe.Address) != probe)
@@ -170,7 +173,7 @@ internal sealed partial class RaftClientActor
         }
     }
 
-    /// <summary>A status request to one server. It is also the message of its own timeout.</summary>
+    /// <summary>A status request to one server. The instance also serves as its own timeout message.</summary>
     private sealed class Probe(string address) : INoSerializationVerificationNeeded
     {
         public string Address => address;

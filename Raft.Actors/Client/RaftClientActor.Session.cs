@@ -2,7 +2,9 @@ using Akka.Event;
 
 namespace Raft.Actors.Client;
 
-/// <summary>The client's session: it begins with the first command that needs one, and is kept alive from then on.</summary>
+/// <summary>
+/// Session handling. The session is registered for the first command that needs one, and kept alive from then on.
+/// </summary>
 internal sealed partial class RaftClientActor
 {
     private readonly SortedSet<ClientCall> _waitingForSession = new(InOrder);

@@ -1,6 +1,6 @@
 namespace Raft.Actors.Client;
 
-/// <summary>The client's watches, each of which has an actor.</summary>
+/// <summary>Watch handling. Each watch runs in its own child actor.</summary>
 internal sealed partial class RaftClientActor
 {
     private int _watches;

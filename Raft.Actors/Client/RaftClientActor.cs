@@ -6,13 +6,13 @@ using Raft.Actors.Serialization;
 namespace Raft.Actors.Client;
 
 /// <summary>
-/// Knows where a group's leader is, as far as its servers say, and sends it requests, in the order in which they came. Each is a
-/// <see cref="ClientCall"/>, which says what is tried again. Those for which there is no room wait here, and nobody is refused
-/// for it.
+/// Tracks a group's leader and sends requests to it in order of arrival. Each request is a <see cref="ClientCall"/>, which
+/// decides on retries. Requests beyond the in-flight limit are queued here instead of being rejected.
 /// </summary>
 internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
 {
-    // Outside of sessions. A leader's intake has room for this many of some clients (raft.intake, raft.intake-mailbox).
+    // The limit for requests without a session. A leader admits this many from each of several clients (raft.admission,
+    // raft.node-mailbox).
     private const int MostUnderWay = 4096;
 
     private static readonly TimeSpan ShortestPause = TimeSpan.FromMilliseconds(1);
@@ -33,12 +33,14 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
     private int _underWay;
     private TimeSpan _alarm = TimeSpan.MaxValue;
 
-    /// <summary>Makes a client.</summary>
-    /// <param name="settings">Its settings.</param>
-    /// <param name="resolve">Finds the actor of the group at a server's address.</param>
-    /// <param name="seed">Begins its randomness.</param>
-    /// <param name="contacts">The current servers, if something else tracks them; requests wait while there are none. Null: the
-    /// client starts with the contacts of the settings and follows the group's membership.</param>
+    /// <summary>Creates the actor.</summary>
+    /// <param name="settings">The client's settings.</param>
+    /// <param name="resolve">Resolves a server's address to the group's actor on that server.</param>
+    /// <param name="seed">The seed for backoff jitter and for the choice of the first server.</param>
+    /// <param name="contacts">
+    /// Returns the current servers if they are tracked externally; requests wait while there are none. If null, the client
+    /// starts with the configured contacts and follows the group's membership.
+    /// </param>
     public RaftClientActor(
         RaftClientSettings settings, Func<string, IActorRef> resolve, int seed, Func<ImmutableArray<string>>? contacts = null)
     {
@@ -59,7 +61,7 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
 
     private static TimeSpan Now => Context.System.Scheduler.HighResMonotonicClock;
 
-    /// <summary>The props of a client of the group over Akka.Remote.</summary>
+    /// <summary>Creates the props of a client actor.</summary>
     public static Props Props(
         RaftClientSettings settings, Func<string, IActorRef> resolve, int seed, Func<ImmutableArray<string>>? contacts = null) =>
         Akka.Actor.Props.Create(() => new RaftClientActor(settings, resolve, seed, contacts));
@@ -143,7 +145,7 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
         }
     }
 
-    // A watcher asks all the time, and spends most of it waiting at the server.
+    // A watch polls continuously, and each poll mostly waits at the server, so polls bypass the in-flight limit.
     private CallWay WayOf(ClientRequest request) => request switch
     {
         { IsIdempotent: true } or { Request: ReadChanges } => CallWay.AtOnce,
@@ -151,22 +153,24 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
         _ => CallWay.Plain,
     };
 
+    /// <summary>Creates a call for a request and sends or queues it.</summary>
     /// <param name="request">The request.</param>
-    /// <param name="way">By which way it goes.</param>
-    /// <param name="timeout">How long it may take.</param>
-    /// <param name="user">The actor that gets the answer; null: this client.</param>
+    /// <param name="way">How the request is queued and sent.</param>
+    /// <param name="timeout">The time limit, including retries.</param>
+    /// <param name="user">The actor that receives the response; null for this actor's own requests.</param>
     /// <param name="poll">Set if the request belongs to a watch.</param>
     private void Start(IRaftRequest request, CallWay way, TimeSpan timeout, IActorRef? user, WatchPoll? poll = null)
     {
         var call = new ClientCall(++_lastNumber, request, way, user, Now + timeout) { Poll = poll };
         if (call.CommandBytes > _frameBytes)
         {
-            // Akka.Remote would drop each copy without a word, and the outcome would be unknown.
+            // Akka.Remote would silently drop every attempt, and the outcome would be unknown.
             user?.Tell(new TooLarge(call.CommandBytes, _frameBytes), Self);
             return;
         }
 
-        // A watch needs the identity before the group is replaced, and a client with external contacts probes only in doubt.
+        // A watch must learn the group's identity before the group can be replaced, but a client with external contacts
+        // probes only while its view is suspect.
         _isViewSuspect |= poll is not null && _servers.Identity is null;
 
         // The response to a poll must pass through this actor, which adds the group's identity.
@@ -174,7 +178,7 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
         Send(call);
     }
 
-    /// <summary>Sends a request as soon as there is room for it: now, or when it is its turn.</summary>
+    /// <summary>Sends a call's next attempt, or queues the call if its in-flight limit is reached.</summary>
     private void Send(ClientCall call)
     {
         if (call.Session is { } old && old.SessionId != _session.Id)
@@ -221,7 +225,7 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
         Schedule(call, call.Deadline);
     }
 
-    /// <summary>There may be room for those who wait.</summary>
+    /// <summary>Sends queued calls while the in-flight limits allow.</summary>
     private void SendWaiting()
     {
         while (_session.HasRoom && _waitingForSession.Min is { } next)
@@ -283,7 +287,10 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
         SetAlarm(_calls.FindNext());
     }
 
-    /// <summary>No answer: the server may be cut off. A request that may not be sent twice goes on waiting.</summary>
+    /// <summary>
+    /// Handles an attempt timeout: the server may be unreachable. A request that is unsafe to resend keeps waiting until its
+    /// deadline.
+    /// </summary>
     private void OnSilence(ClientCall call)
     {
         _servers.LearnFromSilence(call.Address, Now);
@@ -307,7 +314,7 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
                 OnFailure(call, failure);
                 break;
             case MalformedMessage:
-                // Anybody can send it. The real answer may yet come.
+                // Any sender can cause this, so keep waiting for the real response.
                 Unhandled(answer);
                 break;
             default:
@@ -321,7 +328,7 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
     {
         if (call.IsWaiting)
         {
-            // A late word about a copy that counts no more.
+            // Ignore a late failure of an obsolete attempt.
             return;
         }
 

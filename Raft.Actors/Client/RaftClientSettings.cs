@@ -2,10 +2,13 @@ using Raft.Actors.Settings;
 
 namespace Raft.Actors.Client;
 
-/// <summary>How a <see cref="RaftClient"/> finds its group and how it tries again.</summary>
+/// <summary>
+/// The settings of a <see cref="RaftClient"/>: how it finds its group, and its timeouts, retries and limits. Instances are
+/// immutable.
+/// </summary>
 public sealed record RaftClientSettings
 {
-    /// <summary>The group's name.</summary>
+    /// <summary>The name of the Raft group.</summary>
     public required string Group { get; init; }
 
     /// <summary>
@@ -16,17 +19,19 @@ public sealed record RaftClientSettings
     public ImmutableArray<string> Contacts { get; init; } = [];
 
     /// <summary>
-    /// A role of Akka.Cluster: its reachable members are contacts too. Null: none. Needs <c>akka.actor.provider = cluster</c>.
+    /// An Akka.Cluster role whose reachable members are used as contacts, in addition to <see cref="Contacts"/>. Requires
+    /// <c>akka.actor.provider = cluster</c>. Default: <see langword="null"/>, for none.
     /// </summary>
     public string? ClusterRole { get; init; }
 
     /// <summary>
-    /// Whether commands go through a client session, which the client registers and keeps alive: they are then tried again
-    /// whatever became of them, and applied once. Else a command whose outcome is open is never sent again.
+    /// Whether commands use a client session, which the client registers and keeps alive (dissertation 6.3). With a session,
+    /// a command is retried even if its outcome is unknown, and is applied only once. Without one, such a command is never
+    /// resent. Default: <see langword="true"/>.
     /// </summary>
     public bool ExactlyOnce { get; init; } = true;
 
-    /// <summary>How long a request may take that names no timeout.</summary>
+    /// <summary>The time limit, including retries, for requests that do not specify their own. Default: 10 seconds.</summary>
     public TimeSpan Timeout { get; init; } = TimeSpan.FromSeconds(10);
 
     /// <summary>
@@ -36,17 +41,18 @@ public sealed record RaftClientSettings
     public TimeSpan AttemptTimeout { get; init; } = TimeSpan.FromSeconds(2);
 
     /// <summary>
-    /// The shortest pause between two attempts; it doubles with each, up to <see cref="MaxBackoff"/>, less up to a fifth at
-    /// random.
+    /// The initial delay between retries. It doubles with each failure up to <see cref="MaxBackoff"/>, and random jitter
+    /// shortens it by up to 20%. Default: 20 milliseconds.
     /// </summary>
     public TimeSpan MinBackoff { get; init; } = TimeSpan.FromMilliseconds(20);
 
-    /// <summary>The longest pause between two attempts.</summary>
+    /// <summary>The maximum delay between retries. Default: 1 second.</summary>
     public TimeSpan MaxBackoff { get; init; } = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// A subscriber of <see cref="RaftClient.Watch"/> that has not asked for more for this long is told that it is too slow,
-    /// and its watch ends.
+    /// The time within which a subscriber of <see cref="RaftClient.Watch"/> must acknowledge a <see cref="KeysChanged"/>
+    /// message with <see cref="ContinueWatch"/>. Otherwise its watch ends with <see cref="WatchEnd.TooSlow"/>. Default: 30
+    /// seconds.
     /// </summary>
     public TimeSpan WatchPatience { get; init; } = TimeSpan.FromSeconds(30);
 
@@ -56,21 +62,32 @@ public sealed record RaftClientSettings
     /// </summary>
     public TimeSpan WatchTimeout { get; init; } = TimeSpan.FromMinutes(1);
 
-    /// <summary>How many watches there may be at a time.</summary>
+    /// <summary>
+    /// The maximum number of concurrent actor subscriptions (<see cref="RaftClient.Watch"/>). Default: 256.
+    /// </summary>
     public int MaxWatches { get; init; } = 256;
 
     /// <summary>
-    /// How many requests may be under way or wait here for their turn; more are refused as <see cref="Protocol.Overloaded"/>.
-    /// Each takes some hundred bytes of memory beside its command. How many are sent at a time is the group's affair: in a
-    /// session <c>raft.sessions.max-answers</c> commands.
+    /// The maximum number of requests that are in flight or queued in the client. Further requests fail with
+    /// <see cref="Protocol.Overloaded"/>. Default: 65,536.
     /// </summary>
+    /// <remarks>
+    /// Each request uses a few hundred bytes in addition to its command. This setting does not control how many are sent
+    /// concurrently: in a session, the group limits that to <c>raft.sessions.max-results</c> commands.
+    /// </remarks>
     public int MaxRequests { get; init; } = 65_536;
 
-    /// <summary>How long a server may hold a watch's request. It responds before the client considers it unresponsive.</summary>
+    /// <summary>
+    /// How long a server may hold a watch's long poll. It is short enough that the client does not consider the server
+    /// unresponsive.
+    /// </summary>
     internal TimeSpan WatchWait => (AttemptTimeout < WatchTimeout ? AttemptTimeout : WatchTimeout) / 2;
 
-    /// <summary>Checks the settings.</summary>
-    /// <exception cref="RaftConfigurationException">The message names the setting and what to do.</exception>
+    /// <summary>Validates the settings.</summary>
+    /// <returns>This instance.</returns>
+    /// <exception cref="RaftConfigurationException">
+    /// A setting is invalid. The message names the setting and the remedy.
+    /// </exception>
     public RaftClientSettings Validate()
     {
         RaftSettings.Check(

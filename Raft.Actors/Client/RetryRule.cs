@@ -1,14 +1,14 @@
 namespace Raft.Actors.Client;
 
-/// <summary>The failures after which a client tries again.</summary>
+/// <summary>Decides which failures a client retries.</summary>
 internal static class RetryRule
 {
-    /// <summary>Whether a request that failed so is worth another attempt.</summary>
+    /// <summary>Returns whether a request should be retried after a failure.</summary>
     public static bool IsWorthARetry(RaftFailure failure, bool isRepeatable) => failure switch
     {
         { IsPermanent: true } => false,
 
-        // Another restore has to end first, or an operator has to see the reason, and that is not for a client to wait for.
+        // These need another restore to end or an operator to act, which a client should not wait for.
         RestoreRefused or SkipRefused => false,
         { Outcome: Outcome.NotDone } => true,
         { Outcome: Outcome.Unknown } => isRepeatable,

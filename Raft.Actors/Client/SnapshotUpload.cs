@@ -1,26 +1,30 @@
 namespace Raft.Actors.Client;
 
 /// <summary>
-/// Brings a snapshot's content to a group, which takes it as its state: begins, sends piece after piece, and completes. The
-/// caller carries the steps to the group, repeats them and keeps the time.
+/// Uploads a snapshot that replaces a group's state: begins the restore, sends the chunks, and completes it. The caller
+/// provides the transport, retries and timeouts.
 /// </summary>
 internal static class SnapshotUpload
 {
-    /// <summary>A step carries this much of the content at most, in bytes.</summary>
+    /// <summary>The maximum size of a chunk, in bytes.</summary>
     public const int PieceBytes = 64 * 1024;
 
-    /// <summary>Sends all steps, or those up to the first one that is not answered as it should be.</summary>
+    /// <summary>Sends the steps of a restore, and stops at the first unexpected response.</summary>
     /// <param name="content">
-    /// The content. The bytes that an earlier attempt has brought to the group are read as well, and left out.
+    /// The snapshot's content. Bytes that an earlier attempt has already uploaded are read and skipped.
     /// </param>
-    /// <param name="bytes">How many bytes it has.</param>
-    /// <param name="checksum">Its CRC-32C.</param>
-    /// <param name="send">Carries a step to the group and gives its answer.</param>
-    /// <param name="replyOf">The group's reply in an answer; null if there is none.</param>
-    /// <param name="cancellation">Gives up reading.</param>
-    /// <returns>The last answer: that of <see cref="CompleteRestore"/>, or of the step that failed.</returns>
-    /// <exception cref="EndOfStreamException">The content is shorter. The state stays as it is.</exception>
-    /// <exception cref="RaftRequestException">The group has less than was sent to it. The state stays as it is.</exception>
+    /// <param name="bytes">The length of the content, in bytes.</param>
+    /// <param name="checksum">The CRC-32C of the content.</param>
+    /// <param name="send">Sends one step to the group and returns the response.</param>
+    /// <param name="replyOf">Extracts the group's reply from a response; returns null if there is none.</param>
+    /// <param name="cancellation">Cancels reading the content.</param>
+    /// <returns>The response to <see cref="CompleteRestore"/>, or to the step that failed.</returns>
+    /// <exception cref="EndOfStreamException">
+    /// The content is shorter than the given length. The state is unchanged.
+    /// </exception>
+    /// <exception cref="RaftRequestException">
+    /// The group stored fewer bytes than were sent. The state is unchanged.
+    /// </exception>
     public static async Task<TAnswer> SendAsync<TAnswer>(
         Stream content,
         long bytes,
@@ -37,7 +41,7 @@ internal static class SnapshotUpload
 
         for (var offset = 0L; offset < bytes;)
         {
-            // Each piece is a new array, because the group's log keeps it.
+            // Allocate a new array for each chunk, because the group's log keeps a reference to it.
             var piece = new byte[Math.Min(PieceBytes, (offset < begun.Offset ? begun.Offset : bytes) - offset)];
             await content.ReadExactlyAsync(piece, cancellation).ConfigureAwait(false);
             var end = offset + piece.Length;
@@ -49,7 +53,7 @@ internal static class SnapshotUpload
                     return answer;
                 }
 
-                // It has more where somebody else brings the same snapshot.
+                // The group may be further ahead if another client is uploading the same snapshot.
                 if (taken.Offset < end)
                 {
                     throw new RaftRequestException(new RestoreRefused(

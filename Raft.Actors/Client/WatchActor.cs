@@ -1,9 +1,9 @@
 namespace Raft.Actors.Client;
 
 /// <summary>
-/// Watches for one subscriber: asks the servers, through the client's actor (its parent), for what comes next, and hands it on
-/// at the pace of the subscriber. If a server is gone, it asks another one from where it was. It holds what the subscriber has
-/// not taken yet (one message) and the next message, and nothing else.
+/// Runs one watch. It polls the servers through its parent, the client's actor, and delivers changes at the subscriber's
+/// pace. If a server fails, polling resumes on another from the same index. At most one batch is unacknowledged and one more
+/// is buffered.
 /// </summary>
 internal sealed class WatchActor(Watch watch, RaftClientSettings settings)
     : UntypedActor, IWithTimers
@@ -16,9 +16,9 @@ internal sealed class WatchActor(Watch watch, RaftClientSettings settings)
     /// <inheritdoc />
     public ITimerScheduler Timers { get; set; } = null!;
 
-    /// <summary>Why a watch cannot begin; null: it can.</summary>
+    /// <summary>Returns the reason why a watch cannot start, or null if it can.</summary>
     /// <param name="watch">The request.</param>
-    /// <param name="others">How many watches the client has.</param>
+    /// <param name="others">The number of watches that the client already has.</param>
     /// <param name="settings">The client's settings.</param>
     public static string? WhyNot(Watch watch, int others, RaftClientSettings settings) => watch switch
     {
@@ -134,7 +134,7 @@ internal sealed class WatchActor(Watch watch, RaftClientSettings settings)
     {
         if (_held is { } held && end.End != WatchEnd.TooSlow)
         {
-            // The held changes go first; the subscriber has room for them, as it has for the last word.
+            // Deliver the buffered changes before the final message, without waiting for an acknowledgement.
             watch.Subscriber.Tell(new KeysChanged(held.Changes, held.Next), Self);
         }
 

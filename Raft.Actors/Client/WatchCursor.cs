@@ -1,12 +1,13 @@
 namespace Raft.Actors.Client;
 
 /// <summary>The position of one watch. It creates the watch's requests and decides which failures end it.</summary>
-/// <param name="from">The lowest index that is wanted; 0: what changes from now on.</param>
-/// <param name="prefix">The prefix of the wanted keys.</param>
+/// <param name="from">The first log index to report, or 0 for changes from now on.</param>
+/// <param name="prefix">The key prefix to watch.</param>
 /// <param name="settings">The client's settings.</param>
 internal sealed class WatchCursor(long from, ReadOnlyMemory<byte> prefix, RaftClientSettings settings)
 {
-    // One server may have installed a snapshot, or run a release without a change feed. Most groups have fewer servers than this.
+    // A rejection may be specific to one server, which may have installed a snapshot or run a release without a change feed.
+    // Most groups have fewer servers than this.
     internal const int ServersToTry = 7;
 
     private long _polls;
@@ -22,7 +23,7 @@ internal sealed class WatchCursor(long from, ReadOnlyMemory<byte> prefix, RaftCl
     public ClientRequest NextRequest(TimeSpan wait) =>
         new(new ReadChanges(Next, prefix) { Wait = wait }, settings.WatchTimeout) { Poll = new(_polls++, _groupIdentity) };
 
-    /// <summary>Moves behind the changes of a response.</summary>
+    /// <summary>Advances past the changes in a response.</summary>
     public void Advance(ChangesRead read)
     {
         (Next, _refusals, _overloadedFor) = (read.Next, 0, TimeSpan.Zero);

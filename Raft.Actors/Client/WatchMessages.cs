@@ -1,62 +1,71 @@
 namespace Raft.Actors.Client;
 
 /// <summary>
-/// To a client's actor: tell an actor of committed changes of keys, in order and without gaps. It is told
-/// <see cref="WatchStarted"/>, <see cref="KeysChanged"/> and at last <see cref="WatchEnded"/>, by the watch, an actor of the
-/// client's that it may watch. Servers may come and go meanwhile.
+/// Subscribes an actor to committed key changes, in log order and without gaps, even if servers fail. Send it to
+/// <see cref="RaftClient.Actor"/>.
 /// </summary>
-/// <param name="Subscriber">The actor that is told. It belongs to this process, because nothing remote is ever watched; other
-/// processes have clients of their own. The watch ends when it stops.</param>
-/// <param name="From">The lowest index that is wanted; 0: what changes from now on.</param>
-/// <param name="Prefix">The prefix of the wanted keys; empty: all.</param>
+/// <param name="Subscriber">
+/// The actor that receives the changes. It must be local; other processes need their own client. The watch ends when the
+/// subscriber stops.
+/// </param>
+/// <param name="From">The first log index to report, or 0 for changes from now on.</param>
+/// <param name="Prefix">The key prefix to watch. The default, an empty prefix, matches all keys.</param>
+/// <remarks>
+/// The subscriber receives <see cref="WatchStarted"/>, any number of <see cref="KeysChanged"/>, and finally
+/// <see cref="WatchEnded"/>. Their sender is the watch's own actor, which the subscriber can monitor with
+/// <c>Context.Watch</c>.
+/// </remarks>
 public sealed record Watch(IActorRef Subscriber, long From, ReadOnlyMemory<byte> Prefix = default);
 
-/// <summary>From a watch to its subscriber: it has begun.</summary>
+/// <summary>Notifies a subscriber that its watch has started. The sender is the watch's actor.</summary>
 public sealed record WatchStarted;
 
-/// <summary>From a subscriber to its watch: no more.</summary>
+/// <summary>Ends a watch. The subscriber sends it to the watch's actor, and receives no response.</summary>
 public sealed record StopWatching;
 
 /// <summary>
-/// From a watch to its subscriber: what was committed, in order and without gaps. The next comes when the subscriber has
-/// answered <see cref="ContinueWatch"/>.
+/// Delivers a batch of committed changes to a subscriber, in log order and without gaps. The next batch is sent after the
+/// subscriber responds with <see cref="ContinueWatch"/>.
 /// </summary>
-/// <param name="Changes">The changes, in the order of their indexes; at least one.</param>
-/// <param name="Next">From where to watch again, once these are dealt with.</param>
+/// <param name="Changes">The changes in index order; never empty.</param>
+/// <param name="Next">The index from which to resume watching after these changes have been processed.</param>
 public sealed record KeysChanged(ImmutableArray<KeyChange> Changes, long Next);
 
-/// <summary>From a subscriber to its watch (the sender of <see cref="KeysChanged"/>): go on.</summary>
+/// <summary>
+/// Acknowledges a <see cref="KeysChanged"/> message and requests the next one. The subscriber sends it to that message's
+/// sender.
+/// </summary>
 public sealed record ContinueWatch;
 
 /// <summary>
-/// From a watch to its subscriber: it has ended, and this is its last message. (It ends without a message when the subscriber
-/// ends or stops it.)
+/// The last message of a watch to its subscriber. It is not sent if the subscriber stops or sends <see cref="StopWatching"/>.
 /// </summary>
-/// <param name="Next">From where to watch again: up to there all was told.</param>
-/// <param name="End">Why.</param>
-/// <param name="Reason">The same, to be read.</param>
+/// <param name="Next">The index from which to resume watching. All earlier changes were delivered.</param>
+/// <param name="End">The reason why the watch ended.</param>
+/// <param name="Reason">A human-readable description of the reason.</param>
 public sealed record WatchEnded(long Next, WatchEnd End, string Reason)
 {
     /// <summary>
-    /// With <see cref="WatchEnd.Forgotten"/>: up to this index no server that was asked remembers the changes. Read the state,
-    /// and watch from the index after it.
+    /// For <see cref="WatchEnd.Forgotten"/>, the index up to which the changes are no longer available on any server that was
+    /// tried. Read the current state, and watch again from the index after that read.
     /// </summary>
     public long Forgotten { get; init; }
 }
 
-/// <summary>Why a watch has ended.</summary>
+/// <summary>The reason why a watch ended.</summary>
 public enum WatchEnd : byte
 {
-    /// <summary>Its next changes are forgotten: compacted away, or too long ago.</summary>
+    /// <summary>The next changes are no longer available, because they were compacted or are too old.</summary>
     Forgotten = 0,
 
     /// <summary>
-    /// The subscriber let the watch wait for <see cref="ContinueWatch"/> longer than
-    /// <see cref="RaftClientSettings.WatchPatience"/>.
+    /// The subscriber did not send <see cref="ContinueWatch"/> within <see cref="RaftClientSettings.WatchPatience"/>.
     /// </summary>
     TooSlow = 1,
 
-    /// <summary>The group's state machine tells no changes, or what was asked for makes no sense.</summary>
+    /// <summary>
+    /// The request is invalid, the client has too many watches, or the group's state machine has no change feed.
+    /// </summary>
     Refused = 2,
 
     /// <summary>

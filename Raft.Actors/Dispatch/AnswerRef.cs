@@ -1,28 +1,30 @@
 namespace Raft.Actors.Dispatch;
 
-/// <summary>To an actor that asked something: what was answered.</summary>
-/// <param name="Question">The asker's name for the question.</param>
-/// <param name="Answer">The answer. Its sender is this message's.</param>
+/// <summary>Delivers a response to the actor that sent the request. The response's original sender is preserved.</summary>
+/// <param name="Question">The object by which the requester identifies the request.</param>
+/// <param name="Answer">The response.</param>
 internal sealed record Answered(object Question, object Answer) : INoSerializationVerificationNeeded;
 
 /// <summary>
-/// Where the answers to one question of an actor come in. Servers' answers do not say what they answer, so each question has an
-/// address of its own, as with <c>Ask</c>. An actor for each would cost more than all the rest.
+/// A lightweight reply address for one request. Responses carry no correlation id, so each request needs its own address, as
+/// with <c>Ask</c>. A full actor per request would cost more than the request itself.
 /// </summary>
-/// <param name="asker">The actor that gets the answer.</param>
-/// <param name="question">The asker's name for the question.</param>
-/// <param name="client">For whom it asks (<see cref="NameClient"/>).</param>
-/// <param name="task">The task in this process that waits for the asker's result; null: none.</param>
+/// <param name="asker">The actor that receives the response.</param>
+/// <param name="question">The object by which the requester identifies the request.</param>
+/// <param name="client">The client on whose behalf the request is sent (<see cref="NameClient"/>).</param>
+/// <param name="task">The local task that awaits the request's result, if any.</param>
 internal sealed class AnswerRef(IActorRef asker, object question, ActorPath client, AnswerTask? task = null) : MinimalActorRef
 {
     private readonly Lock _gate = new();
     private ActorPath? _path;
     private bool _isClosed;
 
-    /// <summary>For whom it asks. A leader's intake gives each client a share of its own.</summary>
+    /// <summary>
+    /// The client on whose behalf the request is sent. The leader's admission control gives each client its own share.
+    /// </summary>
     public ActorPath Client => client;
 
-    /// <summary>Made when it is first needed: only another process answers by a path.</summary>
+    /// <summary>The path, which is registered lazily because only remote senders need it.</summary>
     public override ActorPath Path
     {
         get
@@ -37,11 +39,11 @@ internal sealed class AnswerRef(IActorRef asker, object question, ActorPath clie
     /// <inheritdoc />
     public override IActorRefProvider Provider => ((IInternalActorRef)asker).Provider;
 
-    /// <summary>The name of a client for which an actor asks: <c>/temp/~{name}</c>.</summary>
+    /// <summary>Returns the path that identifies a client: <c>/temp/~{name}</c>.</summary>
     public static ActorPath NameClient(IActorRef asker, string name) =>
         ((IInternalActorRef)asker).Provider.TempContainer.Path / $"~{name}";
 
-    /// <summary>Any further answer comes too late.</summary>
+    /// <summary>Unregisters the path, so that later responses from remote senders are dropped.</summary>
     public void Close()
     {
         lock (_gate)
@@ -57,7 +59,7 @@ internal sealed class AnswerRef(IActorRef asker, object question, ActorPath clie
     /// <inheritdoc />
     protected override void TellInternal(object message, IActorRef sender)
     {
-        // First the asker: the next request of the task's owner must find this answered.
+        // Notify the requester first, so that it sees this response before the next request from the task's owner.
         asker.Tell(new Answered(question, message), sender);
         task?.Overhear(message);
     }

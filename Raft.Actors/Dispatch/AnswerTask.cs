@@ -1,16 +1,19 @@
 namespace Raft.Actors.Dispatch;
 
 /// <summary>
-/// The answer of an actor of this process, as a task. Akka's <c>Ask</c> gives each question a path that other systems can find.
-/// Nobody looks for this one.
+/// An actor reference that exposes a local actor's response as a task. Unlike Akka's <c>Ask</c>, it registers no temporary
+/// path, because no remote sender needs to resolve it.
 /// </summary>
-/// <param name="asked">The actor to ask.</param>
-/// <param name="isFinal">Whether something that others told whom was asked is the answer, whatever that one makes of it.</param>
+/// <param name="asked">The actor that receives the request.</param>
+/// <param name="isFinal">
+/// Returns whether a server's response to that actor is final, so that the task can complete without waiting for the actor to
+/// relay it.
+/// </param>
 internal sealed class AnswerTask(IActorRef asked, Predicate<object> isFinal) : MinimalActorRef
 {
     private readonly TaskCompletionSource<object> _answer = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    /// <summary>The first thing that was told.</summary>
+    /// <summary>Completes with the first message received.</summary>
     public Task<object> Answer => _answer.Task;
 
     /// <inheritdoc />
@@ -19,7 +22,10 @@ internal sealed class AnswerTask(IActorRef asked, Predicate<object> isFinal) : M
     /// <inheritdoc />
     public override IActorRefProvider Provider => ((IInternalActorRef)asked).Provider;
 
-    /// <summary>The asked actor has been told this, and may take a while until its turn comes.</summary>
+    /// <summary>
+    /// Completes the task early if a response on its way to the target actor is final. This avoids waiting for that actor's
+    /// mailbox.
+    /// </summary>
     public void Overhear(object message)
     {
         if (isFinal(message))

@@ -1,11 +1,11 @@
 namespace Raft.Actors.Dispatch;
 
-/// <summary>How long to wait before trying again.</summary>
+/// <summary>Computes retry delays.</summary>
 internal static class Backoff
 {
     /// <summary>
-    /// Doubles with each failure from the lower bound to the upper, less up to a fifth at random, so that those who
-    /// failed together do not come back together.
+    /// Returns a delay that doubles with each failure from the minimum to the maximum. Random jitter shortens it by up to
+    /// 20%, so that callers that failed together do not retry together.
     /// </summary>
     public static TimeSpan Exponential(TimeSpan min, TimeSpan max, int failures, Random random)
     {

@@ -1,12 +1,12 @@
 namespace Raft.Actors.Dispatch;
 
 /// <summary>
-/// Watches the chains of this process while they do work that may block. A hanging disk or a user's slow command holds up the
-/// work behind it for 20 to 40 ms; then other threads do that. The guard's thread sleeps while there is no such work.
+/// A watchdog for work chains that are running potentially blocking work. A hung disk or a slow command delays the rest of
+/// its chain by 20 to 40 ms; then that work moves to other threads. The watchdog's thread sleeps while no such work runs.
 /// </summary>
 internal static class ChainGuard
 {
-    /// <summary>Work that takes longer counts as blocked.</summary>
+    /// <summary>Work that runs longer than this is considered blocked.</summary>
     public static readonly TimeSpan Patience = TimeSpan.FromMilliseconds(20);
 
     private static readonly object Gate = new();
@@ -17,7 +17,7 @@ internal static class ChainGuard
     static ChainGuard() =>
         new Thread(Run) { IsBackground = true, Name = "raft-chain-guard", Priority = ThreadPriority.AboveNormal }.UnsafeStart();
 
-    /// <summary>A chain begins work that may block.</summary>
+    /// <summary>Starts monitoring a chain that is about to run potentially blocking work.</summary>
     public static void Watch(WorkChain chain)
     {
         lock (Gate)
@@ -32,7 +32,7 @@ internal static class ChainGuard
         }
     }
 
-    /// <summary>That work has ended.</summary>
+    /// <summary>Stops monitoring a chain.</summary>
     public static void Unwatch(WorkChain chain)
     {
         lock (Gate)
@@ -45,7 +45,8 @@ internal static class ChainGuard
     {
         while (true)
         {
-            // Outside of the lock: on a busy machine a thread takes long to start, and no other chain is to wait for that.
+            // This runs outside the lock: starting a thread can be slow on a busy machine, and other chains must not wait for
+            // it.
             foreach (var chain in WaitForNextLook())
             {
                 chain.DissolveAfter(Patience);
@@ -57,7 +58,7 @@ internal static class ChainGuard
     {
         lock (Gate)
         {
-            // Under load it stays awake between two writes, or each of them would have to wake it.
+            // Under load the thread stays awake between writes, so that each write does not have to wake it.
             _isAsleep = !_wasNeeded && Watched.Count == 0;
             while (_isAsleep)
             {

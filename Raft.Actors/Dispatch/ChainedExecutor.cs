@@ -4,10 +4,10 @@ using Akka.Dispatch;
 namespace Raft.Actors.Dispatch;
 
 /// <summary>
-/// An executor for Akka's dispatchers on .NET's thread pool (<c>executor = "Raft.Actors.Dispatch.ChainedExecutor,
-/// Raft.Actors"</c>). When an actor on it gives work to others on it, the same thread does that work next, where Akka's own
-/// executor wakes another thread. It is for actors whose work is short. With <c>own-threads</c> above 0, so many threads take
-/// the place of the pool.
+/// An Akka dispatcher executor on the .NET thread pool for actors whose work is short (<c>executor =
+/// "Raft.Actors.Dispatch.ChainedExecutor, Raft.Actors"</c>). When one of its actors sends a message to another, the same
+/// thread runs the receiver next, whereas Akka's executor would wake another thread. If <c>own-threads</c> is above 0, that
+/// many dedicated threads replace the pool.
 /// </summary>
 internal sealed class ChainedExecutor(Config config, IDispatcherPrerequisites prerequisites)
     : ExecutorServiceConfigurator(config, prerequisites)

@@ -7,16 +7,17 @@ using Raft.Actors.Settings;
 namespace Raft.Actors.Dispatch;
 
 /// <summary>
-/// A scheduler for the actor system whose timers fire from a thread of their own (<c>akka.scheduler.implementation =
+/// An Akka scheduler that fires timers from a dedicated thread (<c>akka.scheduler.implementation =
 /// "Raft.Actors.Dispatch.DedicatedThreadScheduler, Raft.Actors"</c>).
 /// </summary>
 /// <remarks>
-/// Akka.NET's own scheduler turns its wheel on .NET's thread pool: where code anywhere in the process blocks the pool's
-/// threads, or computes on them while the processor is busy, no timer fires, no heartbeat is sent and a healthy leader is
-/// deposed. Together with <c>raft.node-dispatcher</c> this one keeps a group's elections out of that. Its steps are those of
-/// Akka's wheel (<c>akka.scheduler.tick-duration</c>, 10 ms), so that a hundred groups' timers share a wake-up; but it sleeps
-/// through the steps in which nothing is due, which is most of what a process at rest costs. An actor on a dispatcher with
-/// <see cref="ChainedExecutor"/> runs on this thread when its timer fires, so its work must be short.
+/// Akka.NET's default scheduler runs its timer wheel on the .NET thread pool. If any code in the process starves the pool,
+/// timers stop firing, heartbeats stop, and a healthy leader is deposed. Together with <c>raft.node-dispatcher</c>, this
+/// scheduler isolates elections from such starvation.
+/// <para>It uses the same tick as Akka's wheel (<c>akka.scheduler.tick-duration</c>, 10 ms), so that the timers of many
+/// groups share a wake-up. It sleeps through ticks in which nothing is due, which would otherwise be most of an idle
+/// process's CPU time. An actor on a <see cref="ChainedExecutor"/> dispatcher runs on this thread when its timer fires, so
+/// its work must be short.</para>
 /// </remarks>
 internal sealed class DedicatedThreadScheduler : SchedulerBase, IDisposable
 {
@@ -24,7 +25,7 @@ internal sealed class DedicatedThreadScheduler : SchedulerBase, IDisposable
 
     private static readonly TimeSpan LongestStep = TimeSpan.FromSeconds(1);
 
-    // A repeated timer begins at most half of this early or late.
+    // Alignment moves the start of a periodic timer by at most half of this.
     private static readonly TimeSpan LongestBeat = TimeSpan.FromMilliseconds(100);
 
     private readonly PriorityQueue<Timer, (TimeSpan Due, long Order)> _timers = new();
@@ -34,7 +35,7 @@ internal sealed class DedicatedThreadScheduler : SchedulerBase, IDisposable
     private int _purgeAt = FewTimers;
     private bool _isDisposed;
 
-    /// <summary>Made by the actor system.</summary>
+    /// <summary>Creates the scheduler and starts its thread. Called by the actor system.</summary>
     public DedicatedThreadScheduler(Config config, ILoggingAdapter log)
         : base(config, log)
     {
@@ -54,7 +55,7 @@ internal sealed class DedicatedThreadScheduler : SchedulerBase, IDisposable
     /// <inheritdoc />
     protected override DateTimeOffset TimeNow => TimeProvider.System.GetUtcNow();
 
-    /// <summary>How many timers are set, some of which may be cancelled.</summary>
+    /// <summary>The number of queued timers, including cancelled ones that have not been purged yet.</summary>
     public int Count
     {
         get
@@ -66,9 +67,7 @@ internal sealed class DedicatedThreadScheduler : SchedulerBase, IDisposable
         }
     }
 
-    /// <summary>
-    /// Ends the thread; a timer that is still scheduled never fires. The actor system does it when it has terminated.
-    /// </summary>
+    /// <summary>Stops the thread and discards all pending timers. The actor system calls this when it terminates.</summary>
     public void Dispose()
     {
         lock (_lock)
@@ -125,8 +124,8 @@ internal sealed class DedicatedThreadScheduler : SchedulerBase, IDisposable
     }
 
     /// <summary>
-    /// The nearest moment to begin a repeated timer at, such that timers of one interval fire together: the heartbeats of many
-    /// groups then leave in one packet, and wake each process once.
+    /// Aligns the start of a periodic timer, so that timers with the same interval fire together. The heartbeats of many
+    /// groups then share one packet and wake each process once.
     /// </summary>
     private static TimeSpan Beat(TimeSpan due, TimeSpan interval)
     {
@@ -149,11 +148,12 @@ internal sealed class DedicatedThreadScheduler : SchedulerBase, IDisposable
         }
     }
 
-    /// <summary>The end of the step in which a timer is due: the time at which it fires.</summary>
+    /// <summary>Rounds a due time up to the next tick, at which the timer fires.</summary>
     private TimeSpan StepOf(TimeSpan due) => new((due.Ticks + _step.Ticks - 1) / _step.Ticks * _step.Ticks);
 
     /// <summary>
-    /// Most timers are deadlines that are cancelled long before they are due; they are not to gather until then.
+    /// Removes cancelled timers. Most timers are deadlines that are cancelled long before they are due, and would otherwise
+    /// accumulate.
     /// </summary>
     private void Purge()
     {
@@ -171,19 +171,21 @@ internal sealed class DedicatedThreadScheduler : SchedulerBase, IDisposable
         {
             try
             {
-                // A thread of the pool that is woken for an actor's few microseconds then looks for more work for a while.
+                // Run the actor on this thread. A pool thread woken for a few microseconds of work would then spin looking
+                // for more.
                 WorkChain.Run(static action => action(), timer.Action);
             }
             catch (Exception thrown)
             {
-                // As Akka's scheduler does: one bad timer must not take the others with it.
+                // As in Akka's scheduler, one failing timer must not stop the others.
                 Log.Error(thrown, "a scheduled action threw");
             }
         }
     }
 
     /// <summary>
-    /// Waits for the next timer that is due and was not cancelled, and sets it again if it repeats. Returns false at the end.
+    /// Waits for the next due timer that is not cancelled, and reschedules it if it is periodic. Returns false once the
+    /// scheduler is disposed.
     /// </summary>
     private bool TryWait(out Timer timer)
     {
@@ -204,7 +206,7 @@ internal sealed class DedicatedThreadScheduler : SchedulerBase, IDisposable
                 }
                 else if (remaining > TimeSpan.Zero)
                 {
-                    // Rounded up: a wait that ends early would spin. Bounded: Monitor takes no more than an int of milliseconds.
+                    // Round up, because a wait that ends early would spin. Cap the value, because Monitor.Wait takes an int.
                     Monitor.Wait(_lock, (int)Math.Min(Math.Ceiling(remaining.TotalMilliseconds), int.MaxValue));
                 }
                 else
@@ -212,7 +214,7 @@ internal sealed class DedicatedThreadScheduler : SchedulerBase, IDisposable
                     _timers.Dequeue();
                     if (timer.Interval is { } interval)
                     {
-                        // Runs that a long pause has missed are not made up for.
+                        // Runs that were missed during a long pause are skipped.
                         var next = key.Due + interval;
                         Add(timer, next > MonotonicClock ? next : Beat(MonotonicClock + interval, interval));
                     }

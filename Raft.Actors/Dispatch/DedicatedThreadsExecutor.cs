@@ -5,16 +5,17 @@ using Akka.Dispatch;
 namespace Raft.Actors.Dispatch;
 
 /// <summary>
-/// An executor for Akka's dispatchers with threads of its own (<c>executor = "Raft.Actors.Dispatch.DedicatedThreadsExecutor,
-/// Raft.Actors"</c>, <c>dedicated-threads.count</c>). With <c>dedicated-threads.chained = on</c> its work is part of chains
-/// (<see cref="WorkChain"/>), so that others hear of it at its end: that is for actors with <c>throughput = 1</c>. While it takes
-/// less than <c>dedicated-threads.borrow-below</c> on average, it may borrow the thread of the chain that has brought it.
+/// An Akka dispatcher executor with dedicated threads (<c>executor = "Raft.Actors.Dispatch.DedicatedThreadsExecutor,
+/// Raft.Actors"</c>, <c>dedicated-threads.count</c>).
 /// </summary>
 /// <remarks>
-/// Akka.NET's own (<c>fork-join-executor</c>, <c>ForkJoinDispatcher</c>) has idle threads spin and yield before they sleep. A
-/// group's few threads have short work to do some thousand times a second, so that theirs never came to rest: where a machine
-/// has fewer cores than its processes have such threads, that took more processor time than the work itself. These sleep at
-/// once; the wake-up costs a few microseconds.
+/// With <c>dedicated-threads.chained = on</c>, each work item is part of a <see cref="WorkChain"/>, so the actors that it
+/// sends to run only after it ends. That suits actors with <c>throughput = 1</c>. While items take less than
+/// <c>dedicated-threads.borrow-below</c> on average, they may borrow the thread of the chain that scheduled them.
+/// <para>Akka.NET's own executors (<c>fork-join-executor</c>, <c>ForkJoinDispatcher</c>) let idle threads spin and yield
+/// before they sleep. A group schedules short work thousands of times per second, so those threads never slept. With more
+/// such threads than cores, the spinning used more CPU time than the work. The threads here sleep immediately, and a wake-up
+/// costs a few microseconds.</para>
 /// </remarks>
 internal sealed class DedicatedThreadsExecutor : ExecutorServiceConfigurator
 {
@@ -22,8 +23,8 @@ internal sealed class DedicatedThreadsExecutor : ExecutorServiceConfigurator
     private readonly bool _isChained;
     private readonly TimeSpan _borrowBelow;
 
-    /// <summary>Made by the actor system, with the dispatcher's section.</summary>
-    /// <exception cref="ConfigurationException">A setting below <c>dedicated-threads</c> is out of range.</exception>
+    /// <summary>Creates the executor from the dispatcher's configuration section. Called by the actor system.</summary>
+    /// <exception cref="ConfigurationException">A <c>dedicated-threads</c> setting is out of range.</exception>
     public DedicatedThreadsExecutor(Config config, IDispatcherPrerequisites prerequisites)
         : base(config, prerequisites)
     {
@@ -48,10 +49,11 @@ internal sealed class DedicatedThreadsExecutor : ExecutorServiceConfigurator
 
     internal sealed class Threads : ExecutorService, IOwnThreads
     {
-        // The newest duration is so small a part of the average: one long piece of work counts for dozens of short ones after it.
+        // Each sample has a weight of 1/8 in the moving average, so one long work item affects it for dozens of short ones.
         private const int Smoothing = 8;
 
-        // Beside longer work a wake-up does not count, and an actor that is told something in its midst would wait for its end.
+        // Longer work is not chained: a wake-up is negligible in comparison, and actors that it sends to would wait for it to
+        // end.
         private static readonly TimeSpan LongestInChain = TimeSpan.FromMilliseconds(5);
 
         private readonly Queue<IRunnable> _work = new();
@@ -93,11 +95,12 @@ internal sealed class DedicatedThreadsExecutor : ExecutorServiceConfigurator
             var took = Stopwatch.GetElapsedTime(began);
             if (took > ChainGuard.Patience)
             {
-                // For a second: beside a busy group, the average forgets another group's slow command at once.
+                // Suspend borrowing for a second, because a busy group's samples would quickly erase another group's slow
+                // command from the average.
                 Volatile.Write(ref _noLoansUntil, Stopwatch.GetTimestamp() + Stopwatch.Frequency);
             }
 
-            // Two threads may overwrite each other here: it is an estimate.
+            // Concurrent updates may be lost, which is acceptable for an estimate.
             var average = Average.Ticks;
             Volatile.Write(ref _averageTicks, average + ((took.Ticks - average) / Smoothing));
             return took;
@@ -126,7 +129,7 @@ internal sealed class DedicatedThreadsExecutor : ExecutorServiceConfigurator
             }
         }
 
-        // A mailbox keeps its actors' exceptions to itself; one that comes out here is a fault of the process.
+        // Mailboxes catch their actors' exceptions, so an exception that reaches this loop is fatal to the process.
         private void Serve()
         {
             while (WaitForWork() is { } work)

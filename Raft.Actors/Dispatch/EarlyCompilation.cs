@@ -5,8 +5,8 @@ using Akka.Event;
 namespace Raft.Actors.Dispatch;
 
 /// <summary>
-/// Compiles the code of elections and of broken connections while there is time. Otherwise .NET compiles some 500 methods when a
-/// process loses its first leader, and the election waits for that.
+/// JIT-compiles the code for elections and connection failures in advance. Otherwise .NET compiles about 500 methods when a
+/// process first loses a leader, which delays the election.
 /// </summary>
 internal static class EarlyCompilation
 {
@@ -14,8 +14,8 @@ internal static class EarlyCompilation
         | BindingFlags.Instance | BindingFlags.Static | BindingFlags.Public | BindingFlags.NonPublic;
 
     /// <summary>
-    /// A server that starts has enough to do, and one that lives shorter than this needs none of it. On two cores, a second of
-    /// each start would be felt wherever servers come and go.
+    /// The delay before compilation starts. A starting server is already busy, and a short-lived one does not benefit. On two
+    /// cores, an extra second of CPU time at each start would be noticeable.
     /// </summary>
     private static readonly TimeSpan Delay = TimeSpan.FromSeconds(5);
 
@@ -26,15 +26,15 @@ internal static class EarlyCompilation
         "Akka.Actor", "Akka.Dispatch", "Akka.Event", "Akka.Remote",
     ];
 
-    /// <summary>The methods that the compiler adds to each record, and elections do not call.</summary>
+    /// <summary>The compiler-generated methods of records, which elections do not call.</summary>
     private static readonly HashSet<string> Unused =
         ["ToString", "PrintMembers", "Equals", "GetHashCode", "op_Equality", "op_Inequality"];
 
     private static int _hasBegun;
 
     /// <summary>
-    /// Begins five seconds after the first group of this process has started, on a thread of its own, and takes about a second of
-    /// processor time. Later calls do nothing.
+    /// Schedules the compilation on its own thread, five seconds after the process's first group starts. It takes about a
+    /// second of CPU time. Later calls do nothing.
     /// </summary>
     public static void Begin(ActorSystem system)
     {
@@ -46,7 +46,7 @@ internal static class EarlyCompilation
         }
     }
 
-    /// <summary>Compiles now, and returns the number of methods.</summary>
+    /// <summary>Compiles the methods on the calling thread and returns their number.</summary>
     internal static int Compile(ILoggingAdapter log)
     {
         Type[] oneOfEachAssembly = [typeof(EarlyCompilation), typeof(Akka.Remote.RemoteActorRef), typeof(IActorRef)];
@@ -66,7 +66,7 @@ internal static class EarlyCompilation
             }
             catch (Exception refused)
             {
-                // .NET compiles it when it is called, and then says what is wrong.
+                // .NET compiles the method on its first call instead, and reports any error then.
                 log.Debug("{0}.{1} was not compiled early: {2}", method.DeclaringType, method.Name, refused.Message);
             }
         }

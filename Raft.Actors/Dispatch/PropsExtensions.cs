@@ -1,9 +1,9 @@
 namespace Raft.Actors.Dispatch;
 
-/// <summary>The settings that the library's actors share when they are made.</summary>
+/// <summary>Helpers for the props of the library's actors.</summary>
 internal static class PropsExtensions
 {
-    /// <summary>Has an actor run on a dispatcher; an empty id is the actor system's default one.</summary>
+    /// <summary>Sets the dispatcher. An empty id keeps the actor system's default dispatcher.</summary>
     public static Props On(this Props props, string dispatcher) =>
         dispatcher.Length > 0 ? props.WithDispatcher(dispatcher) : props;
 }

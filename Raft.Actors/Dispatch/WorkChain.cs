@@ -4,27 +4,27 @@ using Akka.Dispatch;
 namespace Raft.Actors.Dispatch;
 
 /// <summary>
-/// The work that one thread does in a row. A message between servers sets off a chain of short work: the actor that it is for
-/// tells the node, the node its replicators. To wake a thread for each takes longer than the work. So the same thread does it
-/// all.
+/// A sequence of work items that one thread runs back to back. A peer message triggers several short steps: its recipient
+/// sends to the node, and the node sends to its replicators. Waking a thread for each step takes longer than the step, so the
+/// same thread runs them all.
 /// </summary>
 /// <remarks>
-/// Work that may block (a journal's, a state machine's) has threads of its own, and comes last. A thread that another one can
-/// replace may lend itself for such work (<see cref="Lend"/>). If that blocks after all, <see cref="ChainGuard"/> gives the rest
-/// of the chain to other threads.
+/// Potentially blocking work (the journal's or the state machine's) has dedicated threads and is scheduled last. A thread
+/// that can be replaced may run such work itself (<see cref="Lend"/>). If the work does block, <see cref="ChainGuard"/> moves
+/// the rest of the chain to other threads.
 /// </remarks>
 internal sealed class WorkChain
 {
-    // More work than this is for other threads: a busy node must not keep a connection from being read.
+    // Further items go to other threads, so that a busy node cannot keep a connection from being read.
     private const int Most = 16;
 
-    // Enough for one write and some state machines. The writes of several groups run side by side.
+    // Enough for one journal write and a few state machines. The writes of several groups run in parallel.
     internal static readonly TimeSpan LongestLoan = TimeSpan.FromMilliseconds(1.5);
 
     [ThreadStatic]
     private static WorkChain? _ofThread;
 
-    // The guard touches a chain only while _blockingSince is set, and only under this lock.
+    // The watchdog accesses a chain only while _blockingSince is set, and only under this lock.
     private readonly Lock _gate = new();
     private readonly Queue<(IRunnable Work, IOwnThreads? Home)> _short = new();
     private readonly Queue<BlockingWork> _borrowing = new();
@@ -35,13 +35,16 @@ internal sealed class WorkChain
     private Action? _replaceThread;
     private TimeSpan _toLend;
 
-    /// <summary>Adds short work to the chain that this thread is in; false: it is in none.</summary>
-    /// <param name="work">The work.</param>
-    /// <param name="home">The threads that do it if the chain does not; null: .NET's pool.</param>
+    /// <summary>Adds short work to the current thread's chain. Returns false if the thread is not running a chain.</summary>
+    /// <param name="work">The work item.</param>
+    /// <param name="home">The threads that run the item if the chain does not; null for the .NET thread pool.</param>
     public static bool TryAddShort(IRunnable work, IOwnThreads? home = null) =>
         _ofThread is { _isRunning: true } chain && chain.TryEnqueue(chain._short, (work, home));
 
-    /// <summary>Adds work that may block to the end of the chain that this thread is in; false: it is in none.</summary>
+    /// <summary>
+    /// Adds potentially blocking work to the end of the current thread's chain. Returns false if the thread is not running a
+    /// chain.
+    /// </summary>
     public static bool TryAdd(IRunnable work, IOwnThreads owner)
     {
         if (_ofThread is not { _isRunning: true } chain)
@@ -58,8 +61,10 @@ internal sealed class WorkChain
         return chain.TryEnqueue(chain._handedOver, new BlockingWork(work, owner));
     }
 
-    /// <summary>Lends this thread to work that may block, for the rest of its chain.</summary>
-    /// <param name="replaceThread">Has another thread take up this one's duty. The guard calls it, at most once.</param>
+    /// <summary>Allows the current thread to run potentially blocking work for the rest of its chain.</summary>
+    /// <param name="replaceThread">
+    /// Starts another thread to take over this thread's job. The watchdog calls it at most once.
+    /// </param>
     public static void Lend(Action replaceThread)
     {
         if (_ofThread is { _isRunning: true, _isDissolved: false } chain)
@@ -68,8 +73,8 @@ internal sealed class WorkChain
         }
     }
 
-    /// <summary>Does some short work, and what comes of it.</summary>
-    /// <returns>False: the thread was lent, and another one has replaced it.</returns>
+    /// <summary>Runs short work, followed by the work that it schedules.</summary>
+    /// <returns>False if the thread blocked while it was lent, and another thread has replaced it.</returns>
     public static bool Run<TState>(Action<TState> work, TState state)
     {
         var chain = _ofThread ??= new WorkChain();
@@ -93,11 +98,13 @@ internal sealed class WorkChain
         }
     }
 
-    /// <summary>Does work that may block on one of its own threads, and what comes of it.</summary>
+    /// <summary>
+    /// Runs potentially blocking work on one of its dedicated threads, followed by the work that it schedules.
+    /// </summary>
     public static void RunOwn(IRunnable work, IOwnThreads owner) =>
         Run(static first => _ofThread!.RunGuarded(first), new BlockingWork(work, owner));
 
-    /// <summary>Begins a chain on another thread: one of the work's own, or else one of .NET's pool.</summary>
+    /// <summary>Starts a new chain on one of the given dedicated threads, or else on the .NET thread pool.</summary>
     public static void Elsewhere(IRunnable work, IOwnThreads? home = null)
     {
         if (home is null)
@@ -110,7 +117,10 @@ internal sealed class WorkChain
         }
     }
 
-    /// <summary>For the guard: if one piece of work has taken so long by now, nothing waits for it any more.</summary>
+    /// <summary>
+    /// Moves the queued work to other threads if the current item has been running for at least the timeout. Called by the
+    /// watchdog.
+    /// </summary>
     public void DissolveAfter(TimeSpan patience)
     {
         Action? replaceThread;
@@ -214,15 +224,17 @@ internal sealed class WorkChain
     }
 }
 
-/// <summary>The threads that some work has because it may block.</summary>
+/// <summary>The dedicated threads of a dispatcher whose work may block.</summary>
 internal interface IOwnThreads
 {
-    /// <summary>For how long a piece of the work would borrow another thread; null: of late it takes too long for that.</summary>
+    /// <summary>
+    /// The time for which a work item would borrow another thread; null if recent items took too long to allow borrowing.
+    /// </summary>
     TimeSpan? Loan { get; }
 
-    /// <summary>Wakes one of them for a piece of the work.</summary>
+    /// <summary>Queues a work item and wakes a dedicated thread to run it.</summary>
     void Begin(IRunnable work);
 
-    /// <summary>Does a piece of the work on the caller's thread, and says how long it took.</summary>
+    /// <summary>Runs a work item on the calling thread and returns its duration.</summary>
     TimeSpan Run(IRunnable work);
 }

@@ -4,12 +4,14 @@ using Raft.Actors.Serialization;
 
 namespace Raft.Actors.Durable;
 
-/// <summary>The library's part of a state on disk. It is committed with the state, so the two never part.</summary>
-/// <param name="Group">The group whose log made the state.</param>
-/// <param name="Index">The last entry that is in the state.</param>
-/// <param name="Term">That entry's term.</param>
-/// <param name="Version">The version of the commands there.</param>
-/// <param name="LastSkip">The index of the last skip that the state has heeded; 0 if there is none.</param>
+/// <summary>
+/// The library's metadata in an on-disk state. It is committed atomically with the state, so the two always match.
+/// </summary>
+/// <param name="Group">The group whose log produced the state.</param>
+/// <param name="Index">The index of the last entry in the state.</param>
+/// <param name="Term">The term of that entry.</param>
+/// <param name="Version">The state machine version at that entry.</param>
+/// <param name="LastSkip">The index of the last skip entry that the state has honored; 0 if there is none.</param>
 internal sealed record Bookmark(GroupIdentity Group, long Index, long Term, int Version, long LastSkip)
 {
     private const byte Format = 1;
@@ -17,8 +19,8 @@ internal sealed record Bookmark(GroupIdentity Group, long Index, long Term, int 
     /// <inheritdoc cref="Protocol.Lineage" />
     public Lineage Lineage => new(Term >> TermLimits.ElectionBits, LastSkip);
 
-    /// <summary>Reads a bookmark, and the bytes of its table of sessions.</summary>
-    /// <exception cref="MalformedMessageException">The bytes are damaged, or of a later release.</exception>
+    /// <summary>Deserializes a bookmark and returns the bytes of its session table separately.</summary>
+    /// <exception cref="MalformedMessageException">The bytes are damaged or were written by a later release.</exception>
     public static Bookmark Read(ReadOnlyMemory<byte> bytes, out ReadOnlyMemory<byte> sessions)
     {
         var reader = new WireReader(bytes);
@@ -30,7 +32,7 @@ internal sealed record Bookmark(GroupIdentity Group, long Index, long Term, int 
         return bookmark;
     }
 
-    /// <summary>The bytes of the bookmark, with the sessions and the log time at its entry.</summary>
+    /// <summary>Serializes the bookmark together with the sessions and the log time at its entry.</summary>
     public byte[] Write(Sessions.SessionTable sessions)
     {
         var writer = new WireWriter(1024);
@@ -48,11 +50,11 @@ internal sealed record Bookmark(GroupIdentity Group, long Index, long Term, int 
     }
 
     /// <summary>
-    /// Whether the state has another entry at the index of a committed one. That happens after a group was recovered from a
-    /// shorter log, whose next term is above all earlier ones.
+    /// Returns whether the state conflicts with a committed entry. This happens after the group was recovered from a shorter
+    /// log, whose next term is above all earlier terms.
     /// </summary>
     public bool Contradicts(long index, long term) => index == Index ? term != Term : index < Index && term > Term;
 
-    /// <summary>Whether the state was made with the entry that a committed skip leaves out.</summary>
+    /// <summary>Returns whether the state includes an entry that a committed skip excludes.</summary>
     public bool Ignores(SkippedEntry skip) => skip.At > LastSkip && skip.Index <= Index && Index < skip.At;
 }

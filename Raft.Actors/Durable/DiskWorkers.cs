@@ -2,22 +2,22 @@ using Raft.Actors.Dispatch;
 
 namespace Raft.Actors.Durable;
 
-/// <summary>Work that may wait for the disk, and the actor that gets its result.</summary>
-/// <param name="Run">The work. An exception ends this life of the node.</param>
-/// <param name="Receiver">Gets the result.</param>
-/// <param name="IsQuery">Whether that is a client.</param>
+/// <summary>A work item that may block on the disk, and the actor that receives its result.</summary>
+/// <param name="Run">The work. An exception restarts the node.</param>
+/// <param name="Receiver">The actor that receives the result.</param>
+/// <param name="IsQuery">Whether the work is a client's query.</param>
 internal sealed record DiskWork(Func<object> Run, IActorRef Receiver, bool IsQuery);
 
-/// <summary>From a worker to the state machine's actor: one piece of work is done.</summary>
+/// <summary>From a worker to the state machine's actor: a work item has completed.</summary>
 internal sealed record WorkDone(int Worker);
 
 /// <summary>
-/// The children of a state machine's actor that wait for the disk in its place: one syncs, the others answer queries. Akka stops
-/// children first, so none of them runs when the state machine is disposed.
+/// The child actors that do blocking disk I/O for the state machine's actor: one syncs, and the others run queries. Akka
+/// stops children first, so none is running when the state machine is disposed.
 /// </summary>
 internal sealed class DiskWorkers(IActorContext context)
 {
-    /// <summary>The dispatcher of all that reads or syncs a state beside its state machine.</summary>
+    /// <summary>The dispatcher for all background reads and syncs of a state.</summary>
     public const string Dispatcher = "raft.disk-dispatcher";
 
     private const int Readers = 4;
@@ -27,16 +27,16 @@ internal sealed class DiskWorkers(IActorContext context)
     private readonly IActorRef?[] _workers = new IActorRef?[Readers + 1];
     private readonly int[] _loads = new int[Readers + 1];
 
-    /// <summary>Whether no work waits or runs.</summary>
+    /// <summary>Whether no work is queued or running.</summary>
     public bool AreIdle => !_loads.AsSpan().ContainsAnyExcept(0);
 
-    /// <summary>How many queries may wait.</summary>
+    /// <summary>The maximum number of pending queries.</summary>
     public static int MaxQueries => Readers * MaxQueriesEach;
 
-    /// <summary>Has a sync done. No query is in its way.</summary>
+    /// <summary>Queues a sync on its own worker, so that it never waits behind a query.</summary>
     public void Sync(Func<object> run, IActorRef node) => Give(Syncer, new DiskWork(run, node, IsQuery: false));
 
-    /// <summary>Has a query answered; false if too many wait.</summary>
+    /// <summary>Queues a query on the least loaded worker. Returns false if too many are pending.</summary>
     public bool TryAnswer(DiskWork query)
     {
         var idlest = 0;
@@ -54,7 +54,7 @@ internal sealed class DiskWorkers(IActorContext context)
         return true;
     }
 
-    /// <summary>A worker has done a piece of work.</summary>
+    /// <summary>Records that a worker has completed an item.</summary>
     public void OnDone(WorkDone done) => _loads[done.Worker]--;
 
     private void Give(int worker, DiskWork work)

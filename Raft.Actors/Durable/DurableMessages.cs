@@ -1,23 +1,28 @@
 namespace Raft.Actors.Durable;
 
-/// <summary>To the node: its state machine keeps its state on disk, and has opened it.</summary>
-/// <param name="Index">The last entry that is in the state. It may be beyond what the node knows to be committed.</param>
+/// <summary>To the node: the state machine has opened its on-disk state.</summary>
+/// <param name="Index">The index of the last entry in the state. It may exceed the node's commit index.</param>
 internal sealed record StateOpened(long Index);
 
-/// <summary>To the node: the state on disk holds entries that the group has taken back. Only a leader's state helps.</summary>
+/// <summary>
+/// To the node: the on-disk state includes entries that the group has discarded or skipped. It must be replaced by the
+/// leader's state.
+/// </summary>
 internal sealed record StateOverruled(string Reason);
 
 /// <summary>
-/// From the node to its state machine: a leader's checkpoint has come. Bring the state up to it, by the leader's state if need
-/// be, and sync it.
+/// From the node to the state machine's actor: a checkpoint has arrived from the leader. Advance the state to it, fetching
+/// the leader's state if necessary, and sync it.
 /// </summary>
-/// <param name="Checkpoint">The checkpoint, which does not count yet.</param>
-/// <param name="Header">The header of answers to the leader.</param>
-/// <param name="Leader">The actor that has sent the checkpoint.</param>
+/// <param name="Checkpoint">The checkpoint, which has not taken effect yet.</param>
+/// <param name="Header">The header for messages to the leader.</param>
+/// <param name="Leader">The actor that sent the checkpoint.</param>
 internal sealed record ReachCheckpoint(StoredSnapshot Checkpoint, PeerHeader Header, IActorRef Leader);
 
-/// <summary>From the node to its state machine: sync the state, which is committed up to this server's own checkpoint.</summary>
+/// <summary>
+/// From the node to the state machine's actor: sync the state, which is committed up to this server's own checkpoint.
+/// </summary>
 internal sealed record SyncCheckpoint(StoredSnapshot Checkpoint);
 
-/// <summary>To the node: the state is synced up to a checkpoint, or beyond.</summary>
+/// <summary>To the node: the state is durable at least up to the checkpoint.</summary>
 internal sealed record CheckpointReached(StoredSnapshot Checkpoint);

@@ -6,13 +6,13 @@ using Raft.Actors.StateMachine;
 namespace Raft.Actors.Durable;
 
 /// <summary>
-/// A leader's state on its way into a state machine. Pieces may come late, twice, out of order or not at all. The state machine
-/// sees a block only after its checksum has proved right.
+/// Reassembles the leader's state from chunks and restores it into the state machine. Chunks may be delayed, duplicated,
+/// reordered or lost. The state machine receives a block only after its checksum has been verified.
 /// </summary>
-/// <param name="begin">Looks at the bookmark and begins the restore. An exception refuses the state.</param>
+/// <param name="begin">Validates the bookmark and begins the restore. It throws to reject the state.</param>
 internal sealed class IncomingState(Func<ReadOnlyMemory<byte>, IStateMachineRestore> begin) : IDisposable
 {
-    /// <summary>So many pieces wait for an earlier one, at most.</summary>
+    /// <summary>The maximum number of out-of-order chunks that are buffered.</summary>
     public const int MaxPiecesAhead = 64;
 
     private readonly Dictionary<long, StatePiece> _ahead = [];
@@ -21,20 +21,22 @@ internal sealed class IncomingState(Func<ReadOnlyMemory<byte>, IStateMachineRest
     private IStateMachineRestore? _restore;
     private uint _checksum;
 
-    /// <summary>How many bytes were taken.</summary>
+    /// <summary>The number of bytes consumed so far.</summary>
     public long Offset { get; private set; }
 
-    /// <summary>Whether the last piece was taken, and the state machine has the state.</summary>
+    /// <summary>Whether the last chunk has been consumed and the restore has completed.</summary>
     public bool IsComplete { get; private set; }
 
-    /// <summary>The bytes of the state's bookmark.</summary>
+    /// <summary>The serialized bookmark of the state.</summary>
     public ReadOnlyMemory<byte> Bookmark => _bookmark.WrittenMemory;
 
     private IStateMachineRestore Restore => _restore ??= begin(Bookmark);
 
-    /// <summary>Takes a piece, and those that have waited for it. It throws what the state machine throws.</summary>
-    /// <returns>Whether the stream has come further.</returns>
-    /// <exception cref="MalformedMessageException">The pieces make no state.</exception>
+    /// <summary>
+    /// Consumes a chunk and any buffered chunks that follow it. Exceptions from the state machine propagate.
+    /// </summary>
+    /// <returns>Whether the stream advanced.</returns>
+    /// <exception cref="MalformedMessageException">The chunks do not form a valid state.</exception>
     public bool Take(StatePiece piece)
     {
         if (piece.Offset != Offset)

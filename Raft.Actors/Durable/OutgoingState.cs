@@ -5,21 +5,22 @@ using Raft.Actors.StateMachine;
 namespace Raft.Actors.Durable;
 
 /// <summary>
-/// A view of a state on disk, cut into pieces: its bookmark, then its blocks. A view can be read only once, so the pieces stay
-/// here until the follower has them.
+/// Splits a snapshot of on-disk state into chunks: first the bookmark, then the blocks. The snapshot can be read only once,
+/// so chunks are kept until the follower acknowledges them.
 /// </summary>
-/// <param name="header">The header of the pieces.</param>
-/// <param name="stream">The follower's number for the stream.</param>
-/// <param name="bookmark">The bookmark of the view's commit.</param>
-/// <param name="view">The view, which is disposed with this.</param>
-/// <param name="pieceBytes">The length of a piece.</param>
-/// <param name="window">How many pieces may be unanswered.</param>
-/// <param name="clock">A clock that never goes back.</param>
+/// <param name="header">The header of each chunk.</param>
+/// <param name="stream">The stream id that the follower chose.</param>
+/// <param name="bookmark">The bookmark of the commit that the snapshot reflects.</param>
+/// <param name="view">The snapshot, which is disposed with this object.</param>
+/// <param name="pieceBytes">The maximum size of a chunk, in bytes.</param>
+/// <param name="window">The maximum number of unacknowledged chunks.</param>
+/// <param name="clock">A monotonic clock.</param>
 internal sealed class OutgoingState(
     PeerHeader header, long stream, byte[] bookmark, IStateMachineSnapshot view, int pieceBytes, int window, Func<TimeSpan> clock)
     : IDisposable
 {
-    // A view of changes may read much and give little. The follower gives up if it hears nothing meanwhile.
+    // An incremental snapshot may scan much data and yield little. Send a partial chunk after this time, or the follower
+    // would time out.
     private static readonly TimeSpan LongestFilling = TimeSpan.FromMilliseconds(100);
 
     private readonly Queue<StatePiece> _unanswered = new();
@@ -29,7 +30,9 @@ internal sealed class OutgoingState(
     private uint _checksum;
     private bool _isAtEnd;
 
-    /// <summary>The pieces to send for an answer. It reads the view as they are asked for, and throws what that throws.</summary>
+    /// <summary>
+    /// Returns the chunks to send for a follower's request. The snapshot is read lazily, and its exceptions propagate.
+    /// </summary>
     public IEnumerable<StatePiece> PiecesFor(StateWanted wanted)
     {
         while (_unanswered.TryPeek(out var oldest) && oldest.Offset < wanted.Offset)

@@ -6,11 +6,11 @@ using Raft.Actors.StateMachine;
 namespace Raft.Actors.Durable;
 
 /// <summary>
-/// Reads a view of a state on disk for one follower, at that follower's pace. It ends with the transfer, or when the follower
-/// falls silent: an open view keeps a database from cleaning up.
+/// Streams a snapshot of on-disk state to one follower, at the follower's pace. It stops when the transfer ends or the
+/// follower stops responding, because an open snapshot keeps a database from reclaiming space.
 /// </summary>
-/// <param name="first">The follower's first wish.</param>
-/// <param name="state">The view.</param>
+/// <param name="first">The follower's first request.</param>
+/// <param name="state">The snapshot to send.</param>
 /// <param name="settings">This server's settings.</param>
 internal sealed class StateSender(SendState first, OutgoingState state, RaftSettings settings) : UntypedActor
 {
@@ -49,7 +49,7 @@ internal sealed class StateSender(SendState first, OutgoingState state, RaftSett
         }
         catch (Exception thrown)
         {
-            // The user's view is read here. An exception spoils this attempt and nothing else; the follower makes another.
+            // This reads the application's snapshot. An exception fails only this attempt, and the follower retries.
             Context.GetLogger().Warning(
                 "{0} cannot read its state for {1}: {2}", settings.PersistenceId, first.Link.Follower, thrown.Message);
             if (thrown is StateDamagedException)

@@ -1,6 +1,6 @@
 namespace Raft.Actors.Elections;
 
-/// <summary>Counts the votes of one election or pre-vote (dissertation 3.4): one per voter, and only of voters.</summary>
+/// <summary>Tallies the votes of one election or pre-vote (dissertation 3.4). Only voters count, each at most once.</summary>
 internal sealed class Ballot(ImmutableArray<ServerId> voters)
 {
     private readonly Dictionary<ServerId, bool> _votes = [];
@@ -8,8 +8,7 @@ internal sealed class Ballot(ImmutableArray<ServerId> voters)
     /// <summary>Whether a majority of the voters has granted its vote.</summary>
     public bool IsWon => Quorum.IsReached(_votes.Values.Count(static vote => vote), voters.Length);
 
-    /// <summary>Notes a voter's answer. The first one counts: a server has one vote in a term.</summary>
-    /// <returns>Whether the election is won.</returns>
+    /// <summary>Records a voter's response. Only the first one counts, because a server has one vote per term.</summary>
     public bool Record(ServerId voter, bool granted)
     {
         if (voters.Contains(voter))

@@ -1,20 +1,20 @@
 namespace Raft.Actors.Elections;
 
 /// <summary>
-/// Bounds how many elections the groups of one process begin in a second. A thousand at once overload it: each new leader loses
-/// its lease to the others' elections, and they never end. Any thread may ask.
+/// Limits how many elections the groups of one process start per second. A thousand simultaneous elections overload the
+/// process, so that each new leader loses its leader lease and the elections never end. Thread-safe.
 /// </summary>
 internal sealed class ElectionPace
 {
-    /// <summary>So many may begin in each second, and all of them at once.</summary>
+    /// <summary>The sustained rate, which is also the burst size.</summary>
     public const int PerSecond = 40;
 
     private const long Spacing = TimeSpan.TicksPerSecond / PerSecond;
 
-    // The time at which all elections so far would have begun, one after the other.
+    // The time at which all elections so far would have started if they were evenly spaced.
     private long _bookedUntil;
 
-    /// <summary>Whether an election may begin now. If so, it counts.</summary>
+    /// <summary>Acquires a permit to start an election. Returns false if the limit is reached.</summary>
     public bool TryBegin(TimeSpan now)
     {
         while (true)

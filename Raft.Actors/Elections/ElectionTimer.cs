@@ -1,16 +1,16 @@
 namespace Raft.Actors.Elections;
 
 /// <summary>
-/// The time until an election: picked at random between a timeout and twice it, so that servers rarely campaign at
-/// once (dissertation 3.4). Contact with a leader moves the deadline by the same time again and costs no rescheduling:
-/// the timer that was set may fire early and is then set for the rest.
+/// The election timeout, randomized between the base timeout and twice that value to avoid split votes (dissertation 3.4).
+/// Contact with a leader only moves the deadline. The scheduled timer then fires early and is set again for the remaining
+/// time, which avoids rescheduling on every heartbeat.
 /// </summary>
 internal sealed class ElectionTimer(Random random)
 {
     private TimeSpan _timeout;
     private TimeSpan _deadline;
 
-    /// <summary>Begins a wait of a newly picked length, and returns it.</summary>
+    /// <summary>Starts the timer with a new random timeout and returns that timeout.</summary>
     public TimeSpan Begin(TimeSpan now, TimeSpan timeout)
     {
         _timeout = timeout + (timeout * random.NextDouble());
@@ -18,9 +18,9 @@ internal sealed class ElectionTimer(Random random)
         return _timeout;
     }
 
-    /// <summary>Begins the wait anew with the length that was picked.</summary>
+    /// <summary>Restarts the timer with the current timeout.</summary>
     public void Extend(TimeSpan now) => _deadline = now + _timeout;
 
-    /// <summary>How long it still is; zero or less when the time has come.</summary>
+    /// <summary>Returns the time until the deadline; zero or negative once it has passed.</summary>
     public TimeSpan Remaining(TimeSpan now) => _deadline - now;
 }

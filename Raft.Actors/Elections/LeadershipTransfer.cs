@@ -1,9 +1,9 @@
 namespace Raft.Actors.Elections;
 
-/// <summary>A transfer of leadership that is under way (dissertation 3.10).</summary>
-/// <param name="to">The server that will lead.</param>
-/// <param name="client">The client that is told; null if the leader shuts down.</param>
-/// <param name="term">The term that is to end.</param>
+/// <summary>A leadership transfer in progress (dissertation 3.10).</summary>
+/// <param name="to">The target server.</param>
+/// <param name="client">The client that receives the result; null if the leader is shutting down.</param>
+/// <param name="term">The term of the current leader.</param>
 internal sealed class LeadershipTransfer(ServerId to, IActorRef? client, long term)
 {
     public ServerId To => to;
@@ -12,12 +12,12 @@ internal sealed class LeadershipTransfer(ServerId to, IActorRef? client, long te
 
     public long Term => term;
 
-    /// <summary>Whether the server was told to call for an election: from then on it may come to lead at any time.</summary>
+    /// <summary>Whether TimeoutNow was sent to the target, which may become leader at any time afterwards.</summary>
     public bool IsTold { get; set; }
 
     /// <summary>
-    /// The best of several: the one with most of the log, and of equals the first. Those that were not heard of late are no
-    /// choice.
+    /// Chooses the target: the voter with the highest match index among those that responded recently. The first one wins a
+    /// tie.
     /// </summary>
     public static ServerId Choose(IEnumerable<(ServerId Server, long MatchIndex, bool IsHeard)> voters)
     {

@@ -1,32 +1,36 @@
 namespace Raft.Actors.Elections;
 
 /// <summary>
-/// Which terms are possible. An election raises the term by one (figure 2), and a recovery by some million. No server sends a
-/// message with a term far beyond that. Adopting it would use up the terms, and no server could ever be elected again.
+/// Bounds on plausible terms. An election raises the term by one (figure 2), and a recovery by a few million at most. A
+/// message with a far higher term is invalid: adopting it could exhaust the range of terms, and no leader could be elected
+/// again.
 /// </summary>
 internal static class TermLimits
 {
-    /// <summary>No group gets there: a million elections a second take a hundred thousand years.</summary>
+    /// <summary>
+    /// The highest valid term. Reaching it would take a hundred thousand years at a million elections per second.
+    /// </summary>
     public const long Highest = 1L << 62;
 
     /// <summary>
-    /// How far a message's term may lie beyond the receiver's. Even a server that was away for years lags less.
+    /// The maximum amount by which a message's term may exceed the receiver's. Even a server that was offline for years lags
+    /// less.
     /// </summary>
     public const long LargestStep = 1L << 32;
 
     /// <summary>
-    /// A recovery raises the part of the term above these bits. An election raises the term by one: there will not be a million
-    /// of them that the recovered server has missed.
+    /// The number of low bits of a term that count elections. A recovery increments the bits above them, on the assumption
+    /// that the recovered server has missed fewer than a million elections.
     /// </summary>
     public const int ElectionBits = 20;
 
     /// <summary>Returns whether a recovery from one server lies between two terms.</summary>
     public static bool IsRecoveryBetween(long one, long other) => one >> ElectionBits != other >> ElectionBits;
 
-    /// <summary>Why a term cannot be true for a server; null if it can.</summary>
-    /// <param name="term">The term that a message says.</param>
-    /// <param name="current">The receiver's.</param>
-    /// <param name="hasEntries">Whether the receiver has a log; an empty server cannot know how far its group is.</param>
+    /// <summary>Returns the reason why a message's term is implausible, or null if it is valid.</summary>
+    /// <param name="term">The message's term.</param>
+    /// <param name="current">The receiver's term.</param>
+    /// <param name="hasEntries">Whether the receiver has a log. An empty server cannot know its group's term.</param>
     public static string? WhyNot(long term, long current, bool hasEntries) =>
         term < 0 ? $"its term {term} is negative"
         : term > Highest ? $"its term {term} is beyond what can be"

@@ -1,31 +1,32 @@
 namespace Raft.Actors.Elections;
 
-/// <summary>When a server gives its vote (dissertation 3.4, 3.6.1 and 9.6).</summary>
+/// <summary>The rules for granting a vote (dissertation 3.4, 3.6.1 and 9.6).</summary>
 internal static class VotingRule
 {
     /// <summary>
-    /// Whether a candidate's log is at least as up to date as the voter's: a later last term, or the same and a log at
-    /// least as long (3.6.1). It is what keeps a leader without a committed entry from being elected.
+    /// Returns whether a candidate's log is at least as up to date as the voter's: its last term is higher, or equal with a
+    /// log at least as long. This election restriction ensures that a leader has all committed entries (dissertation 3.6.1).
     /// </summary>
     public static bool IsUpToDate(long candidateLastTerm, long candidateLastIndex, long lastTerm, long lastIndex) =>
         candidateLastTerm > lastTerm || (candidateLastTerm == lastTerm && candidateLastIndex >= lastIndex);
 
     /// <summary>
-    /// Whether the vote of a term is free for a candidate: not given yet, or given to it before (its request may come twice).
+    /// Returns whether the server has not voted in this term, or has voted for this candidate, whose request may arrive
+    /// twice.
     /// </summary>
     public static bool IsFree(ServerId votedFor, ServerId candidate) => votedFor.IsNone || votedFor == candidate;
 
     /// <summary>
-    /// Whether a pre-vote is granted on terms: the campaign would be in a later term than the voter's, or in the voter's own
-    /// while its vote is free. A pre-vote is not binding.
+    /// Returns whether the terms allow a pre-vote: the election would be in a later term than the voter's, or in the same
+    /// term and the voter can still vote for the candidate. A pre-vote is not binding.
     /// </summary>
     public static bool MayPreVote(long campaignTerm, long currentTerm, ServerId votedFor, ServerId candidate) =>
         campaignTerm > currentTerm || (campaignTerm == currentTerm && IsFree(votedFor, candidate));
 
     /// <summary>
-    /// Whether a server that stands for election leaves it to another that stands too and whose log is at least as up to date:
-    /// always to a log that is ahead, and otherwise to the greater id. If neither did, each would vote for itself, and the group
-    /// would wait for one more timeout.
+    /// Returns whether a candidate should yield to a competing candidate whose log is at least as up to date. It yields to a
+    /// log that is ahead, and on a tie to the greater id. If neither yielded, the vote would split and the group would wait
+    /// for another election timeout.
     /// </summary>
     public static bool Yields(
         ServerId self, long lastTerm, long lastIndex, ServerId other, long otherLastTerm, long otherLastIndex) =>

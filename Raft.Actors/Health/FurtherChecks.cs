@@ -2,10 +2,12 @@ using System.Collections.Concurrent;
 
 namespace Raft.Actors.Health;
 
-/// <summary>Returns a problem that is found within a timeout, or null.</summary>
+/// <summary>Runs a health check within a timeout. Returns a description of the problem, or null if healthy.</summary>
 internal delegate Task<string?> FurtherCheck(TimeSpan timeout, CancellationToken cancellation);
 
-/// <summary>The checks of an actor system for problems that a group's own node cannot see, such as those of partitions.</summary>
+/// <summary>
+/// An actor system's registry of health checks for problems that a group's own node cannot see, such as those of partitions.
+/// </summary>
 internal sealed class FurtherChecks : IExtension
 {
     public ConcurrentDictionary<(string Group, HealthQuestion Question), FurtherCheck> All { get; } = new();

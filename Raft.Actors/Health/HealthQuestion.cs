@@ -1,31 +1,33 @@
 namespace Raft.Actors.Health;
 
-/// <summary>The questions about a server's health.</summary>
+/// <summary>The kinds of health check for a server.</summary>
 internal enum HealthQuestion
 {
-    /// <summary>Should the process go on? Not if only a restart can help. Quorum, disk and load do not matter.</summary>
+    /// <summary>
+    /// Liveness: fails only if the process must be restarted. Quorum, disk space and load do not affect it.
+    /// </summary>
     Live,
 
-    /// <summary>Does the server serve clients, and know a leader?</summary>
+    /// <summary>Readiness: the server serves clients and knows a leader.</summary>
     Ready,
 
-    /// <summary>Has the disk of its journal and snapshots room?</summary>
+    /// <summary>The disk that holds the journal and snapshots has enough free space.</summary>
     Disk,
 
-    /// <summary>Does the log reach the followers, and the state machine, in time?</summary>
+    /// <summary>The followers and the state machine keep up with the log.</summary>
     Replication,
 
-    /// <summary>Are snapshots taken when they are due?</summary>
+    /// <summary>Snapshots are taken when they are due.</summary>
     Snapshots,
 
-    /// <summary>Is the server's data undamaged, and did the replicas agree in the last consistency check?</summary>
+    /// <summary>The server's data is undamaged, and the replicas agreed in the last consistency check.</summary>
     Integrity,
 }
 
-/// <summary>From where on something is wrong with a server.</summary>
-/// <param name="FreeBytes">The disk has less room than this.</param>
-/// <param name="Lag">A follower, or the state machine, is more than so many entries behind.</param>
-/// <param name="SnapshotAge">Snapshots are due, and the newest is older than this.</param>
+/// <summary>The thresholds at which health checks fail.</summary>
+/// <param name="FreeBytes">The minimum free disk space, in bytes.</param>
+/// <param name="Lag">The maximum number of entries by which a follower or the state machine may lag.</param>
+/// <param name="SnapshotAge">The maximum age of the newest snapshot while another is overdue.</param>
 internal sealed record HealthLimits(long FreeBytes, long Lag, TimeSpan SnapshotAge)
 {
     public static readonly HealthLimits Default = new(1L << 30, 10_000, TimeSpan.FromMinutes(10));

@@ -1,6 +1,8 @@
 namespace Raft.Actors.Health;
 
-/// <summary>Words a server's problem from its status; null if it has none.</summary>
+/// <summary>
+/// Evaluates a server's status. Each method returns a description of the problem, or null if there is none.
+/// </summary>
 internal static class HealthRules
 {
     public static string? WhyNotReady(RaftStatus status) => status switch
@@ -13,8 +15,7 @@ internal static class HealthRules
         _ => null,
     };
 
-    /// <param name="status">The server's status.</param>
-    /// <param name="limit">So many entries may be missing.</param>
+    /// <summary>Reports the followers, and the state machine, that lag by more than the given number of entries.</summary>
     public static string? WhyBehind(RaftStatus status, long limit)
     {
         var behind = status.Followers
@@ -30,10 +31,11 @@ internal static class HealthRules
         return behind.Count == 0 ? null : string.Join("; ", behind);
     }
 
+    /// <summary>Reports an overdue snapshot.</summary>
     /// <param name="status">The server's status.</param>
-    /// <param name="age">How old the newest snapshot is; null if there is none.</param>
-    /// <param name="threshold">A snapshot is due after so many entries.</param>
-    /// <param name="limit">How old it may be then.</param>
+    /// <param name="age">The age of the newest snapshot; null if there is none.</param>
+    /// <param name="threshold">The number of entries after which a snapshot is due.</param>
+    /// <param name="limit">The maximum age of the newest snapshot while another is overdue.</param>
     public static string? WhyWithoutSnapshot(RaftStatus status, TimeSpan? age, long threshold, TimeSpan limit) =>
         status.LastApplied - status.Snapshot.Index is var since && since > 2 * threshold && !(age <= limit)
             ? $"no snapshot has been taken for {since} entries; the log says why"

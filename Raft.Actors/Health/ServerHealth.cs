@@ -5,10 +5,10 @@ using Raft.Actors.Telemetry;
 
 namespace Raft.Actors.Health;
 
-/// <summary>Answers questions about the health of this process's server of a group.</summary>
+/// <summary>Runs health checks on this process's server of a group.</summary>
 /// <param name="system">The server's actor system.</param>
 /// <param name="group">The group's name.</param>
-/// <param name="limits">From where on something is wrong.</param>
+/// <param name="limits">The thresholds at which checks fail.</param>
 internal sealed class ServerHealth(ActorSystem system, string group, HealthLimits limits)
 {
     private readonly Lazy<RaftSettings> _settings = new(() => RaftSettings.Create(system.Settings.Config, group));
@@ -18,10 +18,7 @@ internal sealed class ServerHealth(ActorSystem system, string group, HealthLimit
 
     private RaftExtension? Extension => system.HasExtension<RaftExtension>() ? RaftExtension.Get(system) : null;
 
-    /// <summary>Why the answer is no, in words; null if it is yes.</summary>
-    /// <param name="question">The question.</param>
-    /// <param name="timeout">How long the server may take to answer.</param>
-    /// <param name="cancellation">Ends the waiting.</param>
+    /// <summary>Runs a health check. Returns a description of the problem, or null if the server is healthy.</summary>
     public async Task<string?> WhyNotAsync(HealthQuestion question, TimeSpan timeout, CancellationToken cancellation)
     {
         if (question == HealthQuestion.Disk)
@@ -40,7 +37,7 @@ internal sealed class ServerHealth(ActorSystem system, string group, HealthLimit
         }
         catch (AskTimeoutException)
         {
-            // The node may be busy. A restart would not change that.
+            // The node may just be busy, which a restart would not fix, so a timeout fails only the readiness check.
             return question == HealthQuestion.Ready ? $"the node does not answer within {timeout.TotalSeconds:0} s" : null;
         }
     }
@@ -55,7 +52,9 @@ internal sealed class ServerHealth(ActorSystem system, string group, HealthLimit
     public async Task<string?> WhyElseNotAsync(HealthQuestion question, TimeSpan timeout, CancellationToken cancellation) =>
         FurtherChecks.Of(system).All.TryGetValue((group, question), out var check) ? await check(timeout, cancellation) : null;
 
-    /// <summary>The room on the disk of the server's data, in bytes; null if they are in a database elsewhere.</summary>
+    /// <summary>
+    /// Returns the free and total bytes of the server's data disk, or null if the data is in an external database.
+    /// </summary>
     public (long Free, long Total)? DiskRoom()
     {
         if (_storage.Value.Provider == StorageProvider.Postgres)
@@ -81,7 +80,7 @@ internal sealed class ServerHealth(ActorSystem system, string group, HealthLimit
         (HealthQuestion.Ready, RaftFailure failure) => failure.Message,
         (HealthQuestion.Ready, _) => $"the node answers with {answer.GetType().Name}, which is not a status",
 
-        // A server without a status is not ready, and the check of readiness says so.
+        // A server without a status is reported by the readiness check alone.
         _ => null,
     };
 

@@ -1,24 +1,25 @@
 namespace Raft.Actors.Integrity;
 
 /// <summary>A member's input to a consistency check.</summary>
-/// <param name="Check">Its hash, or the reason why it has none, and what earlier checks have found.</param>
-/// <param name="IsVoter">Whether it votes, with the journal that it has.</param>
-/// <param name="IsIsolated">Whether it has given up its state.</param>
+/// <param name="Check">The member's hash or the reason why it has none, and the findings of earlier checks.</param>
+/// <param name="IsVoter">Whether the member is a voter with its current journal.</param>
+/// <param name="IsIsolated">Whether the member has isolated its state.</param>
 internal sealed record CheckedMember(ReplicaCheck Check, bool IsVoter, bool IsIsolated);
 
-/// <summary>Decides from the members' hashes which states are right (docs/integrity.md, The rules).</summary>
+/// <summary>Decides from the members' hashes which replicas are correct (docs/integrity.md, The rules).</summary>
 internal static class CheckRules
 {
-    /// <summary>Compares the members that have a hash of the same format.</summary>
-    /// <param name="index">The index of the check.</param>
+    /// <summary>Compares the members whose hashes have the same format.</summary>
+    /// <param name="index">The log index of the check.</param>
     /// <param name="members">All members of the configuration.</param>
     /// <param name="voters">The number of voters in the configuration.</param>
-    /// <param name="source">The operator's source; none in an automatic check.</param>
+    /// <param name="source">The server that the operator chose to trust; none in an automatic check.</param>
     public static ConsistencyCheck Decide(long index, IReadOnlyList<CheckedMember> members, int voters, ServerId source)
     {
         var quorum = Quorum.SizeOf(voters);
 
-        // A voter that took no part could be elected with yet another state, and would then send that as the repair.
+        // Use the source only if all voters took part. An absent voter could be elected with yet another state and send that
+        // as the repair.
         var mayUseSource = members.Count(static member => member.IsVoter && (member.Check.Hash is not null || member.IsIsolated))
             == voters;
         var results = members.ToDictionary(static member => member.Check.ServerId, static member => member.Check);

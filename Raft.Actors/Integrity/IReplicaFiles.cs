@@ -2,10 +2,12 @@ using Raft.Actors.Snapshots;
 
 namespace Raft.Actors.Integrity;
 
-/// <summary>The facts about a replica's state that must survive a restart of its process.</summary>
+/// <summary>The integrity flags of a replica that must survive a process restart.</summary>
 /// <param name="IsCopy">See <see cref="ReplicaCheck.IsCopy"/>.</param>
-/// <param name="Outvoted">The result that has isolated the state; null if none has, or once the state is repaired.</param>
-/// <param name="IsQuarantined">Whether a repair has moved the state on disk aside, and has not completed.</param>
+/// <param name="Outvoted">
+/// The check result that isolated the state; null if there is none or the state has been repaired.
+/// </param>
+/// <param name="IsQuarantined">Whether an unfinished repair has moved the on-disk state to the quarantine.</param>
 internal sealed record ReplicaMarks(bool IsCopy, StateIsolated? Outvoted, bool IsQuarantined)
 {
     public static readonly ReplicaMarks None = new(false, null, false);
@@ -17,23 +19,27 @@ internal sealed record ReplicaMarks(bool IsCopy, StateIsolated? Outvoted, bool I
 /// </summary>
 internal interface IReplicaFiles
 {
-    /// <summary>Reads the marks. Damaged marks count as those of a copy, which outvotes nobody.</summary>
+    /// <summary>
+    /// Reads the marks. If they are damaged, the state is treated as a copy, which cannot outvote other replicas.
+    /// </summary>
     ReplicaMarks ReadMarks();
 
     /// <summary>Replaces the marks durably.</summary>
     void WriteMarks(ReplicaMarks marks);
 
     /// <summary>
-    /// Moves a closed state on disk into the quarantine, in place of an earlier one, and stores the marks with
-    /// <see cref="ReplicaMarks.IsQuarantined"/>. If that is set already, the state is the remains of a failed repair, and is
-    /// deleted.
+    /// Moves a closed on-disk state to the quarantine, replacing an earlier one, and stores the marks with
+    /// <see cref="ReplicaMarks.IsQuarantined"/> set. If that flag is already set, the state is left over from a failed repair
+    /// and is deleted instead.
     /// </summary>
     /// <returns>The path of the quarantined state.</returns>
-    /// <exception cref="IOException">The state cannot be moved, and is still in its directory.</exception>
+    /// <exception cref="IOException">The state could not be moved and is still in its directory.</exception>
     string QuarantineState(ReplicaMarks marks);
 
-    /// <summary>Saves an in-memory state into the quarantine, lazily, and returns the number of bytes of each step.</summary>
-    /// <param name="head">The head of the snapshot file, without the content's length and checksum.</param>
+    /// <summary>
+    /// Lazily writes an in-memory state to the quarantine, yielding the number of bytes written in each step.
+    /// </summary>
+    /// <param name="head">The snapshot file's header, without the content's length and checksum.</param>
     /// <param name="content">The content of the snapshot.</param>
     IEnumerable<long> QuarantineSnapshot(SnapshotFileHead head, IEnumerable<ReadOnlyMemory<byte>> content);
 }

@@ -14,7 +14,7 @@ internal sealed record HashingProbed(bool? IsHashable);
 
 /// <summary>To the node: the state machine has reached a check entry.</summary>
 /// <param name="Index">The index of the entry.</param>
-/// <param name="Source">The operator's source; none in an automatic check.</param>
+/// <param name="Source">The server that the operator chose to trust; none in an automatic check.</param>
 internal sealed record HashStarted(long Index, ServerId Source);
 
 /// <summary>To the node: hashing has ended.</summary>
@@ -23,7 +23,10 @@ internal sealed record HashStarted(long Index, ServerId Source);
 /// <param name="IsHashable">Whether the state has a canonical snapshot; null if taking a snapshot failed.</param>
 internal sealed record HashComputed(long Index, StateHash? Hash, bool? IsHashable);
 
-/// <summary>From the node to the state machine's actor, or back after a restart: whether the state is a copy.</summary>
+/// <summary>
+/// Reports whether the state is a copy of another replica's. The node sends it to the state machine's actor, which stores the
+/// flag and sends it back after a restart.
+/// </summary>
 internal sealed record CopyMarked(bool IsCopy);
 
 /// <summary>From the node to the state machine's actor: remove the mark of an outvoted state, and stop.</summary>
@@ -32,7 +35,7 @@ internal sealed record ForgetOutvoted
     public static readonly ForgetOutvoted Instance = new();
 }
 
-/// <summary>To the node: no hash follows for this check.</summary>
+/// <summary>To the node: hashing for this check was cancelled.</summary>
 internal sealed record HashCancelled(long Index);
 
 /// <summary>To the node: the state machine has reached the entry with the result of a check.</summary>
@@ -41,30 +44,34 @@ internal sealed record CheckConcluded(ConsistencyCheck Check);
 /// <summary>To the node: a read found damage. The state machine still applies commands, and verifies what it reads.</summary>
 internal sealed record StateDamaged(string Reason);
 
-/// <summary>From the node to the state machine's actor: give up the damaged state, because another server leads.</summary>
+/// <summary>
+/// From the node to the state machine's actor: isolate the damaged state, now that another server is the leader.
+/// </summary>
 internal sealed record IsolateState(string Reason);
 
-/// <summary>To the node: the state machine applies and serves nothing until it has the leader's state.</summary>
-/// <param name="Reason">The damage or the divergence.</param>
-/// <param name="Index">The lowest index of a snapshot that repairs it.</param>
+/// <summary>
+/// To the node: the state machine applies no entries and serves no queries until it has the leader's state.
+/// </summary>
+/// <param name="Reason">A description of the damage or divergence.</param>
+/// <param name="Index">The lowest snapshot index that can repair the state.</param>
 internal sealed record StateIsolated(string Reason, long Index)
 {
     /// <summary>The term of the result that outvoted the state; 0 for damage.</summary>
     public long Term { get; init; }
 
-    /// <summary>The journal by which that result names this server.</summary>
+    /// <summary>The journal identity under which that result lists this server.</summary>
     public JournalIdentity Journal { get; init; }
 }
 
-/// <summary>The facts about a replica that its supervisor keeps across restarts of the node.</summary>
+/// <summary>The integrity history of a replica, which its supervisor keeps across restarts of the node.</summary>
 /// <param name="IsCopy">See <see cref="ReplicaCheck.IsCopy"/>.</param>
 /// <param name="Repairs">The number of repairs.</param>
-/// <param name="RecentFaults">The times of the isolations that count for <c>raft.integrity.max-repairs</c>.</param>
+/// <param name="RecentFaults">The times of the isolations that count toward <c>raft.integrity.max-repairs</c>.</param>
 /// <param name="Suspension">The fault that exceeded that limit; null if none has.</param>
 internal sealed record IntegrityHistory(bool IsCopy, int Repairs, ImmutableArray<TimeSpan> RecentFaults, string? Suspension)
 {
     public static readonly IntegrityHistory Empty = new(false, 0, [], null);
 }
 
-/// <summary>From the node to its supervisor: the history has changed, or the reason why the replica is isolated.</summary>
+/// <summary>From the node to its supervisor: the integrity history or the reason for isolation has changed.</summary>
 internal sealed record IntegrityChanged(IntegrityHistory History, string? Isolation);

@@ -2,13 +2,13 @@ using Raft.Actors.Replication;
 
 namespace Raft.Actors.Integrity;
 
-/// <summary>From a <see cref="PacedReader"/> to its parent: the last step has run, or one has thrown.</summary>
+/// <summary>From a <see cref="PacedReader"/> to its parent: the read has completed or failed.</summary>
 internal sealed record ReadEnded(Exception? Failure);
 
-/// <summary>Runs the steps of a long read in the background, within a budget of bytes per second, and then stops.</summary>
-/// <param name="steps">Runs a step at a time, and returns its number of bytes.</param>
-/// <param name="resource">What the steps read; disposed when the actor stops.</param>
-/// <param name="bytesPerSecond">The budget; 0 for none.</param>
+/// <summary>Runs a long read step by step in the background, throttled to a byte rate, and then stops.</summary>
+/// <param name="steps">Performs one step per element and yields the number of bytes read.</param>
+/// <param name="resource">The resource being read, which is disposed when the actor stops.</param>
+/// <param name="bytesPerSecond">The rate limit; 0 for unlimited.</param>
 internal sealed class PacedReader(IEnumerable<long> steps, IDisposable? resource, long bytesPerSecond) : UntypedActor, IWithTimers
 {
     // A turn is short, so that a stop takes effect soon and queries can share the thread.
@@ -45,7 +45,7 @@ internal sealed class PacedReader(IEnumerable<long> steps, IDisposable? resource
         }
         catch (Exception thrown)
         {
-            // The steps are the user's code. The parent decides what an exception means.
+            // The steps run application code. The parent decides how to handle an exception.
             End(thrown);
         }
     }

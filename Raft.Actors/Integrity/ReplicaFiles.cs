@@ -4,8 +4,8 @@ using Raft.Actors.Storage.Files;
 
 namespace Raft.Actors.Integrity;
 
-/// <summary>Keeps the file <c>marks</c> and the directory <c>quarantine</c>, beside the directory <c>state</c>.</summary>
-/// <param name="directory">The server's directory for the group. It is created when it is first written to.</param>
+/// <summary>Manages the <c>marks</c> file and the <c>quarantine</c> directory, next to the <c>state</c> directory.</summary>
+/// <param name="directory">The server's directory for the group. It is created on the first write.</param>
 internal sealed class ReplicaFiles(string directory) : IReplicaFiles
 {
     public const string Quarantine = "quarantine";
@@ -78,7 +78,8 @@ internal sealed class ReplicaFiles(string directory) : IReplicaFiles
             return target;
         }
 
-        // In this order a crash never lets an empty state replace the original, nor the original count as remains.
+        // With this order of steps, a crash can neither let an empty state replace the original nor make the original look
+        // like a leftover.
         if (Directory.Exists(target))
         {
             Directory.Delete(target, recursive: true);
@@ -96,7 +97,7 @@ internal sealed class ReplicaFiles(string directory) : IReplicaFiles
     {
         var quarantine = CreateQuarantine();
 
-        // The head comes first in the file, and names the length and the checksum of the content.
+        // Buffer the content in a temporary file, because the header precedes it and includes its length and checksum.
         using var buffer = new FileStream(
             Path.Combine(quarantine, "content.tmp"), FileMode.Create, FileAccess.ReadWrite, FileShare.None, 4096,
             FileOptions.DeleteOnClose);

@@ -9,9 +9,11 @@ internal static class ServerBuilds
 {
     private static readonly string Runtime = $"{RuntimeInformation.FrameworkDescription} {RuntimeInformation.RuntimeIdentifier}";
 
-    /// <summary>Describes a state machine; for a wrapper, the application's own.</summary>
+    /// <summary>
+    /// Describes the build of a state machine. For a wrapper, describes the application's state machine inside it.
+    /// </summary>
     /// <param name="stateMachine">The state machine.</param>
-    /// <param name="name">The value of <c>raft.state-machine.name</c>; empty for the name of the class.</param>
+    /// <param name="name">The value of <c>raft.state-machine.name</c>; if empty, the class name is used.</param>
     public static ServerBuild Describe(IStateMachine stateMachine, string name)
     {
         var type = ((stateMachine as IStateMachineWrapper)?.Inner ?? stateMachine).GetType();

@@ -11,16 +11,16 @@ using System.Text.Json.Serialization.Metadata;
 namespace Raft.Actors.Json;
 
 /// <summary>
-/// How types become JSON, so that releases of an application read one another's objects: an unknown property is passed over, and
-/// a missing one has its default value. A type of which something would be lost on the way is refused.
+/// The JSON serialization rules that let different releases of an application read each other's objects: unknown properties
+/// are ignored, and missing ones get their default values. Types that would lose data in a round trip are rejected.
 /// </summary>
 /// <remarks>
-/// Metadata come from reflection and not from a source generator: with generated ones, a property with <c>init</c> that is
-/// missing loses the value that its declaration gives it, and so two builds would read two things from one log.
+/// The metadata comes from reflection, not from a source generator. With generated metadata, a missing <c>init</c> property
+/// loses its initializer's value, so two builds would read the same log differently.
 /// </remarks>
 internal sealed class JsonContract
 {
-    /// <summary>The property that names a derived type.</summary>
+    /// <summary>The name of the type discriminator property.</summary>
     public const string Discriminator = "$type";
 
     private const BindingFlags Declared =
@@ -42,16 +42,16 @@ internal sealed class JsonContract
         NumberHandling = JsonNumberHandling.AllowReadingFromString | JsonNumberHandling.AllowNamedFloatingPointLiterals,
         Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
 
-        // The same everywhere, for all replicas must refuse the same objects.
+        // The limit is fixed, because all replicas must reject the same objects.
         MaxDepth = 64,
     };
 
-    // Each type that was looked at, with the types that derive from it and those that it is made of.
+    // Maps each validated type to its derived types and the types of its members and elements.
     private readonly Dictionary<Type, Type[]> _parts = [];
 
     public JsonContract() => _options.MakeReadOnly();
 
-    /// <summary>Types that need not be listed.</summary>
+    /// <summary>The types that are allowed without being listed.</summary>
     public static ImmutableArray<Type> SimpleTypes { get; } =
     [
         typeof(string), typeof(bool), typeof(char), typeof(byte), typeof(sbyte), typeof(short), typeof(ushort), typeof(int),
@@ -59,27 +59,29 @@ internal sealed class JsonContract
         typeof(DateTimeOffset), typeof(DateOnly), typeof(TimeOnly), typeof(TimeSpan),
     ];
 
-    /// <summary>The types that were found fit, with all that they are made of.</summary>
+    /// <summary>The validated types, including the types that they contain.</summary>
     public IReadOnlyCollection<Type> Types => _parts.Keys;
 
-    /// <summary>The derived types that a type names (<c>JsonDerivedType</c>).</summary>
+    /// <summary>Returns the derived types that a type declares with <c>JsonDerivedType</c>.</summary>
     public static IEnumerable<Type> DerivedTypes(Type type) =>
         type.GetCustomAttributes<JsonDerivedTypeAttribute>(inherit: false).Select(static derived => derived.DerivedType);
 
-    /// <summary>The message of .NET about an object that does not fit, without the place in the bytes.</summary>
+    /// <summary>Returns the message of a System.Text.Json exception without its path and position.</summary>
     public static string ReasonOf(Exception cause) => cause.Message.Split(" Path: ")[0];
 
-    /// <summary>How a type is written and read.</summary>
+    /// <summary>Returns the serialization metadata of a type.</summary>
     public JsonTypeInfo InfoOf(Type type) => _options.GetTypeInfo(type);
 
-    /// <summary>How a type is written and read that no setting lists.</summary>
-    /// <exception cref="NotSupportedException">It does not arrive whole; the message says what is in the way.</exception>
+    /// <summary>Returns the serialization metadata of a type that is not listed in the settings.</summary>
+    /// <exception cref="NotSupportedException">
+    /// The type would lose data in a round trip. The message gives the reason.
+    /// </exception>
     public static JsonTypeInfo InfoOf<T>() => OfType<T>.Info.Value;
 
-    /// <summary>The derived types that objects of a type may name, themselves or within.</summary>
+    /// <summary>Returns the discriminators that may occur in an object of a type, at any depth.</summary>
     public IReadOnlyCollection<string> DiscriminatorsIn(Type type)
     {
-        // Types may hold one another in a circle.
+        // Types may reference each other in a cycle.
         var (reached, open) = (new HashSet<Type> { type }, new Queue<Type>([type]));
         while (open.TryDequeue(out var next))
         {
@@ -95,8 +97,8 @@ internal sealed class JsonContract
             .ToHashSet(StringComparer.Ordinal);
     }
 
-    /// <summary>Makes sure that a type arrives as it was sent, with all that it is made of.</summary>
-    /// <exception cref="NotSupportedException">It does not; the message says what is in the way.</exception>
+    /// <summary>Verifies that a type, and every type that it contains, survives a round trip.</summary>
+    /// <exception cref="NotSupportedException">The type would lose data. The message gives the reason.</exception>
     public void Require(Type type) => Look(type, type.ToString());
 
     private void Look(Type type, string place)
@@ -185,7 +187,9 @@ internal sealed class JsonContract
                 : null;
     }
 
-    /// <summary>A collection must be made again, with all that is in it and in the same order.</summary>
+    /// <summary>
+    /// Returns the reason why a collection cannot be deserialized with the same content and order, or null.
+    /// </summary>
     private string? WhyNotFilled(JsonTypeInfo info)
     {
         if (info.Type.IsGenericType && Reversed.Contains(info.Type.GetGenericTypeDefinition()))
@@ -198,7 +202,7 @@ internal sealed class JsonContract
             return $"JSON has no '{key}' as a key; use a list of pairs";
         }
 
-        // A collection of one's own that derives from one of .NET's has its elements there. All else in it would be lost.
+        // Only the elements of a custom collection are serialized, so any fields that it adds would be lost.
         for (var level = info.Type; level.BaseType is { } parent && parent != typeof(object); level = parent)
         {
             if (!IsOfNet(level) && level.GetFields(Declared).Length > 0)
@@ -221,10 +225,12 @@ internal sealed class JsonContract
 
     private static bool IsOfNet(Type type) => $"{type.Namespace}.".StartsWith("System.", StringComparison.Ordinal);
 
-    /// <summary>Each field must come with a property, or be marked as one that need not come.</summary>
+    /// <summary>
+    /// Returns the reason why a field would be lost, or null if every field is serialized or explicitly ignored.
+    /// </summary>
     private static string? WhyNotWhole(JsonTypeInfo info)
     {
-        // .NET's own pairs and tuples are whole, although their fields have other names.
+        // The framework's pairs and tuples round-trip, although their fields and properties have different names.
         if (typeof(ITuple).IsAssignableFrom(info.Type)
             || (info.Type.IsGenericType && info.Type.GetGenericTypeDefinition() == typeof(KeyValuePair<,>)))
         {
@@ -236,7 +242,7 @@ internal sealed class JsonContract
         {
             foreach (var field in level.GetFields(Declared))
             {
-                // <Name>k__BackingField holds a property. Other names with < are parameters that a class has kept.
+                // <Name>k__BackingField backs a property. Other names that start with < are captured constructor parameters.
                 var isMade = field.Name.StartsWith('<');
                 var name = isMade ? field.Name[1..field.Name.IndexOf('>', StringComparison.Ordinal)] : field.Name;
                 var isKept = isMade && !field.Name.EndsWith("k__BackingField", StringComparison.Ordinal);
@@ -255,8 +261,8 @@ internal sealed class JsonContract
     }
 
     /// <summary>
-    /// Has objects of other releases read: no property is required, and a text or a collection that is never null is empty where
-    /// it is missing.
+    /// Makes a type tolerate objects from other releases: no property is required, and a missing non-nullable string or
+    /// collection becomes empty.
     /// </summary>
     private static void Tolerate(JsonTypeInfo info)
     {
@@ -265,7 +271,7 @@ internal sealed class JsonContract
             return;
         }
 
-        // A property that is only computed from the rest need not be in the log.
+        // Computed properties do not need to be stored in the log.
         for (var i = info.Properties.Count - 1; i >= 0; i--)
         {
             info.Properties[i].IsRequired = false;
@@ -309,7 +315,8 @@ internal sealed class JsonContract
         value is null || (value is ValueType && value.Equals(RuntimeHelpers.GetUninitializedObject(value.GetType())));
 
     /// <summary>
-    /// A short message may lack much. So what nobody can change is made once, and the rest in the cheapest way.
+    /// Returns an empty value of a type. A short message may omit many properties, so immutable values are cached and the
+    /// others are created as cheaply as possible.
     /// </summary>
     private static object? Empty(Type type, JsonSerializerOptions options) =>
         type == typeof(string) ? string.Empty

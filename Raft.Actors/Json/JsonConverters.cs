@@ -5,7 +5,7 @@ using System.Text.Json.Serialization.Metadata;
 
 namespace Raft.Actors.Json;
 
-/// <summary>A local time would be another one on a server in another time zone.</summary>
+/// <summary>Converts local times to UTC, so that servers in different time zones read the same value.</summary>
 internal sealed class UniversalTimeConverter : JsonConverter<DateTime>
 {
     public override DateTime Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
@@ -24,7 +24,7 @@ internal sealed class UniversalTimeConverter : JsonConverter<DateTime>
     private static DateTime Universal(DateTime time) => time.Kind == DateTimeKind.Local ? time.ToUniversalTime() : time;
 }
 
-/// <summary>A time without an offset would be a local one, and so another one on a server in another time zone.</summary>
+/// <summary>Reads a time without an offset as UTC, so that servers in different time zones read the same value.</summary>
 internal sealed class OffsetTimeConverter : JsonConverter<DateTimeOffset>
 {
     public override DateTimeOffset Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
@@ -44,8 +44,8 @@ internal sealed class OffsetTimeConverter : JsonConverter<DateTimeOffset>
 }
 
 /// <summary>
-/// Enumerations are numbers, also as keys and where an attribute asks for names: a release that lacks a member reads its
-/// number. Names are read too.
+/// Writes enums as numbers, even as dictionary keys or when an attribute asks for names, so that a release that lacks a
+/// member can still read it. Names are accepted on input.
 /// </summary>
 internal sealed class EnumerationConverters : JsonConverterFactory
 {

@@ -6,10 +6,13 @@ using System.Text.Json;
 namespace Raft.Actors.Json;
 
 /// <summary>
-/// Reduces JSON to a 64-bit digest that is equal for equal states, in short steps and without a copy. The members of sets,
-/// dictionaries and records are added up, so their order does not matter. docs/state-machines.md lists what else is ignored.
+/// Computes a 64-bit digest of JSON that is equal for equal states, incrementally and without copying. The hashes of the
+/// members of sets, dictionaries and records are summed, so their order does not matter. docs/state-machines.md lists what
+/// else is ignored.
 /// </summary>
-/// <remarks>Replicas of different releases compare digests: a change of the result needs a new <see cref="Version"/>.</remarks>
+/// <remarks>
+/// Replicas of different releases compare digests, so any change to the result requires a new <see cref="Version"/>.
+/// </remarks>
 internal sealed class JsonDigest
 {
     private const int Version = 1;
@@ -35,8 +38,8 @@ internal sealed class JsonDigest
     public static string FormatOf<T>() => $"json/{Version}/{JsonShape.Fingerprint<T>()}";
 
     /// <summary>
-    /// Returns a zero for each byte of a value that was hashed, and then the digest. The reader paces itself by the bytes that
-    /// it gets, so the zeros make it pause between the steps.
+    /// Yields one zero byte for each value byte hashed, followed by the digest. The reader throttles by the bytes that it
+    /// receives, so the zeros make it pause between steps.
     /// </summary>
     public static IEnumerable<ReadOnlyMemory<byte>> BlocksOf<T>(ReadOnlyMemory<byte> json)
     {
@@ -179,7 +182,10 @@ internal sealed class JsonDigest
         }
     }
 
-    /// <summary>Hashes floats and times by value: their digits are the runtime's choice, an offset is the server's.</summary>
+    /// <summary>
+    /// Hashes a scalar. Floats and times are hashed by value, because their formatting depends on the runtime and their
+    /// offset on the server.
+    /// </summary>
     private ulong HashScalar(ReadOnlySpan<byte> text, JsonShape shape, bool isNumber)
     {
         var culture = CultureInfo.InvariantCulture;

@@ -2,12 +2,16 @@ using System.Text.Json.Serialization.Metadata;
 
 namespace Raft.Actors.Json;
 
-/// <summary>Rules for objects that .NET's JSON would change without a word, although their declared types are fit.</summary>
+/// <summary>
+/// Contract modifiers for values that System.Text.Json would silently alter, although their declared types are valid.
+/// </summary>
 internal static class JsonRules
 {
     private static readonly HashSet<Type> Sorted = [typeof(SortedDictionary<,>), typeof(SortedList<,>), typeof(SortedSet<>)];
 
-    /// <summary>.NET writes only the properties of the declared type.</summary>
+    /// <summary>
+    /// Rejects instances of undeclared derived types, because the serializer writes only the properties of the declared type.
+    /// </summary>
     public static void RefuseUnnamedDerivedTypes(JsonTypeInfo info)
     {
         if (info is not { Kind: JsonTypeInfoKind.Object, Type.IsSealed: false })
@@ -29,7 +33,10 @@ internal static class JsonRules
         };
     }
 
-    /// <summary>JSON has no comparer. .NET would sort by each server's culture.</summary>
+    /// <summary>
+    /// Gives sorted collections with string keys an ordinal comparer. JSON does not store the comparer, and the default one
+    /// depends on each server's culture.
+    /// </summary>
     public static void SortTextsByOrdinal(JsonTypeInfo info)
     {
         if (info.Type.IsGenericType && Sorted.Contains(info.Type.GetGenericTypeDefinition())

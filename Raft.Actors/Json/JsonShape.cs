@@ -11,7 +11,7 @@ namespace Raft.Actors.Json;
 /// <summary>How <see cref="JsonDigest"/> compares a value. The names are part of <see cref="JsonShape.Fingerprint"/>.</summary>
 internal enum JsonShapeKind
 {
-    /// <summary>Written by a converter that we do not know. Any array in it may be a set.</summary>
+    /// <summary>A value written by an unknown converter. Any array in it may be a set.</summary>
     Opaque,
     Text,
     Boolean,
@@ -32,7 +32,7 @@ internal enum JsonShapeKind
 /// <summary>The structure of a type's JSON, without the names of CLR types. Shapes of recursive types form cycles.</summary>
 internal sealed class JsonShape
 {
-    // No JSON of the contract is nested more deeply.
+    // Matches the maximum nesting depth of JsonContract.
     private const int FingerprintDepth = 64;
 
     private static readonly HashSet<Type> OrderedTypes =
@@ -155,8 +155,8 @@ internal sealed class JsonShape
     }
 
     /// <summary>
-    /// Each round hashes every shape with its children's hashes of the round before. That unrolls cycles, and the result does
-    /// not depend on whether two properties share a CLR type.
+    /// Computes the fingerprint in rounds, each of which hashes every shape with its children's hashes from the previous
+    /// round. This unrolls cycles, and makes the result independent of whether two properties share a CLR type.
     /// </summary>
     private string ComputeFingerprint()
     {

@@ -3,16 +3,17 @@ using Raft.Actors.Telemetry;
 namespace Raft.Actors.Log;
 
 /// <summary>
-/// The events that a node still has to make durable, in order: one write is in flight, and the events that gather meanwhile
-/// become the next (group commit). It also holds what may happen only afterwards: a vote's answer, a success to the leader.
+/// Queues a node's journal events for group commit: one write is in flight, and the events that accumulate meanwhile form the
+/// next write. It also holds the actions that must wait for durability, such as responding to a vote request or acknowledging
+/// entries.
 /// </summary>
 /// <remarks>
-/// Events keep the order in which the node decided. Consecutive appends are merged into events of bounded size; the append that
-/// replaces a suffix begins an event of its own, whose first index says from where on the log is replaced.
+/// Events keep the order in which the node added them. Consecutive appends are merged into events of bounded size. An append
+/// that replaces a suffix of the log starts a new event, whose first index marks the truncation point.
 /// </remarks>
-/// <param name="maxEntriesPerEvent">One event holds at most this many entries.</param>
-/// <param name="maxBytesPerEvent">One event stops at this many bytes; a larger entry makes an event alone.</param>
-/// <param name="metrics">Is told of each write; null: nobody is.</param>
+/// <param name="maxEntriesPerEvent">The maximum number of entries in one event.</param>
+/// <param name="maxBytesPerEvent">The maximum size of one event. A larger entry gets an event of its own.</param>
+/// <param name="metrics">Records each write; may be null.</param>
 internal sealed class JournalQueue(int maxEntriesPerEvent, long maxBytesPerEvent, ServerMetrics? metrics = null)
 {
     private readonly ImmutableArray<IJournalEvent>.Builder _gathered = ImmutableArray.CreateBuilder<IJournalEvent>();
@@ -28,16 +29,16 @@ internal sealed class JournalQueue(int maxEntriesPerEvent, long maxBytesPerEvent
     private int _othersInFlight;
     private int _eventsInFlight;
 
-    // The last entry gathered and the last in flight. A write that was gathered before a truncation says nothing about
-    // the entries that replaced its own, so each end remembers how many truncations came before it.
+    // The last queued entry and the last entry in flight, each with the number of truncations before it. A write queued
+    // before a truncation must not mark the replacement entries as durable.
     private (long Index, long Truncations) _gatheredEnd;
     private (long Index, long Truncations) _inFlightEnd;
     private long _truncations;
 
-    /// <summary>Whether a write is on its way to the journal.</summary>
+    /// <summary>Whether a write is in flight.</summary>
     public bool IsWriting { get; private set; }
 
-    /// <summary>Whether something has gathered, and no write is in flight.</summary>
+    /// <summary>Whether events are queued and no write is in flight.</summary>
     public bool IsWriteDue => !IsWriting && HasGathered;
 
     /// <summary>Whether any write has become durable.</summary>
@@ -46,27 +47,25 @@ internal sealed class JournalQueue(int maxEntriesPerEvent, long maxBytesPerEvent
     /// <summary>Whether everything is durable.</summary>
     public bool IsEmpty => !IsWriting && !HasGathered;
 
-    /// <summary>Up to here the log's entries are durable. It falls back where entries are replaced.</summary>
+    /// <summary>The index of the last durable entry. It decreases when the log is truncated.</summary>
     public long DurableIndex { get; private set; }
 
-    /// <summary>
-    /// The number of the write after which everything gathered so far is durable; 0 if it is durable already.
-    /// </summary>
+    /// <summary>The number of the write that makes all queued events durable; 0 if they already are.</summary>
     public long AwaitedWrite => HasGathered ? _begun + 1 : IsWriting ? _begun : 0;
 
-    /// <summary>How much waits for the journal, with what is in flight.</summary>
+    /// <summary>The amount of pending work, including the write in flight.</summary>
     public JournalQueueSize Size => new(
         _entriesInFlight + _gatheredEntries, _othersInFlight + _gatheredOthers, _afterInFlight.Count + _afterGathered.Count);
 
     private bool HasGathered => _gathered.Count > 0 || _entries.Count > 0;
 
-    /// <summary>Says up to where recovery found the log in the journal.</summary>
+    /// <summary>Sets the durable index after recovery from the journal.</summary>
     public void Recovered(long durableIndex) => DurableIndex = durableIndex;
 
-    /// <summary>How long the write in flight has been on its way; zero if there is none.</summary>
+    /// <summary>Returns how long the current write has been in flight, or zero if there is none.</summary>
     public TimeSpan WriteAge(TimeSpan now) => IsWriting ? now - _startedAt : TimeSpan.Zero;
 
-    /// <summary>Gathers an event that has no entries, such as a change of term or vote.</summary>
+    /// <summary>Queues an event without entries, such as a change of term or vote.</summary>
     public void Add(IJournalEvent change)
     {
         CloseEvent();
@@ -74,10 +73,12 @@ internal sealed class JournalQueue(int maxEntriesPerEvent, long maxBytesPerEvent
         _gatheredOthers++;
     }
 
-    /// <summary>Gathers the event of a snapshot that replaces the whole log, which goes on after an index.</summary>
+    /// <summary>Queues the event of a snapshot that replaces the whole log.</summary>
     /// <param name="replaced">The event.</param>
-    /// <param name="baseIndex">The snapshot's index: durable together with the event.</param>
-    /// <param name="keptIndex">Up to here what was durable before still stands for itself, as it was committed.</param>
+    /// <param name="baseIndex">The snapshot's index, which becomes durable with the event.</param>
+    /// <param name="keptIndex">
+    /// The index up to which entries that are already durable remain valid, because they are committed.
+    /// </param>
     public void AddReplacement(IJournalEvent replaced, long baseIndex, long keptIndex)
     {
         Truncated(keptIndex + 1);
@@ -86,7 +87,7 @@ internal sealed class JournalQueue(int maxEntriesPerEvent, long maxBytesPerEvent
         _gatheredEnd = (baseIndex, _truncations);
     }
 
-    /// <summary>Gathers an entry that was appended to the log.</summary>
+    /// <summary>Queues an entry that was appended to the log.</summary>
     public void Add(LogEntry entry)
     {
         if (_entries.Count == maxEntriesPerEvent || (_entries.Count > 0 && _entryBytes + entry.Size > maxBytesPerEvent))
@@ -100,7 +101,7 @@ internal sealed class JournalQueue(int maxEntriesPerEvent, long maxBytesPerEvent
         _gatheredEnd = (entry.Index, _truncations);
     }
 
-    /// <summary>The log was cut at an index; the entries that replace its suffix follow.</summary>
+    /// <summary>Records that the log was truncated from an index. The replacement entries are queued next.</summary>
     public void Truncated(long fromIndex)
     {
         CloseEvent();
@@ -109,10 +110,12 @@ internal sealed class JournalQueue(int maxEntriesPerEvent, long maxBytesPerEvent
         DurableIndex = Math.Min(DurableIndex, fromIndex - 1);
     }
 
-    /// <summary>Runs an action once everything gathered so far is durable; at once if it is.</summary>
+    /// <summary>Runs an action once all queued events are durable, or immediately if they already are.</summary>
     /// <param name="action">The action.</param>
-    /// <param name="key">With a key, the action takes the place of one with an equal key that waits for the same write. It
-    /// serves questions that come again and again while a disk hangs, and need one answer.</param>
+    /// <param name="key">
+    /// If set, the action replaces one with an equal key that waits for the same write. Requests that are repeated while the
+    /// disk hangs then get a single response.
+    /// </param>
     public void WhenDurable(Action action, object? key = null)
     {
         if (AwaitedWrite == 0)
@@ -133,9 +136,9 @@ internal sealed class JournalQueue(int maxEntriesPerEvent, long maxBytesPerEvent
         }
     }
 
-    /// <summary>Begins the next write, if none is in flight and something has gathered.</summary>
-    /// <param name="now">The clock, for <see cref="WriteAge"/>.</param>
-    /// <param name="events">The events to be persisted together; empty if there is nothing to begin.</param>
+    /// <summary>Starts the next write if events are queued and no write is in flight.</summary>
+    /// <param name="now">The current time, for <see cref="WriteAge"/>.</param>
+    /// <param name="events">The events to persist together; empty if no write is due.</param>
     public bool TryBegin(TimeSpan now, out ImmutableArray<IJournalEvent> events)
     {
         if (!IsWriteDue)
@@ -157,11 +160,13 @@ internal sealed class JournalQueue(int maxEntriesPerEvent, long maxBytesPerEvent
         return true;
     }
 
-    /// <summary>An event of the write in flight is durable.</summary>
-    /// <returns>Whether all of them are; then <see cref="Complete"/> follows.</returns>
+    /// <summary>Records that one event of the current write is durable.</summary>
+    /// <returns>Whether the whole write is durable, in which case the caller must call <see cref="Complete"/>.</returns>
     public bool OnPersisted() => --_eventsInFlight == 0;
 
-    /// <summary>The write in flight is durable: moves <see cref="DurableIndex"/> and runs what waited for it.</summary>
+    /// <summary>
+    /// Completes the current write: advances <see cref="DurableIndex"/> and runs the actions that were waiting for it.
+    /// </summary>
     public void Complete()
     {
         IsWriting = false;
@@ -192,8 +197,8 @@ internal sealed class JournalQueue(int maxEntriesPerEvent, long maxBytesPerEvent
     private readonly record struct Waiting(Action Action, object? Key);
 }
 
-/// <summary>The work that waits for a node's journal.</summary>
-/// <param name="Entries">Log entries that are not durable yet.</param>
-/// <param name="Others">Events without entries: changes of term or vote, snapshots.</param>
-/// <param name="Actions">The actions that may happen only when they are durable, answers above all.</param>
+/// <summary>The amount of work that is waiting for a node's journal.</summary>
+/// <param name="Entries">The number of log entries that are not durable yet.</param>
+/// <param name="Others">The number of events without entries, such as term changes, votes and snapshots.</param>
+/// <param name="Actions">The number of actions, mostly responses, that are waiting for durability.</param>
 internal readonly record struct JournalQueueSize(int Entries, int Others, int Actions);

@@ -1,8 +1,8 @@
 namespace Raft.Actors.Log;
 
 /// <summary>
-/// The log as it was at one moment. Immutable, so replicators and the state machine can read it while the node appends to the
-/// log. Views share the entries' storage, and the log never overwrites a place that a view shows.
+/// An immutable view of the log at one point in time, which replicators and the state machine can read while the node
+/// appends. Views share the log's storage; the log never overwrites a slot that a view can see.
 /// </summary>
 internal sealed class LogView
 {
@@ -11,8 +11,9 @@ internal sealed class LogView
     private readonly LogEntry[][] _segments;
     private readonly long _origin;
 
-    /// <param name="segments">Where the entries lie.</param>
-    /// <param name="origin">The index of the very first place there.</param>
+    /// <summary>Creates a view of the log's segments.</summary>
+    /// <param name="segments">The arrays that hold the entries.</param>
+    /// <param name="origin">The log index of the first slot of the first segment.</param>
     /// <param name="baseIndex">See <see cref="BaseIndex"/>.</param>
     /// <param name="baseTerm">See <see cref="BaseTerm"/>.</param>
     /// <param name="lastIndex">See <see cref="LastIndex"/>.</param>
@@ -25,23 +26,23 @@ internal sealed class LogView
         LastIndex = lastIndex;
     }
 
-    /// <summary>The index right before the first entry that is held; 0 while nothing was compacted away.</summary>
+    /// <summary>The index that precedes the first entry; 0 if the log has never been compacted.</summary>
     public long BaseIndex { get; }
 
     /// <summary>The term of the entry at <see cref="BaseIndex"/>; 0 at index 0.</summary>
     public long BaseTerm { get; }
 
-    /// <summary>The first index that is held, if any entry is.</summary>
+    /// <summary>The index of the first entry, if the log is not empty.</summary>
     public long FirstIndex => BaseIndex + 1;
 
-    /// <summary>The index of the last entry, or <see cref="BaseIndex"/> if none is held.</summary>
+    /// <summary>The index of the last entry, or <see cref="BaseIndex"/> if the log is empty.</summary>
     public long LastIndex { get; }
 
     /// <summary>The term of the last entry, or <see cref="BaseTerm"/>.</summary>
     public long LastTerm => LastIndex == BaseIndex ? BaseTerm : this[LastIndex].Term;
 
     /// <summary>The entry at an index between <see cref="FirstIndex"/> and <see cref="LastIndex"/>.</summary>
-    /// <exception cref="ArgumentOutOfRangeException">The index is not held.</exception>
+    /// <exception cref="ArgumentOutOfRangeException">The index is outside that range.</exception>
     public LogEntry this[long index]
     {
         get
@@ -56,15 +57,15 @@ internal sealed class LogView
         }
     }
 
-    /// <summary>The term of the entry at an index, or null if the index is not held and is not the base.</summary>
+    /// <summary>Returns the term at an index, or null if the index is neither in the log nor the base index.</summary>
     public long? TermAt(long index) =>
         index == BaseIndex ? BaseTerm
         : index > BaseIndex && index <= LastIndex ? this[index].Term
         : null;
 
     /// <summary>
-    /// The entries from an index on, as many as the two limits allow, and at least one if there is one: an entry
-    /// that is larger than the limit by itself must travel too.
+    /// Returns the entries from an index, within both limits. The first entry is always included, so that an entry larger
+    /// than the byte limit can still be replicated.
     /// </summary>
     public ImmutableArray<LogEntry> Slice(long from, int maxEntries, long maxBytes)
     {
@@ -97,8 +98,8 @@ internal sealed class LogView
     }
 
     /// <summary>
-    /// The first index that is held and has at least this term; after the last index if there is none. Terms never fall along a
-    /// log, so a binary search finds it.
+    /// Returns the first index whose term is at least the given term, or the index after the last entry if there is none.
+    /// Terms never decrease along a log, which allows a binary search.
     /// </summary>
     public long FirstIndexOfTermAtLeast(long term)
     {

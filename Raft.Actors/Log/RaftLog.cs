@@ -1,28 +1,28 @@
 namespace Raft.Actors.Log;
 
 /// <summary>
-/// A node's log in memory (dissertation, figure 3.1). It holds what the journal holds plus what is on its way there. Only the
-/// node changes it; others read a <see cref="LogView"/>.
+/// A node's in-memory log (dissertation, figure 3.1), including entries that are not durable yet. Only the node modifies it;
+/// other actors read a <see cref="LogView"/>.
 /// </summary>
 /// <remarks>
-/// Entries lie in segments of fixed length. Appending fills places after the end of every view that was given away. Truncating
-/// copies the segment that it cuts. So a view never sees a change. Compacting lets go of whole segments.
+/// Entries are stored in fixed-length segments. Appending writes only past the end of existing views, and truncating copies
+/// the affected segment, so a view never changes. Compaction releases whole segments.
 /// </remarks>
 internal sealed class RaftLog
 {
     private LogEntry[][] _segments = new LogEntry[4][];
     private LogView? _view;
 
-    // The index of the first place of the first segment.
+    // The log index of the first slot of the first segment.
     private long _origin;
 
-    /// <summary>Makes an empty log whose first entry will be at index 1.</summary>
+    /// <summary>Creates an empty log whose first entry will have index 1.</summary>
     public RaftLog()
         : this(0, 0)
     {
     }
 
-    /// <summary>Makes an empty log that goes on after an index whose entry is no longer held.</summary>
+    /// <summary>Creates an empty log that continues after a compacted entry.</summary>
     public RaftLog(long baseIndex, long baseTerm)
     {
         BaseIndex = baseIndex;
@@ -47,13 +47,13 @@ internal sealed class RaftLog
     /// <inheritdoc cref="LogView.LastTerm" />
     public long LastTerm { get; private set; }
 
-    /// <summary>The size of all entries that are held, as limits count it, in bytes.</summary>
+    /// <summary>The total size of the entries in bytes, as counted for size limits.</summary>
     public long Bytes { get; private set; }
 
-    /// <summary>Which entries are not to be applied, as far as the log says.</summary>
+    /// <summary>The skip entries in the log.</summary>
     public SkippedEntries Skips { get; } = new();
 
-    /// <summary>The log as it is now.</summary>
+    /// <summary>An immutable view of the current log.</summary>
     public LogView View => _view ??= new LogView(_segments, _origin, BaseIndex, BaseTerm, LastIndex);
 
     /// <inheritdoc cref="LogView.this" />
@@ -62,9 +62,9 @@ internal sealed class RaftLog
     /// <inheritdoc cref="LogView.TermAt" />
     public long? TermAt(long index) => View.TermAt(index);
 
-    /// <summary>Appends an entry after the last one.</summary>
+    /// <summary>Appends an entry.</summary>
     /// <exception cref="InvalidOperationException">
-    /// Its index is not the next, or its term is below the last entry's.
+    /// The entry does not have the next index, or its term is below the last entry's.
     /// </exception>
     public void Append(LogEntry entry)
     {
@@ -96,8 +96,8 @@ internal sealed class RaftLog
         Skips.Append(entry);
     }
 
-    /// <summary>Removes the entry at an index and all after it (figure 3.1, receiver's rule 3).</summary>
-    /// <exception cref="ArgumentOutOfRangeException">The index is not held.</exception>
+    /// <summary>Removes the entry at an index and all later entries (figure 3.1, receiver rule 3).</summary>
+    /// <exception cref="ArgumentOutOfRangeException">The index is not in the log.</exception>
     public void TruncateFrom(long index)
     {
         if (index < FirstIndex || index > LastIndex)
@@ -124,10 +124,8 @@ internal sealed class RaftLog
         Skips.TruncateFrom(index);
     }
 
-    /// <summary>
-    /// Lets go of the entries up to an index, which becomes the base. Views that were given away go on showing theirs.
-    /// </summary>
-    /// <exception cref="ArgumentOutOfRangeException">The index is not held, and is not the base.</exception>
+    /// <summary>Discards the entries up to an index, which becomes the base index. Existing views are unaffected.</summary>
+    /// <exception cref="ArgumentOutOfRangeException">The index is neither in the log nor the base index.</exception>
     public void CompactTo(long index)
     {
         if (index < BaseIndex || index > LastIndex)
@@ -142,7 +140,7 @@ internal sealed class RaftLog
         var dropped = (int)((FirstIndex - _origin) / LogView.SegmentLength);
         if (dropped > 0)
         {
-            // A new array: views have the one before.
+            // Allocate a new array, because existing views still use the old one.
             var segments = new LogEntry[Math.Max(4, _segments.Length - dropped)][];
             Array.Copy(_segments, dropped, segments, 0, _segments.Length - dropped);
             _segments = segments;
@@ -152,7 +150,7 @@ internal sealed class RaftLog
         _view = null;
     }
 
-    /// <summary>The size of the entries from one index to another, as limits count it, in bytes.</summary>
+    /// <summary>Returns the size in bytes of an inclusive range of entries, as counted for size limits.</summary>
     public long SizeOf(long from, long to)
     {
         var bytes = 0L;
@@ -164,7 +162,7 @@ internal sealed class RaftLog
         return bytes;
     }
 
-    /// <summary>Lets go of all entries and goes on after an index.</summary>
+    /// <summary>Discards all entries and sets a new base index and term.</summary>
     public void Reset(long baseIndex, long baseTerm)
     {
         _segments = new LogEntry[4][];

@@ -1,15 +1,15 @@
 namespace Raft.Actors.Log;
 
 /// <summary>
-/// The skips that stand in the log. A skip counts once it is committed. Until then it is not known whether the entry that it
-/// names will be applied, and nothing is applied from that entry on. Most logs have none, and are asked at each commit.
+/// Tracks the skip entries in the log. A skip takes effect when it is committed. Until then its target may or may not be
+/// applied, so applying pauses before the target. It is consulted on every commit and optimized for logs without skips.
 /// </summary>
 internal sealed class SkippedEntries
 {
-    /// <summary>All skips, in the order of the log.</summary>
+    /// <summary>All skips, in log order.</summary>
     public ImmutableArray<SkippedEntry> All { get; private set; } = [];
 
-    /// <summary>Takes note of an entry that was appended.</summary>
+    /// <summary>Records an appended entry if it is a skip.</summary>
     public void Append(LogEntry entry)
     {
         if (entry.Kind == EntryKind.SkipEntry)
@@ -18,18 +18,18 @@ internal sealed class SkippedEntries
         }
     }
 
-    /// <summary>The entries from an index on are gone.</summary>
+    /// <summary>Removes the skips at or after an index when the log is truncated.</summary>
     public void TruncateFrom(long index) => All = All.RemoveAll(skip => skip.At >= index);
 
-    /// <summary>The entries up to an index are in a snapshot, and what they skip has no part in it.</summary>
+    /// <summary>Removes the skips up to an index, whose effect is already part of a snapshot.</summary>
     public void CompactTo(long index) => All = All.RemoveAll(skip => skip.At <= index);
 
-    /// <summary>Up to where the log may be applied when it is committed up to an index.</summary>
+    /// <summary>Returns the highest index that may be applied at a given commit index.</summary>
     public long Limit(long commitIndex) => Limit(All, commitIndex, commitIndex);
 
     /// <summary>
-    /// Up to where the log may be applied that holds entries up to one index and is committed up to another: not beyond an
-    /// entry whose skip is not committed, or is not in that log yet.
+    /// Returns the highest index that may be applied, given a log's last index and commit index. It stops before any entry
+    /// whose skip is uncommitted or not in that log yet.
     /// </summary>
     public static long Limit(ImmutableArray<SkippedEntry> skips, long lastIndex, long commitIndex)
     {
@@ -45,14 +45,14 @@ internal sealed class SkippedEntries
         return limit;
     }
 
-    /// <summary>The skips that count when the log is committed up to an index.</summary>
+    /// <summary>Returns the skips that are committed at a given commit index.</summary>
     public ImmutableArray<SkippedEntry> Committed(long commitIndex) => CommittedBetween(0, commitIndex);
 
-    /// <summary>The skips that begin to count when the commit index goes from one index to another.</summary>
+    /// <summary>Returns the skips that become committed when the commit index advances between two values.</summary>
     public ImmutableArray<SkippedEntry> CommittedBetween(long before, long commitIndex) =>
         All.IsEmpty ? [] : Between(before, commitIndex);
 
-    /// <summary>The skip of an entry, committed or not; null if there is none.</summary>
+    /// <summary>Returns the skip that targets an entry, committed or not; null if there is none.</summary>
     public SkippedEntry? Find(long index, long term)
     {
         foreach (var skip in All)
@@ -67,8 +67,8 @@ internal sealed class SkippedEntries
     }
 
     /// <summary>
-    /// Whether a state that ends with an entry may have been made with an entry that a later one skips. Such a snapshot is
-    /// not to be trusted: no server that knows of the skip takes one that ends between the two.
+    /// Returns whether an index lies between a skipped entry and its skip. A snapshot at such an index may include the
+    /// skipped entry and cannot be trusted, because a server that knows the skip never takes one there.
     /// </summary>
     public bool Cover(long lastIndex)
     {

@@ -2,15 +2,15 @@ using Raft.Actors.Serialization;
 
 namespace Raft.Actors.Log;
 
-/// <summary>An entry that is not applied, as another entry of the log says.</summary>
-/// <param name="At">The index of the entry that says so.</param>
-/// <param name="Index">The index of the entry that is skipped.</param>
-/// <param name="Term">Its term.</param>
+/// <summary>A skip: a log entry that excludes an earlier entry from being applied.</summary>
+/// <param name="At">The index of the skip entry itself.</param>
+/// <param name="Index">The index of the skipped entry.</param>
+/// <param name="Term">The term of the skipped entry.</param>
 internal readonly record struct SkippedEntry(long At, long Index, long Term)
 {
     private const byte Version = 1;
 
-    /// <summary>The data of the entry that says so.</summary>
+    /// <summary>Encodes the payload of a skip entry.</summary>
     internal static EncodedPayload Encode(long index, long term)
     {
         var writer = new WireWriter(32);
@@ -20,7 +20,8 @@ internal readonly record struct SkippedEntry(long At, long Index, long Term)
         return new EncodedPayload(PayloadFormat.Bytes, writer.ToArray());
     }
 
-    /// <exception cref="MalformedMessageException">The bytes make no sense or are of a later version.</exception>
+    /// <summary>Decodes a skip entry.</summary>
+    /// <exception cref="MalformedMessageException">The payload is malformed or has a later format version.</exception>
     internal static SkippedEntry Of(LogEntry entry)
     {
         var reader = new WireReader(entry.Data.Bytes);

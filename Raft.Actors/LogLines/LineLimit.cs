@@ -1,15 +1,17 @@
 namespace Raft.Actors.LogLines;
 
 /// <summary>
-/// Which lines are worth writing about what others cause as often as they like: of each kind one a minute
-/// (<see cref="LinePace"/>). Any thread may ask.
+/// Rate-limits log messages that peers can trigger to one per minute for each kind (<see cref="LinePace"/>). Thread-safe.
 /// </summary>
-/// <typeparam name="TKind">The kinds. Beyond a thousand it forgets all, because strangers may cause any number.</typeparam>
+/// <typeparam name="TKind">
+/// The key that identifies a kind of message. All keys are cleared at a thousand, because unknown senders can create any
+/// number.
+/// </typeparam>
 /// <param name="time">The clock.</param>
 internal sealed class LineLimit<TKind>(TimeProvider time)
     where TKind : notnull
 {
-    /// <summary>The same kind is told again after this long.</summary>
+    /// <summary>The minimum time between two messages of the same kind.</summary>
     public static readonly TimeSpan Interval = TimeSpan.FromMinutes(1);
 
     private const int MaxKinds = 1000;
@@ -18,7 +20,9 @@ internal sealed class LineLimit<TKind>(TimeProvider time)
     private readonly Dictionary<TKind, LinePace> _kinds = [];
     private readonly long _start = time.GetTimestamp();
 
-    /// <summary>Whether to log this line; if so, how many of its kind were left out before it.</summary>
+    /// <summary>
+    /// Returns whether to log a message and, if so, how many of its kind were suppressed since the last one.
+    /// </summary>
     public bool IsTold(TKind kind, out long inSilence)
     {
         lock (_lock)
@@ -37,8 +41,7 @@ internal sealed class LineLimit<TKind>(TimeProvider time)
         }
     }
 
-    /// <summary>Forgets the kinds whose cause has ended, so that their next message is logged at once.</summary>
-    /// <returns>Whether any of them had been logged.</returns>
+    /// <summary>Resets the kinds whose cause has ended, so that their next message is logged immediately.</summary>
     public bool Forget(Func<TKind, bool> hasEnded)
     {
         lock (_lock)

@@ -1,22 +1,24 @@
 namespace Raft.Actors.LogLines;
 
 /// <summary>
-/// Which lines are worth writing about one thing that others cause as often as they like: one in so long, with the number of
-/// those since. It must not decide how long the log becomes. For one thread at a time.
+/// Rate-limits a log message that peers can trigger, so that they cannot flood the log, and counts the suppressed messages.
+/// Not thread-safe.
 /// </summary>
-/// <param name="interval">The same is told again after this long.</param>
+/// <param name="interval">The minimum time between two messages.</param>
 internal sealed class LinePace(TimeSpan interval)
 {
     private TimeSpan? _toldAt;
     private long _inSilence;
 
-    /// <summary>The note that a line adds about those that were left out; nothing if there were none.</summary>
+    /// <summary>
+    /// Returns a suffix that reports the number of suppressed messages, or an empty string if there were none.
+    /// </summary>
     public static string Others(long inSilence) =>
         inSilence == 0 ? string.Empty : $" ({inSilence} more of this kind since the last line)";
 
-    /// <summary>Whether to log this line; if so, how many were left out before it.</summary>
-    /// <param name="now">The time, on a clock that never goes back.</param>
-    /// <param name="inSilence">How many.</param>
+    /// <summary>Returns whether to log the message now.</summary>
+    /// <param name="now">The time on a monotonic clock.</param>
+    /// <param name="inSilence">The number of messages suppressed since the last one that was logged.</param>
     public bool IsTold(TimeSpan now, out long inSilence)
     {
         inSilence = _inSilence;

@@ -1,12 +1,14 @@
 namespace Raft.Actors.LogLines;
 
-/// <summary>Another process's text, as a part of a line in the log: it harms no terminal and fills no disk.</summary>
+/// <summary>
+/// Sanitizes untrusted text for logging, so that it cannot inject terminal control sequences or fill the disk.
+/// </summary>
 internal static class LogText
 {
-    /// <summary>The longest text that is shown whole, in characters.</summary>
+    /// <summary>The maximum number of characters that are logged.</summary>
     public const int MaxLength = 400;
 
-    /// <summary>The text with a question mark in place of each unprintable character, cut if it is too long.</summary>
+    /// <summary>Replaces unprintable characters with question marks, and truncates text that is too long.</summary>
     public static string Clean(string text)
     {
         if (text.Length <= MaxLength && !text.Any(IsUnclean))
@@ -25,7 +27,8 @@ internal static class LogText
         return text.Length <= MaxLength ? clean : $"{clean}… ({text.Length} characters)";
     }
 
-    // Control characters; and what reorders or hides text, or breaks a line: format characters, separators, halves of a pair.
+    // Control characters, and characters that can reorder or hide text or break a line: format characters, separators and
+    // surrogates.
     private static bool IsUnclean(char character) => char.GetUnicodeCategory(character)
         is System.Globalization.UnicodeCategory.Control
         or System.Globalization.UnicodeCategory.Format

@@ -3,13 +3,14 @@ using Akka.Event;
 namespace Raft.Actors.LogLines;
 
 /// <summary>
-/// Decides which of Akka.Remote's warnings the log shows. Strangers can cause them at will, with their own text in them. So
-/// the log shows each text once in half a minute, and only a few texts of each kind.
+/// Rate-limits Akka.Remote's warnings, which anyone who can reach the port can trigger with text of their choice. Each
+/// distinct message is logged once per 30 seconds, and only a few distinct messages per template.
 /// </summary>
 internal sealed class RemoteWarnings
 {
     /// <summary>
-    /// How many texts of a kind the log shows in half a minute: enough for each peer of a group that has lost all of them.
+    /// The maximum number of distinct messages per template in 30 seconds. It allows one for each peer if a server loses all
+    /// of them.
     /// </summary>
     public const int MaxTexts = 10;
 
@@ -20,8 +21,8 @@ internal sealed class RemoteWarnings
 
     public static string Text(LogEvent log)
     {
-        // Akka.Remote puts the stack trace of a lost connection into its message. Only the first line is of use, unless it
-        // announces the next one, as it does when a certificate is refused.
+        // Akka.Remote includes the stack trace of a lost connection in its message. Keep only the first line, plus the second
+        // if the first ends with a colon, as it does for a rejected certificate.
         var text = log.Message?.ToString() ?? string.Empty;
         if (!IsOfRemoting(log))
         {
@@ -33,8 +34,8 @@ internal sealed class RemoteWarnings
     }
 
     /// <summary>
-    /// The part of a warning that is the same each time. An incoming connection has another port and another channel each
-    /// time, and a program that connects again and again must not fill the log.
+    /// Returns the constant part of a warning. It drops the port and channel, which differ for each inbound connection, so
+    /// that a client that keeps reconnecting cannot flood the log.
     /// </summary>
     public static string Gist(string text)
     {
@@ -62,7 +63,7 @@ internal sealed class RemoteWarnings
             return log.LogLevel() == LogLevel.DebugLevel;
         }
 
-        // This is ordinary, and the warning that comes with it names the peer.
+        // A disassociation is routine, and the accompanying warning already names the peer.
         if (log.Cause?.GetType().Name == "EndpointDisassociatedException")
         {
             return false;
@@ -73,16 +74,18 @@ internal sealed class RemoteWarnings
         return IsWorthALine(template, text, log.Timestamp, out leftOut);
     }
 
-    /// <summary>Whether the log shows a warning.</summary>
-    /// <param name="template">The text that all warnings of its kind share.</param>
-    /// <param name="text">The whole text.</param>
-    /// <param name="now">The time.</param>
-    /// <param name="leftOut">How many of this kind were left out since the last one that was shown.</param>
+    /// <summary>Returns whether to log a warning.</summary>
+    /// <param name="template">The message template that all warnings of this kind share.</param>
+    /// <param name="text">The full message.</param>
+    /// <param name="now">The current time.</param>
+    /// <param name="leftOut">
+    /// The number of warnings with this template that were suppressed since the last one that was logged.
+    /// </param>
     public bool IsWorthALine(string template, string text, DateTime now, out long leftOut)
     {
         if (!_kinds.TryGetValue(template, out var kind))
         {
-            // A library has few kinds of warnings. More appear only if its texts are not templates.
+            // A library has few templates. The limit is reached only if its messages are preformatted.
             if (_kinds.Count >= MaxKinds)
             {
                 _kinds.Clear();

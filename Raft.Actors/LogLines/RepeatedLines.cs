@@ -1,16 +1,16 @@
 namespace Raft.Actors.LogLines;
 
-/// <summary>Keeps a log readable: a line that comes again and again is written once in a while.</summary>
+/// <summary>Suppresses repeated log messages: each combination of sender and reason is logged once per 30 seconds.</summary>
 internal sealed class RepeatedLines
 {
-    // Enough for every server of a group and a few strays; a flood of made-up senders shares the last place.
+    // Enough for all servers of a group and a few unknown senders. A flood of spoofed senders shares one overflow key.
     private const int MaxRemembered = 64;
 
     private static readonly TimeSpan LogAgainAfter = TimeSpan.FromSeconds(30);
 
     private readonly Dictionary<(ServerId Sender, string Reason), TimeSpan> _logged = [];
 
-    /// <summary>Whether something about a sender is worth a line in the log now.</summary>
+    /// <summary>Returns whether to log a message about a sender now.</summary>
     public bool ShouldLog(ServerId sender, string reason, TimeSpan now)
     {
         var key = (sender, reason);
@@ -29,7 +29,7 @@ internal sealed class RepeatedLines
         return true;
     }
 
-    /// <summary>What was logged so long ago that it would be logged again makes room.</summary>
+    /// <summary>Removes the keys whose suppression period has ended.</summary>
     private void Forget(TimeSpan now)
     {
         foreach (var (key, last) in _logged)

@@ -5,14 +5,14 @@ using Raft.Actors.Storage.Files;
 namespace Raft.Actors.Maintenance;
 
 /// <summary>
-/// Goes through a journal's events as a node does that recovers, but where a node gives up this notes what is wrong and goes on.
-/// Of each entry it keeps what is said of it and not its data, so that a journal may be larger than memory.
+/// Replays a journal like a recovering node, but records each problem and continues instead of failing. It keeps only the
+/// metadata of entries, so the journal may be larger than memory.
 /// </summary>
 internal sealed class JournalAudit
 {
     private static readonly PayloadCodec Codec = new([]);
 
-    // A log may have a million entries, and all of them are in the report.
+    // Commands are abbreviated, because the report includes every entry and a log may have a million.
     private const int CommandCharacters = 100;
 
     private readonly List<StoredEntry> _entries = [];
@@ -32,7 +32,7 @@ internal sealed class JournalAudit
 
     private long LastIndex => _entries.Count == 0 ? _base : _entries[^1].Index;
 
-    /// <summary>Takes the next row.</summary>
+    /// <summary>Processes the next journal row.</summary>
     public void Add(JournalRow row)
     {
         if (_last > 0 && row.SequenceNr != _last + 1)
@@ -54,13 +54,13 @@ internal sealed class JournalAudit
         }
     }
 
-    /// <summary>The rows after the last one cannot be read at all.</summary>
+    /// <summary>Records that the remaining rows cannot be read.</summary>
     public void EndsBecause(string reason) => Note(_last + 1, $"the journal cannot be read from here on: {reason}");
 
-    /// <summary>Something is wrong with the journal as a whole.</summary>
+    /// <summary>Records damage that affects the whole journal.</summary>
     public void IsDamaged(string description) => Note(0, description);
 
-    /// <summary>A server that starts would not take it, though it is not damaged.</summary>
+    /// <summary>Records a reason, other than damage, why a server would refuse to start from this journal.</summary>
     public void IsRefused(string reason) => _refusals.Add(reason);
 
     public JournalReport Report()

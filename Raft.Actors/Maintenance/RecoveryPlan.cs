@@ -5,20 +5,20 @@ using Raft.Actors.Serialization;
 
 namespace Raft.Actors.Maintenance;
 
-/// <summary>A configuration cannot be recovered so; the message says why.</summary>
+/// <summary>The exception that is thrown when a server cannot be recovered with the requested configuration.</summary>
+/// <param name="message">The reason for the refusal.</param>
 public sealed class RecoveryRefusedException(string message) : Exception(message);
 
 /// <summary>
-/// The events to append to the journal of a stopped server, so that it begins again as a member of another configuration
-/// (hashicorp/raft's RecoverCluster): that configuration, as the log's next entry, in a later term. It is in force from when it
-/// is appended, and wins over each earlier one, in the log or in a snapshot. Everything in the log before it will be committed
-/// with it.
+/// A plan to force a new configuration on a stopped server, like hashicorp/raft's <c>RecoverCluster</c>. The configuration is
+/// appended as the next log entry, in a higher term. It takes effect immediately and supersedes all earlier configurations in
+/// the log or in snapshots. All earlier entries are committed with it.
 /// </summary>
 /// <remarks>
-/// A log must never have an entry of an index and term that another log has with something else before it. Leaders that this
-/// server never heard of may have used the next terms after its own. So the new term lies far beyond them, and belongs to this
-/// server: the next multiple of 2^20, plus a number made of the server's id. If two servers are recovered, against the advice,
-/// their logs still cannot mix.
+/// Two logs that share an entry's index and term must be identical up to that entry (dissertation 3.5), and leaders unknown
+/// to this server may have used the terms after its own. The new term is therefore far higher and specific to this server:
+/// the next multiple of 2^20 plus a hash of the server's id. Even if two servers are recovered, which is not advised, their
+/// logs cannot mix.
 /// </remarks>
 public sealed record RecoveryPlan
 {
@@ -28,32 +28,37 @@ public sealed record RecoveryPlan
     {
     }
 
-    /// <summary>The server.</summary>
+    /// <summary>The server to recover.</summary>
     public required ServerId Server { get; init; }
 
-    /// <summary>The configuration that was in force.</summary>
+    /// <summary>The configuration in effect before the recovery.</summary>
     public required StoredConfiguration Before { get; init; }
 
-    /// <summary>The one that will be.</summary>
+    /// <summary>The configuration in effect after the recovery.</summary>
     public required Configuration Next { get; init; }
 
-    /// <summary>The index of its entry.</summary>
+    /// <summary>The log index of the new configuration's entry.</summary>
     public required long Index { get; init; }
 
-    /// <summary>The server's term until now.</summary>
+    /// <summary>The server's term before the recovery.</summary>
     public required long TermBefore { get; init; }
 
-    /// <summary>The term of the entry, and of the server from then on.</summary>
+    /// <summary>The term of the new entry, which becomes the server's term.</summary>
     public required long Term { get; init; }
 
-    /// <summary>The last event of the journal that the plan was made for.</summary>
+    /// <summary>
+    /// The journal's last sequence number when the plan was created. The recovery fails if the journal has changed since.
+    /// </summary>
     public required long LastSequenceNr { get; init; }
 
-    /// <summary>Plans the recovery of a server.</summary>
-    /// <param name="server">The server, whose log will be the group's.</param>
-    /// <param name="journal">The content of its journal.</param>
-    /// <param name="next">The new configuration. The server must be one of its voters.</param>
-    /// <exception cref="RecoveryRefusedException">The journal is empty or damaged, or the configuration cannot be.</exception>
+    /// <summary>Plans the recovery of a server, without changing its journal.</summary>
+    /// <param name="server">The server whose log becomes the group's log.</param>
+    /// <param name="journal">The content of the server's journal, from <see cref="StoppedServer.Read"/>.</param>
+    /// <param name="next">The new configuration, in which the server must be a voter.</param>
+    /// <returns>The plan to pass to <see cref="StoppedServer.RecoverAsync"/>.</returns>
+    /// <exception cref="RecoveryRefusedException">
+    /// The journal is damaged or has no configuration, or the server is not a voter in the new configuration.
+    /// </exception>
     public static RecoveryPlan Make(ServerId server, JournalReport journal, Configuration next)
     {
         ArgumentNullException.ThrowIfNull(journal);
@@ -88,8 +93,8 @@ public sealed record RecoveryPlan
                 + "recover a server that will be in it, because its log will be the group's");
     }
 
-    /// <summary>The events to append, in their order and together.</summary>
-    /// <param name="timestamp">When, in milliseconds since 1970 (UTC).</param>
+    /// <summary>Returns the events to append, in order and in one atomic write.</summary>
+    /// <param name="timestamp">The entry's timestamp, in milliseconds since the Unix epoch.</param>
     internal IJournalEvent[] Events(long timestamp) =>
     [
         new HardStateChanged(Term, default),
@@ -97,7 +102,9 @@ public sealed record RecoveryPlan
             [new LogEntry(Index, Term, EntryKind.Configuration, ConfigurationCodec.Encode(Next), default, timestamp)]),
     ];
 
-    /// <summary>It is the same group, and each server that stays is known by the journal that it had.</summary>
+    /// <summary>
+    /// Carries the group's identity, and the journal identities of the remaining servers, over to the new configuration.
+    /// </summary>
     private static Configuration WithIdentities(
         Configuration next, Configuration before, ServerId server, JournalIdentity journal)
     {
@@ -109,7 +116,7 @@ public sealed record RecoveryPlan
         JournalIdentity JournalOf(ServerId known) => known == server ? journal : before.Find(known)?.Journal ?? default;
     }
 
-    /// <summary>A term that no election can reach is not used.</summary>
+    /// <summary>Returns the server's highest term, ignoring a current term that exceeds the valid range.</summary>
     private static long LastPossibleTerm(JournalReport journal) =>
         journal.Term <= TermLimits.Highest ? Math.Max(journal.Term, journal.LastTerm) : journal.LastTerm;
 
@@ -121,7 +128,7 @@ public sealed record RecoveryPlan
             hash = unchecked((hash ^ octet) * 16777619u);
         }
 
-        // The upper bits of the product are the well mixed ones.
+        // Use the upper bits of the FNV-1a hash, which are the best mixed.
         var place = BitOperations.RotateLeft(hash, TermBits) & ((1 << TermBits) - 1);
         return checked((((term >> TermBits) + 1) << TermBits) + place);
     }

@@ -2,7 +2,7 @@ using Akka.Persistence;
 
 namespace Raft.Actors.Maintenance;
 
-/// <summary>Appends events to a journal in a node's place: as one write, durable or not made at all.</summary>
+/// <summary>Appends events to a stopped node's journal in one atomic, durable write.</summary>
 internal sealed class RecoveryWriter : UntypedPersistentActor
 {
     private readonly long _expectedSequenceNr;
@@ -19,7 +19,7 @@ internal sealed class RecoveryWriter : UntypedPersistentActor
     /// <inheritdoc />
     public override string PersistenceId { get; }
 
-    /// <summary>Reads nothing but the last sequence number.</summary>
+    /// <summary>Skips replay and reads only the last sequence number.</summary>
     public override Recovery Recovery => Recovery.None;
 
     /// <inheritdoc />

@@ -6,8 +6,8 @@ using Raft.Actors.Storage;
 namespace Raft.Actors.Maintenance;
 
 /// <summary>
-/// The journal of a server that does not run, for operators' tools. While it is open the server cannot be started. Opening and
-/// reading it changes nothing in it and makes nothing.
+/// Offline access to a stopped server's journal, for inspection and repair tools. The server cannot start while the journal
+/// is open. Opening and reading neither modify the journal nor create one.
 /// </summary>
 public sealed class StoppedServer : IDisposable
 {
@@ -25,18 +25,22 @@ public sealed class StoppedServer : IDisposable
         _isReadOnly = isReadOnly;
     }
 
-    /// <summary>The group's name.</summary>
+    /// <summary>The name of the Raft group.</summary>
     public string Group => _journal.Group;
 
-    /// <summary>The server.</summary>
+    /// <summary>The id of the server that owns the journal.</summary>
     public ServerId Server => _journal.Server;
 
-    /// <summary>Where the journal is, in words.</summary>
+    /// <summary>A human-readable description of the journal's location.</summary>
     public string Place => _journal.Place;
 
-    /// <summary>Opens the journal of a server of a group.</summary>
-    /// <exception cref="JournalInUseException">The server runs; the message says where.</exception>
-    /// <exception cref="RaftConfigurationException">There is no such journal, or it cannot be reached.</exception>
+    /// <summary>Opens a stopped server's journal for reading and writing.</summary>
+    /// <param name="settings">The server's storage settings.</param>
+    /// <param name="server">The server's id.</param>
+    /// <param name="group">The name of the Raft group.</param>
+    /// <returns>The open journal. Dispose it before starting the server.</returns>
+    /// <exception cref="JournalInUseException">The server is running. The message says where.</exception>
+    /// <exception cref="RaftConfigurationException">The journal does not exist or is unreachable.</exception>
     public static StoppedServer Open(RaftStorageSettings settings, ServerId server, string group)
     {
         var storage = RaftStorage.OpenExisting(settings, server, group, isReadOnly: false, out var journal);
@@ -44,23 +48,28 @@ public sealed class StoppedServer : IDisposable
     }
 
     /// <summary>
-    /// The same, only to read: no byte is written and no file made where the journal is, so that it may be on a read-only file
-    /// system. Several may read at a time.
+    /// Opens a stopped server's journal for reading only. Nothing is written or created at the journal's location, so it may
+    /// be on a read-only file system. Several readers may open it at the same time.
     /// </summary>
-    /// <inheritdoc cref="Open" path="/exception"/>
+    /// <param name="settings">The server's storage settings.</param>
+    /// <param name="server">The server's id.</param>
+    /// <param name="group">The name of the Raft group.</param>
+    /// <returns>The open journal. Dispose it before starting the server.</returns>
+    /// <exception cref="JournalInUseException">The server is running. The message says where.</exception>
+    /// <exception cref="RaftConfigurationException">The journal does not exist or is unreachable.</exception>
     public static StoppedServer OpenReadOnly(RaftStorageSettings settings, ServerId server, string group)
     {
         var storage = RaftStorage.OpenExisting(settings, server, group, isReadOnly: true, out var journal);
         return new StoppedServer(storage, journal, isReadOnly: true);
     }
 
-    /// <summary>A note for the reader on how the journal was opened; null if there is nothing to say.</summary>
+    /// <summary>A note for the operator about how the journal was opened; <see langword="null"/> if there is none.</summary>
     public string? Note => _journal.Note;
 
-    /// <summary>
-    /// Reads the journal from its beginning to its end. A server that starts from it refuses it where this finds a problem or a
-    /// refusal.
-    /// </summary>
+    /// <summary>Reads and verifies the whole journal.</summary>
+    /// <returns>
+    /// The journal's content. If it lists any problem or refusal, a server would refuse to start from this journal.
+    /// </returns>
     public JournalReport Read()
     {
         var audit = new JournalAudit();
@@ -85,7 +94,7 @@ public sealed class StoppedServer : IDisposable
                 }
             }
             catch (Exception unreadable) when (
-                // Of a damaged database all that reads a column by its type may fail.
+                // In a damaged database, any typed column read may throw.
                 unreadable is System.Data.Common.DbException or InvalidDataException or InvalidCastException
                     or InvalidOperationException or OverflowException or FileNotFoundException or MalformedMessageException)
             {
@@ -100,13 +109,13 @@ public sealed class StoppedServer : IDisposable
     }
 
     /// <summary>
-    /// Appends a new configuration by way of the journal plugin that the server itself uses. When this returns it is durable,
-    /// and the server may be started.
+    /// Appends a new configuration through the server's own journal plugin. When the task completes, the change is durable
+    /// and the server can be started.
     /// </summary>
-    /// <param name="plan">The events to append.</param>
-    /// <param name="clock">Says when that was.</param>
+    /// <param name="plan">The recovery plan for this journal.</param>
+    /// <param name="clock">The source of the new entry's timestamp.</param>
     /// <exception cref="Exception">
-    /// The journal failed. As it is one write, it was made or it was not: read the journal again.
+    /// The journal write failed. It is atomic, so read the journal again to find out whether it took effect.
     /// </exception>
     public async Task RecoverAsync(RecoveryPlan plan, TimeProvider clock)
     {
@@ -117,12 +126,16 @@ public sealed class StoppedServer : IDisposable
     }
 
     /// <summary>
-    /// Lets the server take part again that has found the group's safety broken. When this returns it is durable, and the server
-    /// may be started.
+    /// Readmits a server that left its group after detecting a safety violation. When the task completes, the change is
+    /// durable and the server can be started.
     /// </summary>
-    /// <param name="journal">The content of its journal.</param>
-    /// <exception cref="Exception">The journal failed. As it is one write, it was made or it was not: read the journal
-    /// again.</exception>
+    /// <param name="journal">The content of the server's journal, from <see cref="Read"/>.</param>
+    /// <exception cref="InvalidOperationException">
+    /// The journal records no safety violation, or was opened read-only.
+    /// </exception>
+    /// <exception cref="Exception">
+    /// The journal write failed. It is atomic, so read the journal again to find out whether it took effect.
+    /// </exception>
     public Task ReadmitAsync(JournalReport journal)
     {
         ArgumentNullException.ThrowIfNull(journal);
@@ -131,17 +144,20 @@ public sealed class StoppedServer : IDisposable
             : throw new InvalidOperationException($"server {Server} of group {Group} takes part; there is nothing to decide");
     }
 
-    /// <summary>
-    /// Has the server keep its journal in another way: term, vote, log and identity stay as they are. When this returns the
-    /// journal is durable and was compared with what the old one held, which is gone; then only
-    /// <see cref="Dispose"/> may follow. A process that is killed meanwhile leaves the old journal or the new one, and the
-    /// server may be started from either.
-    /// </summary>
-    /// <param name="kind">How: <see cref="JournalKind.Sql"/> or <see cref="JournalKind.Segments"/>.</param>
-    /// <param name="journal">The content of its journal.</param>
-    /// <returns>False if the journal was of that kind already.</returns>
-    /// <exception cref="RaftConfigurationException">The journal is damaged, the server does not keep it in files of its own, or
-    /// the disk failed. The server still has all that it had.</exception>
+    /// <summary>Converts the journal to another storage format, preserving its term, vote, log and identity.</summary>
+    /// <param name="kind">The target format: <see cref="JournalKind.Sql"/> or <see cref="JournalKind.Segments"/>.</param>
+    /// <param name="journal">The content of the server's journal, from <see cref="Read"/>.</param>
+    /// <returns>
+    /// <see langword="true"/> if the journal was converted; <see langword="false"/> if it already had that format.
+    /// </returns>
+    /// <exception cref="RaftConfigurationException">
+    /// The journal is damaged or is not stored in the server's own files, or a disk operation failed. No data is lost.
+    /// </exception>
+    /// <remarks>
+    /// When this method returns, the new journal is durable and has been compared with the old one, which is deleted. Only
+    /// <see cref="Dispose"/> may be called afterwards. If the process is killed during the conversion, either the old or the
+    /// new journal remains, and the server can start from it.
+    /// </remarks>
     public bool ConvertTo(JournalKind kind, JournalReport journal)
     {
         ArgumentNullException.ThrowIfNull(journal);

@@ -1,9 +1,9 @@
 namespace Raft.Actors.Membership;
 
 /// <summary>
-/// How a leader brings a new server close to its log before it votes (dissertation 4.2.1). In each round the server gets what
-/// the leader held when the round began. After a round that took less than an election timeout so little is missing that the
-/// server may vote: the next commit that needs it waits no longer than that.
+/// Tracks the rounds in which a leader catches up a new server before promoting it to voter (dissertation 4.2.1). Each round
+/// replicates the entries that the leader had when the round began. Once a round takes no more than an election timeout, the
+/// server is close enough that it cannot delay a commit by more than that.
 /// </summary>
 internal sealed class CatchUp
 {
@@ -12,11 +12,11 @@ internal sealed class CatchUp
     private long _target;
     private TimeSpan _roundBegan;
 
-    /// <summary>Begins the first round.</summary>
-    /// <param name="lastIndex">The leader's last index.</param>
-    /// <param name="now">The clock.</param>
-    /// <param name="electionTimeout">A round that takes no longer than this is the last one.</param>
-    /// <param name="timeout">How long all rounds together may take.</param>
+    /// <summary>Starts the first round.</summary>
+    /// <param name="lastIndex">The leader's last log index.</param>
+    /// <param name="now">The current time.</param>
+    /// <param name="electionTimeout">A round that completes within this time is the last one.</param>
+    /// <param name="timeout">The time limit for all rounds together.</param>
     public CatchUp(long lastIndex, TimeSpan now, TimeSpan electionTimeout, TimeSpan timeout)
     {
         _electionTimeout = electionTimeout;
@@ -25,14 +25,15 @@ internal sealed class CatchUp
         Begin(lastIndex, now);
     }
 
-    /// <summary>How long it may take altogether.</summary>
+    /// <summary>The time limit for all rounds together.</summary>
     public TimeSpan Timeout { get; }
 
-    /// <summary>The rounds begun so far.</summary>
+    /// <summary>The number of rounds started so far.</summary>
     public int Rounds { get; private set; }
 
     /// <summary>
-    /// Looks how far the server is: true once a round ended soon enough. A round that took longer is followed by another.
+    /// Returns whether the server has caught up, which requires a round that completed in time. Starts another round after a
+    /// slow one.
     /// </summary>
     public bool IsClose(long matchIndex, long lastIndex, TimeSpan now)
     {
@@ -50,7 +51,7 @@ internal sealed class CatchUp
         return matchIndex >= _target;
     }
 
-    /// <summary>Whether it takes too long.</summary>
+    /// <summary>Returns whether the catch-up has timed out.</summary>
     public bool IsOver(TimeSpan now) => now >= _deadline;
 
     private void Begin(long lastIndex, TimeSpan now)

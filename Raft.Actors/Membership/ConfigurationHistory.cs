@@ -3,34 +3,34 @@ using Raft.Actors.Serialization;
 namespace Raft.Actors.Membership;
 
 /// <summary>
-/// The configurations in the log. The latest one counts from the moment it is appended, committed or not (dissertation
-/// 4.1); when its entry is truncated, the one before it is in force again.
+/// The configurations in the log. The latest one takes effect as soon as it is appended, committed or not (dissertation 4.1).
+/// If its entry is truncated, the previous one takes effect again.
 /// </summary>
 internal sealed class ConfigurationHistory
 {
     private readonly List<(long Index, Configuration Configuration)> _appended = [];
     private long _commitIndex;
 
-    /// <summary>The configuration in force.</summary>
+    /// <summary>The configuration in effect.</summary>
     public Configuration Latest => _appended.Count == 0 ? Configuration.Empty : _appended[^1].Configuration;
 
-    /// <summary>The index of its entry; 0 if there is none.</summary>
+    /// <summary>The log index of the latest configuration; 0 if there is none.</summary>
     public long LatestIndex => _appended.Count == 0 ? 0 : _appended[^1].Index;
 
-    /// <summary>Whether the configuration in force is known to be committed.</summary>
+    /// <summary>Whether the latest configuration is known to be committed.</summary>
     public bool IsLatestCommitted => LatestIndex <= _commitIndex;
 
     /// <summary>
-    /// Whether a server may call for an election with its journal. It may if it votes in the configuration in force. It also
-    /// may if it votes in the one before and does not know the one in force to be committed: it may be the only one that has
-    /// this entry, and is needed until others have it (dissertation 4.2.2).
+    /// Returns whether a server with this journal may start an election. It must be a voter in the latest configuration, or
+    /// in the previous one while the latest is uncommitted: it may be the only server with that entry, and is needed until
+    /// others have it (dissertation 4.2.2).
     /// </summary>
     public bool MayCampaign(ServerId server, JournalIdentity journal) =>
         Latest.IsVoter(server, journal)
         || (!IsLatestCommitted && _appended.Count > 1 && _appended[^2].Configuration.IsVoter(server, journal));
 
-    /// <summary>Takes up a configuration, if the entry is one.</summary>
-    /// <returns>Whether it was.</returns>
+    /// <summary>Records an appended entry if it is a configuration.</summary>
+    /// <returns>Whether the entry is a configuration.</returns>
     public bool Append(LogEntry entry)
     {
         if (entry.Kind != EntryKind.Configuration)
@@ -42,12 +42,13 @@ internal sealed class ConfigurationHistory
         return true;
     }
 
-    /// <summary>The log was cut at an index.</summary>
-    /// <returns>Whether another configuration is in force now.</returns>
+    /// <summary>Removes the configurations at or after an index when the log is truncated.</summary>
+    /// <returns>Whether the latest configuration changed.</returns>
     public bool TruncateFrom(long index) => _appended.RemoveAll(appended => appended.Index >= index) > 0;
 
     /// <summary>
-    /// The configuration that is in force at an index, and its entry's index; empty and 0 if it is not known any more.
+    /// Returns the configuration in effect at an index, with its own index. Returns an empty configuration and 0 if it has
+    /// been discarded.
     /// </summary>
     public (long Index, Configuration Configuration) At(long index)
     {
@@ -55,7 +56,9 @@ internal sealed class ConfigurationHistory
         return at < 0 ? (0, Configuration.Empty) : _appended[at];
     }
 
-    /// <summary>The index of the first configuration whose commands are of a higher version; null if there is none.</summary>
+    /// <summary>
+    /// Returns the index of the first configuration with a higher state machine version, or null if there is none.
+    /// </summary>
     public long? FirstAbove(int stateMachineVersion)
     {
         var first = _appended.FindIndex(appended => appended.Configuration.StateMachineVersion > stateMachineVersion);
@@ -63,7 +66,7 @@ internal sealed class ConfigurationHistory
     }
 
     /// <summary>
-    /// A snapshot says which configuration was in force at its index. Later ones stay, unless the whole log was discarded.
+    /// Installs the configuration of a snapshot. Later configurations are kept unless the whole log was discarded.
     /// </summary>
     public void Install(long snapshotIndex, long index, Configuration configuration, bool discardsLog)
     {
@@ -76,8 +79,8 @@ internal sealed class ConfigurationHistory
     }
 
     /// <summary>
-    /// All is applied up to an index: the configurations before the one in force there are needed no more. (A snapshot names
-    /// the configuration of its index, so that to be committed is not enough.)
+    /// Discards the configurations that precede the one in effect at the applied index. The commit index would be too early,
+    /// because a snapshot needs the configuration at its own index.
     /// </summary>
     public void Forget(long index)
     {
@@ -87,8 +90,8 @@ internal sealed class ConfigurationHistory
         }
     }
 
-    /// <summary>The log is committed up to an index.</summary>
-    /// <returns>The configurations that are committed by it, in their order.</returns>
+    /// <summary>Advances the commit index.</summary>
+    /// <returns>The newly committed configurations, in log order.</returns>
     public IReadOnlyList<(long Index, Configuration Configuration)> Commit(long index)
     {
         if (IsLatestCommitted)

@@ -1,15 +1,15 @@
 namespace Raft.Actors.Membership;
 
 /// <summary>
-/// Derives the next configuration from a request for a change (hashicorp/raft's <c>nextConfiguration</c>). Each step adds,
-/// removes, promotes or demotes at most one voter: that any majority before it and any majority after it share a server is what
-/// makes it safe (dissertation 4.1).
+/// Computes the next configuration for a membership request (hashicorp/raft's <c>nextConfiguration</c>). Each step adds,
+/// removes, promotes or demotes at most one voter. That is safe because any majority of the old configuration overlaps any
+/// majority of the new one (dissertation 4.1).
 /// </summary>
 internal static class ConfigurationRules
 {
-    /// <summary>The first step of a change.</summary>
-    /// <param name="current">The configuration in force.</param>
-    /// <param name="currentIndex">The index of its entry.</param>
+    /// <summary>Computes the first step of a membership change.</summary>
+    /// <param name="current">The latest configuration.</param>
+    /// <param name="currentIndex">The log index of that configuration.</param>
     /// <param name="request">The request.</param>
     public static ConfigurationStep Step(Configuration current, long currentIndex, MembershipRequest request)
     {
@@ -35,26 +35,28 @@ internal static class ConfigurationRules
         };
     }
 
-    /// <summary>The configuration in which a server that has caught up votes; null if there is nothing to promote.</summary>
-    /// <param name="current">The configuration in force.</param>
-    /// <param name="id">The server.</param>
-    /// <param name="journal">The journal that it has caught up with, which its vote will belong to.</param>
+    /// <summary>
+    /// Returns the configuration in which a caught-up nonvoter is a voter, or null if the server is not a nonvoter.
+    /// </summary>
+    /// <param name="current">The latest configuration.</param>
+    /// <param name="id">The server to promote.</param>
+    /// <param name="journal">The journal with which the server caught up, to which its vote is bound.</param>
     public static Configuration? Promote(Configuration current, ServerId id, JournalIdentity journal) =>
         current.Find(id) is { Suffrage: Suffrage.Nonvoter } server
             ? current.With(server with { Suffrage = Suffrage.Voter, Journal = journal, RegainsVote = false })
             : null;
 
     /// <summary>
-    /// The configuration that takes the vote of a server whose journal is lost; null if it has none to lose, or is the last
-    /// voter. It may have confirmed entries and given votes that it has forgotten, so it votes again only when it has been
-    /// filled up as a nonvoter, with its new journal (<see cref="Promote"/>).
+    /// Returns the configuration that demotes a voter that has lost its journal, or null if it is not a voter or is the last
+    /// one. The server may have lost votes and acknowledged entries, so it votes again only after it has caught up with its
+    /// new journal (<see cref="Promote"/>).
     /// </summary>
     public static Configuration? LoseJournal(Configuration current, ServerId id) =>
         current.Find(id) is { Suffrage: Suffrage.Voter } server && current.Voters.Length > 1
             ? current.With(server with { Suffrage = Suffrage.Nonvoter, Journal = default, RegainsVote = true })
             : null;
 
-    /// <summary>The beginning of the refusal to demote or remove a server that is no member. Tools look for it.</summary>
+    /// <summary>Returns the start of the refusal to demote or remove a non-member. Tools match on this text.</summary>
     public static string NoMember(string id) => $"server {id} is not a member";
 
     private static ConfigurationStep Place(Configuration current, ServerId id, string address, bool isToVote)
@@ -72,7 +74,7 @@ internal static class ConfigurationRules
             }
         }
 
-        // A server that will vote and does not yet begins as a nonvoter.
+        // A new voter starts as a nonvoter and is promoted after it has caught up.
         var known = current.Find(id);
         var promotes = isToVote && known is not { Suffrage: Suffrage.Voter };
         return known is null ? new ConfigurationStep(current.With(new Server(id, address, Suffrage.Nonvoter)), promotes, null)
@@ -96,10 +98,10 @@ internal static class ConfigurationRules
         : new ConfigurationStep(current.Without(id), false, null);
 }
 
-/// <summary>The result of a request: the next configuration, nothing to change, or a refusal.</summary>
-/// <param name="Next">The configuration to append; null if the one in force has it already, or on a refusal.</param>
-/// <param name="Promotes">Whether the server will be promoted once it has caught up.</param>
-/// <param name="Refusal">Why nothing is changed; otherwise null.</param>
+/// <summary>The result of a membership request: a new configuration, no change, or a refusal.</summary>
+/// <param name="Next">The configuration to append; null if no change is needed or the request is refused.</param>
+/// <param name="Promotes">Whether the server is promoted once it has caught up.</param>
+/// <param name="Refusal">The reason for the refusal; null if the request is accepted.</param>
 internal readonly record struct ConfigurationStep(Configuration? Next, bool Promotes, string? Refusal)
 {
     internal static ConfigurationStep Refuse(string reason) => new(null, false, reason);

@@ -3,12 +3,12 @@ using Raft.Actors.Settings;
 namespace Raft.Actors.Membership;
 
 /// <summary>
-/// Settings by which a server with an empty journal begins a group all alone. If such a server lost its disk it would do so
-/// again, beside the group that it had.
+/// Detects settings under which a server with an empty journal bootstraps a group alone. If such a server lost its disk, it
+/// would bootstrap a second group next to the existing one.
 /// </summary>
 internal static class LoneBeginning
 {
-    /// <summary>Which setting does that, in words; null where none does.</summary>
+    /// <summary>Returns a description of the setting that causes this, or null if there is none.</summary>
     public static string? Why(RaftSettings settings) =>
         settings.InitialConfiguration.Voters is [var alone] && alone == settings.ServerId ? "raft.servers names this server alone"
         : settings.Discovery.BootstrapExpect == 1 ? "raft.discovery.bootstrap-expect is 1"

@@ -1,34 +1,39 @@
 namespace Raft.Actors.Membership;
 
-/// <summary>The change that a leader is busy with; there is never more than one.</summary>
+/// <summary>The membership change that a leader is processing. There is at most one at a time.</summary>
 internal sealed class PendingChange(MembershipRequest request, IActorRef client)
 {
     public MembershipRequest Request { get; } = request;
 
-    /// <summary>The client that waits for it.</summary>
+    /// <summary>The client that is waiting for the result.</summary>
     public IActorRef Client { get; } = client;
 
-    /// <summary>The index of the entry that it waits for; 0 while a new voter catches up and no entry is on its way.</summary>
+    /// <summary>
+    /// The index of the configuration entry that must be committed; 0 while a new voter is catching up and no entry is
+    /// pending.
+    /// </summary>
     public long Index { get; set; }
 
-    /// <summary>Asks the server whether it is there; null once it has answered, or need not.</summary>
+    /// <summary>
+    /// The actor that checks whether the server is reachable; null once the server has responded, or if no check is needed.
+    /// </summary>
     public IActorRef? Probe { get; init; }
 
-    /// <summary>While a new voter catches up.</summary>
+    /// <summary>The progress of a new voter; null unless it is catching up.</summary>
     public CatchUp? CatchUp { get; set; }
 
-    /// <summary>When the server was first seen to be close to the log; null before.</summary>
+    /// <summary>The time at which the server was first found to be caught up; null until then.</summary>
     public TimeSpan? CloseSince { get; set; }
 
-    /// <summary>The reason why a promotion waits, though the server has caught up; otherwise null.</summary>
+    /// <summary>The reason why the promotion of a caught-up server is delayed; otherwise null.</summary>
     public string? Waits { get; set; }
 
-    /// <summary>Which types of the log the server was seen to read.</summary>
+    /// <summary>The progress of checking that the server can deserialize the types in the log.</summary>
     public CheckedTypes? Types { get; set; }
 }
 
-/// <summary>How far the leader has compared its log with what a server reads.</summary>
-/// <param name="Digest">Of what the server has announced.</param>
-/// <param name="UpTo">The last entry that was looked at.</param>
-/// <param name="Lacked">The type that it does not read; null if it reads all so far.</param>
+/// <summary>The leader's progress in checking that a server can deserialize the types in the log.</summary>
+/// <param name="Digest">The digest of the capabilities that the server announced.</param>
+/// <param name="UpTo">The index of the last entry checked.</param>
+/// <param name="Lacked">The type that the server cannot deserialize; null if none has been found.</param>
 internal sealed record CheckedTypes(ulong Digest, long UpTo, string? Lacked);

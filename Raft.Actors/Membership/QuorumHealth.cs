@@ -1,19 +1,19 @@
 namespace Raft.Actors.Membership;
 
 /// <summary>
-/// Whether a change of the configuration would leave voters who cannot commit anything (etcd's
-/// <c>strict-reconfig-check</c>). A voter is healthy if it follows the leader now, with the journal that the configuration
-/// knows: only then does it count for a majority.
+/// Checks that a configuration change leaves a healthy quorum (etcd's <c>strict-reconfig-check</c>). A voter is healthy if it
+/// currently follows the leader with the journal that the configuration records, because only then does it count toward a
+/// majority.
 /// </summary>
 internal static class QuorumHealth
 {
     /// <summary>
-    /// Why the change would stop the group; null if it would not. To take the vote of one that is not healthy never makes it
-    /// worse, and is how a group is mended.
+    /// Returns the reason why a change would lose the quorum, or null if it is safe. Removing or demoting an unhealthy voter
+    /// is always allowed: it cannot make things worse, and it is how a group is repaired.
     /// </summary>
-    /// <param name="current">The configuration in force.</param>
-    /// <param name="next">The next configuration.</param>
-    /// <param name="isHealthy">Whether a server can be counted on now. The leader is one of these.</param>
+    /// <param name="current">The latest configuration.</param>
+    /// <param name="next">The proposed configuration.</param>
+    /// <param name="isHealthy">Returns whether a server is currently healthy. The leader is.</param>
     public static string? WhyNot(Configuration current, Configuration next, Func<ServerId, bool> isHealthy)
     {
         ArgumentNullException.ThrowIfNull(current);

@@ -1,18 +1,20 @@
 namespace Raft.Actors.Model;
 
 /// <summary>
-/// Names a command of a client session, so that it is applied once however often it is sent (dissertation 6.3). The same
-/// command must carry the same session and sequence in each of its copies, to whichever server.
+/// Identifies a command within a client session, so that it is applied only once however often it is sent (dissertation 6.3).
+/// Every retry of a command, to any server, must use the same session id and sequence number.
 /// </summary>
-/// <param name="SessionId">The session, from <see cref="Protocol.SessionRegistered"/>; above zero.</param>
-/// <param name="Sequence">The command's number in its session, from 1 on; numbers may be left out and come in any order.</param>
+/// <param name="SessionId">The session id from <see cref="Protocol.SessionRegistered"/>; greater than zero.</param>
+/// <param name="Sequence">
+/// The command's sequence number in the session, starting at 1. Numbers may have gaps and arrive in any order.
+/// </param>
 /// <param name="LowestUnanswered">
-/// The lowest number whose answer the client still waits for, from 1 to <paramref name="Sequence"/>. The answers below it are
-/// forgotten, and a command below it is never applied any more.
+/// The lowest sequence number whose result the client still awaits, from 1 to <paramref name="Sequence"/>. The group discards
+/// the results below it, and never applies a command below it afterwards.
 /// </param>
 public sealed record CommandSession(long SessionId, long Sequence, long LowestUnanswered)
 {
-    /// <summary>The problem with the numbers; null if there is none.</summary>
+    /// <summary>The reason why the numbers are invalid; null if they are valid.</summary>
     internal string? Flaw =>
         SessionId <= 0 ? $"{SessionId} is no session's id"
         : Sequence <= 0 ? $"the sequence {Sequence} is not above zero"

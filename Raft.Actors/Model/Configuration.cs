@@ -1,19 +1,21 @@
 namespace Raft.Actors.Model;
 
 /// <summary>
-/// The servers of a Raft group, in the order in which they were listed (dissertation, chapter 4). Immutable; a change
-/// is a new configuration in a new log entry.
+/// The membership of a Raft group: its servers in the order in which they were listed (dissertation, chapter 4). Instances
+/// are immutable; each membership change appends a new configuration to the log.
 /// </summary>
 public sealed class Configuration : IEquatable<Configuration>
 {
-    /// <summary>The configuration of a server that was never told of a group: no servers at all.</summary>
+    /// <summary>The configuration without servers, which a server has until it is bootstrapped or added to a group.</summary>
     public static readonly Configuration Empty = new([]);
 
-    /// <summary>Makes a configuration out of its servers.</summary>
-    /// <param name="servers">The servers, in their order.</param>
-    /// <param name="identity">The identity of the group; none before it has one.</param>
-    /// <param name="stateMachineVersion">The version of the commands that follow it in the log.</param>
-    /// <exception cref="ArgumentException">Two servers share an id or an address.</exception>
+    /// <summary>Creates a configuration.</summary>
+    /// <param name="servers">The servers. Their order is preserved.</param>
+    /// <param name="identity">The group's identity. The default is none, for a group that has not been bootstrapped.</param>
+    /// <param name="stateMachineVersion">
+    /// The state machine version of the commands that follow this configuration in the log. The default is 0.
+    /// </param>
+    /// <exception cref="ArgumentException">A server has no id, or two servers have the same id or address.</exception>
     /// <exception cref="ArgumentOutOfRangeException">The version is negative.</exception>
     public Configuration(ImmutableArray<Server> servers, GroupIdentity identity = default, int stateMachineVersion = 0)
     {
@@ -44,45 +46,54 @@ public sealed class Configuration : IEquatable<Configuration>
         Voters = [.. servers.Where(static server => server.Suffrage == Suffrage.Voter).Select(static server => server.Id)];
     }
 
-    /// <summary>The identity of the group; none in a group that is only planned.</summary>
+    /// <summary>The group's identity; none if the group has not been bootstrapped.</summary>
     public GroupIdentity Identity { get; }
 
     /// <summary>
-    /// The version of the commands that follow this configuration in the log
-    /// (<see cref="StateMachine.IVersionedStateMachine"/>). It never goes back.
+    /// The state machine version of the commands that follow this configuration in the log
+    /// (<see cref="StateMachine.IVersionedStateMachine"/>). It never decreases.
     /// </summary>
     public int StateMachineVersion { get; }
 
-    /// <summary>All servers, voters and nonvoters.</summary>
+    /// <summary>All servers, both voters and nonvoters.</summary>
     public ImmutableArray<Server> Servers { get; }
 
-    /// <summary>The ids of the servers that vote.</summary>
+    /// <summary>The ids of the voters.</summary>
     public ImmutableArray<ServerId> Voters { get; }
 
-    /// <summary>Whether there is no server at all, as before a server joins or is bootstrapped.</summary>
+    /// <summary>Whether the configuration has no servers, as before a server is bootstrapped or added to a group.</summary>
     public bool IsEmpty => Servers.IsEmpty;
 
-    /// <summary>How many voters make a majority (0 in an empty configuration, which can decide nothing).</summary>
+    /// <summary>
+    /// The number of voters that form a majority; 0 if there are no voters, in which case nothing can be committed.
+    /// </summary>
     public int QuorumSize => Quorum.SizeOf(Voters.Length);
 
-    /// <summary>Whether the server is one of this configuration.</summary>
+    /// <summary>Returns whether a server is a member of this configuration, as a voter or a nonvoter.</summary>
+    /// <param name="id">The server's id.</param>
     public bool Contains(ServerId id) => Find(id) is not null;
 
-    /// <summary>Whether the server votes in this configuration.</summary>
+    /// <summary>Returns whether a server is a voter in this configuration.</summary>
+    /// <param name="id">The server's id.</param>
     public bool IsVoter(ServerId id) => Voters.Contains(id);
 
     /// <summary>
-    /// Whether what a server says with a journal counts: its vote, what it confirms, that it follows. It does where the
-    /// configuration knows no journal of that server, or this one. A server that lost its disk has another, and has forgotten
-    /// what it said before.
+    /// Returns whether a member's votes and acknowledgements are valid with the given journal. They are if the configuration
+    /// records that journal or none. A server that lost its disk has a new journal, and no record of its earlier votes and
+    /// acknowledgements.
     /// </summary>
     internal bool Counts(ServerId id, JournalIdentity journal) =>
         Find(id) is { } server && (server.Journal.IsNone || server.Journal == journal);
 
-    /// <summary>Whether the server votes in this configuration with that journal.</summary>
+    /// <summary>Returns whether a server is a voter in this configuration with the given journal.</summary>
     internal bool IsVoter(ServerId id, JournalIdentity journal) => IsVoter(id) && Counts(id, journal);
 
-    /// <summary>This configuration with a server changed, or added at the end.</summary>
+    /// <summary>
+    /// Returns a copy of this configuration in which a server replaces the one with the same id, or is appended if there is
+    /// none.
+    /// </summary>
+    /// <param name="changed">The server to add or replace.</param>
+    /// <exception cref="ArgumentException">The server has no id, or another server has the same address.</exception>
     public Configuration With(Server changed)
     {
         var place = Servers.IndexOf(Find(changed.Id)!);
@@ -90,12 +101,14 @@ public sealed class Configuration : IEquatable<Configuration>
         return new Configuration(servers, Identity, StateMachineVersion);
     }
 
-    /// <summary>This configuration without a server.</summary>
+    /// <summary>Returns a copy of this configuration without a server.</summary>
+    /// <param name="id">The id of the server to remove. An unknown id is ignored.</param>
     public Configuration Without(ServerId id) => new(Servers.RemoveAll(server => server.Id == id), Identity, StateMachineVersion);
 
-    /// <summary>This configuration with another version of the commands that follow it.</summary>
+    /// <summary>Returns a copy of this configuration with another state machine version.</summary>
+    /// <param name="version">The new version.</param>
     /// <exception cref="ArgumentOutOfRangeException">
-    /// The version is lower: entries of the present one may follow already.
+    /// The version is lower than the current one, whose commands may already be in the log.
     /// </exception>
     public Configuration WithStateMachineVersion(int version)
     {
@@ -103,7 +116,9 @@ public sealed class Configuration : IEquatable<Configuration>
         return new Configuration(Servers, Identity, version);
     }
 
-    /// <summary>The server with that id, or null.</summary>
+    /// <summary>Finds a server by its id.</summary>
+    /// <param name="id">The server's id.</param>
+    /// <returns>The server, or <see langword="null"/> if it is not a member.</returns>
     public Server? Find(ServerId id)
     {
         foreach (var server in Servers)

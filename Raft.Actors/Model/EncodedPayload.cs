@@ -1,12 +1,12 @@
 namespace Raft.Actors.Model;
 
-/// <summary>How to read a payload's bytes. The numbers are part of the wire and journal formats.</summary>
+/// <summary>The encoding of a payload. The numeric values are part of the wire and journal formats.</summary>
 internal enum PayloadFormat : byte
 {
-    /// <summary>The user's own bytes; the library does not look into them.</summary>
+    /// <summary>Raw application bytes, which the library does not interpret.</summary>
     Bytes = 0,
 
-    /// <summary>A text, a number or a truth value.</summary>
+    /// <summary>A string, a number or a boolean.</summary>
     Plain = 1,
 
     /// <summary>No value (a null result).</summary>
@@ -19,15 +19,17 @@ internal enum PayloadFormat : byte
     Hyperion = 4,
 }
 
-/// <summary>A command, a query or a result in the form in which it is stored and sent.</summary>
-/// <param name="Format">How to read the bytes.</param>
-/// <param name="Bytes">The bytes; never to be changed once they are here.</param>
+/// <summary>A command, query or result in its serialized form, as it is stored and sent.</summary>
+/// <param name="Format">The encoding of the bytes.</param>
+/// <param name="Bytes">The serialized bytes, which must not be modified.</param>
 internal readonly record struct EncodedPayload(PayloadFormat Format, ReadOnlyMemory<byte> Bytes)
 {
-    /// <summary>No bytes at all, as in a no-op or a barrier.</summary>
+    /// <summary>The empty payload of entries such as no-ops and barriers.</summary>
     public static readonly EncodedPayload None = new(PayloadFormat.Bytes, ReadOnlyMemory<byte>.Empty);
 
-    /// <summary>Whether it is an object, which only those can read who have its type.</summary>
+    /// <summary>
+    /// Whether the payload is a serialized object, which can be decoded only by a server that has its type.
+    /// </summary>
     public bool IsObject => Format is PayloadFormat.Json or PayloadFormat.Hyperion;
 
     /// <summary>The payload's size, in bytes.</summary>

@@ -2,21 +2,26 @@ using System.Globalization;
 
 namespace Raft.Actors.Model;
 
-/// <summary>
-/// Which group of a name this is. It is made once, by the server that begins the group, and stands in the group's first
-/// configuration, in every message between servers, in journals, in snapshots and in exported files. Two groups of one
-/// name begin with the same index and term, so that nothing but this tells their logs apart. The default value is none:
-/// of a group that is only planned, or of a server that does not know its group yet.
-/// </summary>
-/// <param name="Value">The number: made of the first voters' journals (<see cref="Of"/>), or drawn for a group of before.</param>
+/// <summary>The unique identity of a Raft group, which distinguishes it from other groups with the same name.</summary>
+/// <param name="Value">
+/// The 128-bit value. It is derived from the initial voters' journal identities, or random for a group that predates group
+/// identities.
+/// </param>
+/// <remarks>
+/// The server that bootstraps the group creates the identity once. It is recorded in the first configuration, in every peer
+/// message, and in journals, snapshots and exported files. Two groups with the same name start at the same index and term, so
+/// only the identity tells their logs apart.
+/// <para>The default value means none: the group has not been bootstrapped, or the server has not learned its identity
+/// yet.</para>
+/// </remarks>
 public readonly record struct GroupIdentity(UInt128 Value)
 {
-    /// <summary>Whether this is the default value, which stands for no known group.</summary>
+    /// <summary>Whether this is the default value, which means that the group is unknown.</summary>
     public bool IsNone => Value == UInt128.Zero;
 
     /// <summary>
-    /// The identity of a group that begins with voters whose journals are known: made of these, so that a founder that dies
-    /// before its first entry is durable makes the same one again.
+    /// Derives a new group's identity from its initial voters' journal identities. It is deterministic, so a server that
+    /// crashes before its first entry is durable derives the same identity again.
     /// </summary>
     internal static GroupIdentity Of(Configuration first)
     {
@@ -37,7 +42,10 @@ public readonly record struct GroupIdentity(UInt128 Value)
         return new GroupIdentity(new UInt128(founder, mixed));
     }
 
-    /// <summary>Reads what <see cref="ToString"/> wrote: 32 hexadecimal digits.</summary>
+    /// <summary>Parses an identity from the 32 hexadecimal digits that <see cref="ToString"/> returns.</summary>
+    /// <param name="text">The string to parse.</param>
+    /// <param name="identity">The parsed identity, or the default value on failure.</param>
+    /// <returns><see langword="true"/> if the string is a hexadecimal number other than zero.</returns>
     public static bool TryParse(string? text, out GroupIdentity identity)
     {
         var isNumber = UInt128.TryParse(text, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var value);

@@ -1,8 +1,9 @@
 namespace Raft.Actors.Model;
 
 /// <summary>
-/// What a group holds. A partitioned state's map has the state's name, as an ordinary group would. Servers of two kinds must
-/// not form one group: each would confirm commands that only the other applies. The numbers are on the wire.
+/// The kind of state that a group replicates. A partition map's group has the partitioned state's name, so the name alone
+/// does not distinguish it from an ordinary group. Servers of different kinds must not form one group, because each would
+/// acknowledge commands that only the other can apply. The numeric values are part of the wire format.
 /// </summary>
 internal enum GroupKind : byte
 {
@@ -16,7 +17,7 @@ internal enum GroupKind : byte
     FixedMap = 2,
 }
 
-/// <summary>The kinds in errors and logs.</summary>
+/// <summary>Describes group kinds in errors and log messages.</summary>
 internal static class GroupKinds
 {
     public static string InWords(this GroupKind kind) => kind switch

@@ -2,16 +2,16 @@ using System.Globalization;
 
 namespace Raft.Actors.Model;
 
-/// <summary>
-/// Which journal a server has. It is made with the journal and is its first event, so that a server that comes back with
-/// an empty disk is known to have forgotten what it voted for and what it confirmed. A member of a group is a server with
-/// its journal: the configuration says which journal a vote belongs to. The default value is none: that of
-/// a server whose journal is not known yet.
-/// </summary>
-/// <param name="Value">The number, which is drawn at random.</param>
+/// <summary>The unique identity of a server's journal, which lets the group detect a server that has lost its disk.</summary>
+/// <param name="Value">The randomly generated value.</param>
+/// <remarks>
+/// The identity is created with the journal and stored in its first event. A server that restarts with an empty disk has a
+/// new identity, which shows that it has lost its votes and acknowledged entries. The configuration binds each voter to one
+/// journal. The default value means that the journal is not known yet.
+/// </remarks>
 public readonly record struct JournalIdentity(ulong Value)
 {
-    /// <summary>Whether this is the default value, which stands for no known journal.</summary>
+    /// <summary>Whether this is the default value, which means that the journal is unknown.</summary>
     public bool IsNone => Value == 0;
 
     /// <inheritdoc />

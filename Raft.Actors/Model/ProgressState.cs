@@ -1,16 +1,18 @@
 namespace Raft.Actors.Model;
 
-/// <summary>How a leader sends entries to a follower (etcd-raft's progress states).</summary>
+/// <summary>The state of a leader's replication to one follower, as in etcd-raft (dissertation 3.5).</summary>
 public enum ProgressState : byte
 {
-    /// <summary>Looks for the place where the logs agree: one message at a time.</summary>
+    /// <summary>
+    /// The leader is searching for the last index at which the logs match, and sends one message at a time.
+    /// </summary>
     Probe = 0,
 
-    /// <summary>The logs agree: several messages in flight, ahead of their answers.</summary>
+    /// <summary>The logs match, and the leader pipelines several messages without waiting for their responses.</summary>
     Replicate = 1,
 
     /// <summary>
-    /// The follower needs entries that the leader's log no longer has. No entries are sent until it has installed a snapshot.
+    /// The follower needs entries that the leader has compacted. No entries are sent until it has installed a snapshot.
     /// </summary>
     Snapshot = 2,
 }

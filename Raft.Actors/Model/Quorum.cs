@@ -1,21 +1,20 @@
 namespace Raft.Actors.Model;
 
 /// <summary>
-/// A majority: more than half of the voters. Any two majorities of the same voters share one (dissertation 3.6.3).
+/// Majority calculations. A quorum is more than half of the voters, so any two quorums overlap (dissertation 3.6.3).
 /// </summary>
 internal static class Quorum
 {
-    /// <summary>How many of the voters make a majority. Without voters it is 0, and yet nothing is decided.</summary>
-    /// <param name="voters">How many voters there are.</param>
+    /// <summary>
+    /// Returns the quorum size for a number of voters. It is 0 without voters, although no quorum can be reached then.
+    /// </summary>
     public static int SizeOf(int voters) => voters == 0 ? 0 : (voters / 2) + 1;
 
-    /// <summary>Whether as many of the voters make a majority. Without voters none do.</summary>
-    /// <param name="count">How many agree.</param>
-    /// <param name="voters">How many voters there are.</param>
+    /// <summary>Returns whether a count is a majority of the voters. Always false without voters.</summary>
     public static bool IsReached(int count, int voters) => voters > 0 && count >= SizeOf(voters);
 
-    /// <summary>The highest value that a majority of the voters has reached or passed.</summary>
-    /// <param name="values">How far each voter is, in any order. They are sorted here.</param>
+    /// <summary>Returns the highest value that a majority of the voters has reached.</summary>
+    /// <param name="values">One value per voter, in any order. The span is sorted in place.</param>
     /// <exception cref="ArgumentException">There are no voters.</exception>
     public static T ReachedBy<T>(Span<T> values)
         where T : IComparable<T>
@@ -25,7 +24,7 @@ internal static class Quorum
             throw new ArgumentException("without voters no majority has reached anything", nameof(values));
         }
 
-        // Sorted upwards, a majority (the upper half and the middle) has at least what stands at the lower middle.
+        // In ascending order, the lower median and all values after it form a majority.
         values.Sort();
         return values[(values.Length - 1) / 2];
     }

@@ -1,32 +1,35 @@
 namespace Raft.Actors.Model;
 
-/// <summary>A server's rights in a configuration (hashicorp/raft's <c>ServerSuffrage</c>).</summary>
+/// <summary>Whether a server votes in a configuration (hashicorp/raft's <c>ServerSuffrage</c>).</summary>
 public enum Suffrage : byte
 {
     /// <summary>Votes in elections and counts towards the quorum that commits an entry.</summary>
     Voter = 0,
 
-    /// <summary>Receives the log and applies it, but never votes, never campaigns and never counts (a learner).</summary>
+    /// <summary>
+    /// Receives and applies the log, but does not vote, start elections or count towards the quorum. Also known as a learner
+    /// (dissertation 4.2.1).
+    /// </summary>
     Nonvoter = 1,
 }
 
-/// <summary>One member of a Raft group.</summary>
-/// <param name="Id">The server's identity. It never changes, whatever address the server runs at.</param>
+/// <summary>A member of a Raft group.</summary>
+/// <param name="Id">The server's id, which stays the same when its address changes.</param>
 /// <param name="Address">
-/// Where the server's actor system listens, as an Akka address such as <c>akka.tcp://raft@10.0.0.1:4053</c>.
-/// An address is a hint for reaching the server and never a proof of who it is.
+/// The Akka address of the server's actor system, such as <c>akka.tcp://raft@10.0.0.1:4053</c>. It is used only to reach the
+/// server, never as proof of its identity.
 /// </param>
-/// <param name="Suffrage">Whether the server votes.</param>
+/// <param name="Suffrage">Whether the server votes. The default is a voter.</param>
 public sealed record Server(ServerId Id, string Address, Suffrage Suffrage = Suffrage.Voter)
 {
     /// <summary>
-    /// The journal that the server's vote belongs to; none in a group that is only planned, and of a server that has not voted
-    /// with its present journal.
+    /// The identity of the journal to which the server's vote is bound. It is none before the group is bootstrapped, and for
+    /// a server that has not been a voter with its current journal.
     /// </summary>
     public JournalIdentity Journal { get; init; }
 
     /// <summary>
-    /// Of a nonvoter: it was a voter and lost its journal, and the leader gives it its vote back when it has been filled up.
+    /// Whether this nonvoter was demoted after losing its journal. The leader promotes it again once it has caught up.
     /// </summary>
     public bool RegainsVote { get; init; }
 

@@ -3,18 +3,19 @@ using System.Diagnostics.CodeAnalysis;
 namespace Raft.Actors.Model;
 
 /// <summary>
-/// The identity of a server in a Raft group: 1 to 64 characters out of <c>A-Z a-z 0-9 . _ -</c>, so that it can stand
-/// in actor names, persistence ids and file names. Two ids are equal when they are the same to the letter.
+/// The id of a server in a Raft group. It consists of 1 to 64 characters from <c>A-Z a-z 0-9 . _ -</c>, so that it is valid
+/// in actor names, persistence ids and file names. Ids are case-sensitive.
 /// </summary>
 public readonly record struct ServerId
 {
-    /// <summary>The longest id that is allowed, in characters.</summary>
+    /// <summary>The maximum length of an id, in characters.</summary>
     public const int MaxLength = 64;
 
     private readonly string? _value;
 
-    /// <summary>Makes an id out of its text.</summary>
-    /// <exception cref="ArgumentException">The text is empty, too long or has a character that is not allowed.</exception>
+    /// <summary>Creates a server id from a string.</summary>
+    /// <param name="value">The id.</param>
+    /// <exception cref="ArgumentException">The string is empty or too long, or contains an invalid character.</exception>
     public ServerId(string value)
     {
         if (!IsValid(value))
@@ -26,13 +27,14 @@ public readonly record struct ServerId
         _value = value;
     }
 
-    /// <summary>The id's text; empty for the default value, which stands for no server.</summary>
+    /// <summary>The id as a string; empty for the default value.</summary>
     public string Value => _value ?? string.Empty;
 
-    /// <summary>Whether this is the default value, which stands for no server.</summary>
+    /// <summary>Whether this is the default value, which represents no server.</summary>
     public bool IsNone => _value is null;
 
-    /// <summary>Whether a text may serve as a server id (or as a group name, which follows the same rule).</summary>
+    /// <summary>Returns whether a string is a valid server id. Group names follow the same rule.</summary>
+    /// <param name="value">The string to check.</param>
     public static bool IsValid([NotNullWhen(true)] string? value) =>
         value is { Length: > 0 and <= MaxLength }
         && value.All(static c => char.IsAsciiLetterOrDigit(c) || c is '.' or '_' or '-');

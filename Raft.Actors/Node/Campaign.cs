@@ -5,20 +5,22 @@ using Raft.Actors.Node.State;
 
 namespace Raft.Actors.Node;
 
-/// <summary>An election or pre-vote that this server stands in: who is asked, and who has answered what.</summary>
+/// <summary>
+/// Runs this server's elections and pre-votes: sends the vote requests, tallies the responses and owns the election timer.
+/// </summary>
 internal sealed class Campaign(NodeState state, Outbox outbox)
 {
     private readonly QuestionBox _box = new(state, outbox);
     private readonly ElectionTimer _timer = new(state.Random);
     private Ballot _ballot = new([]);
 
-    /// <summary>Whether this life of the node has ever stood for election.</summary>
+    /// <summary>Whether this incarnation of the node has ever started an election or a pre-vote.</summary>
     public bool HasBegun { get; private set; }
 
-    /// <summary>Begins to count votes.</summary>
+    /// <summary>Starts a new vote tally for the given voters.</summary>
     public void Begin(ImmutableArray<ServerId> voters) => (_ballot, HasBegun) = (new Ballot(voters), true);
 
-    /// <summary>Asks every other voter, or every one but this leader.</summary>
+    /// <summary>Sends a request to every other voter, except <paramref name="leader"/> if one is given.</summary>
     public void Ask(string question, Func<ServerId, IPeerMessage> message, ServerId? leader = null)
     {
         var sender = _box.Open(question);
@@ -32,29 +34,34 @@ internal sealed class Campaign(NodeState state, Outbox outbox)
     }
 
     /// <summary>
-    /// Asks the other followers for pre-votes with an empty log, which they refuse. Followers talk to the leader alone. When it
-    /// is lost, they would first have to connect to one another, and the election would wait for that.
+    /// Opens connections to the other followers by sending them a pre-vote request with an empty log, which they reject.
+    /// Followers otherwise talk only to the leader, so an election after the leader's failure would have to wait for these
+    /// connections.
     /// </summary>
     public void Rehearse(ServerId leader) =>
         Ask("rehearsal", to => new RequestPreVote(state.HeaderTo(to), LastLogIndex: 0, LastLogTerm: 0), leader);
 
-    /// <summary>Counts this server's own vote, and says whether the election is won.</summary>
+    /// <summary>Records this server's own vote, and returns whether the election is won.</summary>
     public bool RecordOwn() => _ballot.Record(state.Self, granted: true);
 
-    /// <summary>Counts an answer, and says whether the election is won.</summary>
+    /// <summary>Records a vote response, and returns whether the election is won.</summary>
     public bool Record(PeerHeader voter, bool granted) =>
         KnownJournals.Counts(state, outbox, voter) && _ballot.Record(voter.From, granted);
 
-    /// <summary>It is over: answers come too late.</summary>
+    /// <summary>Ends the campaign. Responses that arrive later are dropped.</summary>
     public void End() => _box.Close();
 
-    /// <summary>Begins to wait for a leader, or for the end of an election, for a random time of at least this long.</summary>
+    /// <summary>Starts the election timer with a randomized timeout of at least <paramref name="timeout"/>.</summary>
     public void BeginTimer(TimeSpan timeout) => StartTimer(_timer.Begin(state.Now, timeout));
 
-    /// <summary>The wait begins anew: a leader was heard, or another server has the vote (3.4).</summary>
+    /// <summary>
+    /// Resets the election deadline after contact with the leader, or after granting a vote (dissertation 3.4).
+    /// </summary>
     public void ExtendTimer() => _timer.Extend(state.Now);
 
-    /// <summary>The wait goes on after a rest, from when the leader was last known to live.</summary>
+    /// <summary>
+    /// Restarts the election timer after quiescence, counting from when the leader was last known to be alive.
+    /// </summary>
     public void ResumeTimer(TimeSpan heardAt)
     {
         _timer.Extend(heardAt);
@@ -62,10 +69,10 @@ internal sealed class Campaign(NodeState state, Outbox outbox)
     }
 
     /// <summary>
-    /// The timer fired. Contact with a leader moves the deadline and leaves the timer alone, so that it may fire early
-    /// and is set again for the rest.
+    /// Handles a tick of the election timer. Leader contact moves the deadline without rescheduling the timer, so the timer
+    /// can fire early and is then rescheduled for the remaining time.
     /// </summary>
-    /// <returns>Whether the wait is over.</returns>
+    /// <returns>Whether the election timeout has elapsed.</returns>
     public bool IsTimerDue()
     {
         var remaining = _timer.Remaining(state.Now);

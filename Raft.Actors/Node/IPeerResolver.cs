@@ -1,24 +1,24 @@
 namespace Raft.Actors.Node;
 
 /// <summary>
-/// Finds the actor that carries messages to a server's node. It is asked anew whenever a leader begins to replicate or
-/// a candidate asks for votes, so that a server may come back under another address.
+/// Resolves the actor reference through which a peer's node is reached. It is called whenever a leader starts replicating or
+/// a candidate requests votes, so a server can come back at a different address.
 /// </summary>
 internal interface IPeerResolver
 {
-    /// <summary>The node of a server, or whatever carries messages to it. It must not block.</summary>
+    /// <summary>Returns a reference that delivers messages to the server's node. Must not block.</summary>
     IActorRef Resolve(Server server);
 }
 
 /// <summary>
-/// Reaches peers over Akka.Remote, at <c>{address}/user/raft-{group}</c>: by path and without an actor's uid, so
-/// that the reference outlives restarts of either side. Nothing watches it, for a watch across a long partition
-/// would quarantine the other system until a restart.
+/// Reaches peers over Akka.Remote at <c>{address}/user/raft-{group}</c>. The reference has no actor UID, so it survives
+/// restarts of either side. It is never watched, because a death watch across a long network partition would quarantine the
+/// other actor system until it restarts.
 /// </summary>
 /// <remarks>
-/// The messages go to the supervisor and not to the node below it, which may restart while the process lives on. Akka.Remote
-/// remembers, at the receiver and on each of its threads, which actor a path meant, and does not look whether that one
-/// still lives: a node that had restarted after a failed write would never hear from its peers again.
+/// Messages are addressed to the supervisor, not to the node below it, which can restart within a running process. On the
+/// receiving side Akka.Remote caches the actor for each path, per thread, without checking that it is still alive. A node
+/// that had restarted after a failed write would therefore never receive peer messages again.
 /// </remarks>
 internal sealed class RemotePeerResolver(ExtendedActorSystem system, string group) : IPeerResolver
 {

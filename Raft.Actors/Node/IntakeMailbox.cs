@@ -9,25 +9,25 @@ using Raft.Actors.Telemetry;
 namespace Raft.Actors.Node;
 
 /// <summary>
-/// The mailbox of a group's supervisor and of its node: bounded for what clients ask, in number and in bytes, and open for
-/// all else. A request to a full one is answered <see cref="Overloaded"/> at once, by the thread that tells it, so
-/// that a flood of requests that nobody waits for ends at the door instead of in memory.
+/// The mailbox of a group's supervisor and node. It limits the count and total size of client requests, and is unbounded for
+/// all other messages. When it is full, the sending thread rejects the request with <see cref="Overloaded"/> immediately, so
+/// a flood of fire-and-forget requests cannot exhaust memory.
 /// </summary>
 /// <remarks>
-/// A message from a server, the journal or a timer is never refused: it is bounded by windows of its own, and
-/// behind no more requests than there may be. Order is that of arrival. Akka makes one from the section that <see cref="Id"/>
-/// names.
+/// Messages from peers, the journal and timers are never rejected: they have their own flow control, and the limit bounds the
+/// number of requests queued ahead of them. Delivery is FIFO. Akka creates the mailbox from the configuration section named
+/// by <see cref="Id"/>.
 /// </remarks>
 internal sealed class IntakeMailbox : MailboxType, IProducesMessageQueue<IntakeQueue>
 {
-    /// <summary>Where its settings stand.</summary>
+    /// <summary>The path of the mailbox's configuration section.</summary>
     public const string Id = "raft.intake-mailbox";
 
     private readonly int _maxRequests;
     private readonly long _maxBytes;
 
-    /// <summary>Made by Akka.</summary>
-    /// <exception cref="RaftConfigurationException">A setting is wrong.</exception>
+    /// <summary>Creates the mailbox type. Called by Akka.</summary>
+    /// <exception cref="RaftConfigurationException">A setting is invalid.</exception>
     public IntakeMailbox(Akka.Actor.Settings settings, Config config)
         : base(settings, config)
     {
@@ -50,13 +50,14 @@ internal sealed class IntakeMailbox : MailboxType, IProducesMessageQueue<IntakeQ
 }
 
 /// <summary>
-/// A queue of messages of which requests are bounded; see <see cref="IntakeMailbox"/>. Any thread adds, its owner takes.
+/// The message queue of <see cref="IntakeMailbox"/>, which limits client requests. Any thread may enqueue; only the owning
+/// actor dequeues.
 /// </summary>
 /// <remarks>
-/// As long as it is less than half full it only counts. Above that one sender (as <see cref="ProposalSender"/> has it) may
-/// add eight times as many as there is room left for, so that one which floods it leaves room for others. The last eighth is
-/// for what is neither a command nor a read: an operator who asks for the status, or takes a server out, should not be kept out
-/// by them.
+/// Below half of its capacity the queue only counts. Above that, each sender (as defined by <see cref="ProposalSender"/>) may
+/// queue at most eight times the remaining capacity, so a sender that floods it leaves room for others. The last eighth is
+/// reserved for requests other than commands and reads, so that an operator can still query the status or remove a server
+/// under load.
 /// </remarks>
 internal sealed class IntakeQueue : IMessageQueue, IUnboundedDequeBasedMessageQueueSemantics
 {
@@ -65,10 +66,10 @@ internal sealed class IntakeQueue : IMessageQueue, IUnboundedDequeBasedMessageQu
 
     private const int ShareOfFree = 8;
 
-    // The part of it that commands and reads leave alone.
+    // Commands and reads may not use the last 1/8 of the capacity.
     private const int Reserve = 8;
 
-    // Number and bytes in one number, so that both are counted by one instruction: the number above the 40 bits of the bytes.
+    // Count and bytes are packed into one long so that a single interlocked add updates both. The low 40 bits hold the bytes.
     private const int CountShift = 40;
     private const long BytesMask = (1L << CountShift) - 1;
 
@@ -82,10 +83,10 @@ internal sealed class IntakeQueue : IMessageQueue, IUnboundedDequeBasedMessageQu
     private readonly long _maxBytes;
     private long _use;
 
-    // Is told of proposals that are refused here; null: nobody is.
+    // Counts the proposals that this queue rejects; null until metrics are attached.
     private ServerMetrics? _metrics;
 
-    // Where messages go once the actor has ended; null before.
+    // Null until the owning actor has stopped.
     private IMessageQueue? _deadLetters;
 
     internal IntakeQueue(IActorRef owner, int maxRequests, long maxBytes) =>
@@ -97,16 +98,16 @@ internal sealed class IntakeQueue : IMessageQueue, IUnboundedDequeBasedMessageQu
     /// <inheritdoc />
     public int Count => _queue.Count + _prepended.Count;
 
-    /// <summary>Requests that wait in it.</summary>
+    /// <summary>The number of queued client requests.</summary>
     internal int Requests => (int)(Volatile.Read(ref _use) >> CountShift);
 
-    /// <summary>Their bytes.</summary>
+    /// <summary>The total size of the queued client requests, in bytes.</summary>
     internal long Bytes => Volatile.Read(ref _use) & BytesMask;
 
-    /// <summary>Has an actor's mailbox measured.</summary>
-    /// <param name="actor">The actor: a node or its supervisor.</param>
+    /// <summary>Attaches metrics to an actor's mailbox.</summary>
+    /// <param name="actor">A node or its supervisor.</param>
     /// <param name="metrics">The server's metrics.</param>
-    /// <param name="isNode">Whether it is the node, whose mailbox's length is shown.</param>
+    /// <param name="isNode">Whether the actor is the node. Only the node's mailbox length is reported.</param>
     public static void Measure(IActorContext actor, ServerMetrics metrics, bool isNode)
     {
         if (actor is ActorCell { Mailbox.MessageQueue: IntakeQueue queue })
@@ -188,9 +189,9 @@ internal sealed class IntakeQueue : IMessageQueue, IUnboundedDequeBasedMessageQu
     }
 
     /// <summary>
-    /// The actor has ended: what waits, and what still comes, are dead letters. A sender that found the mailbox a moment earlier
-    /// may put a message into it after this. A queue that was merely emptied would keep that message for ever, and its sender
-    /// would hear nothing.
+    /// Moves queued messages, and all later ones, to dead letters when the actor stops. A sender that resolved the mailbox
+    /// just before can still enqueue afterwards. If the queue were only drained once, that message would stay in it forever
+    /// and its sender would get no response.
     /// </summary>
     public void CleanUp(IActorRef owner, IMessageQueue deadletters)
     {
@@ -205,7 +206,8 @@ internal sealed class IntakeQueue : IMessageQueue, IUnboundedDequeBasedMessageQu
     {
         _queue.Enqueue(item);
 
-        // Either the end sees this message, or this sees the end: neither may look before its own write is seen.
+        // Either CleanUp sees this message, or this thread sees _deadLetters. The barrier orders the write above before the
+        // read below.
         Interlocked.MemoryBarrier();
         while (_deadLetters is { } deadLetters && TryDequeueQueued(out var late))
         {
@@ -213,7 +215,9 @@ internal sealed class IntakeQueue : IMessageQueue, IUnboundedDequeBasedMessageQu
         }
     }
 
-    /// <summary>A request's size in bytes; null for a message that is none, or must come through.</summary>
+    /// <summary>
+    /// Returns a request's size in bytes, or null if the message is not a request or is exempt from the limit.
+    /// </summary>
     private static int? SizeOf(object message) => message switch
     {
         Shutdown => null,
@@ -222,7 +226,7 @@ internal sealed class IntakeQueue : IMessageQueue, IUnboundedDequeBasedMessageQu
         _ => null,
     };
 
-    /// <summary>How many more requests there is room for, the fuller bound counting.</summary>
+    /// <summary>Returns how many more requests fit, according to whichever of the count and byte limits is closer.</summary>
     private static long FreeOf(long maxCount, long count, long maxBytes, long bytes) =>
         Math.Min(maxCount - count, (long)((maxBytes - bytes) / (double)maxBytes * maxCount));
 
@@ -258,8 +262,8 @@ internal sealed class IntakeQueue : IMessageQueue, IUnboundedDequeBasedMessageQu
     }
 
     /// <param name="Envelope">The message.</param>
-    /// <param name="Cost">Its share of the bounds; 0 for a message that is not bounded.</param>
-    /// <param name="Sender">Whose share it is of; null where nobody looked.</param>
+    /// <param name="Cost">The packed count and size charged against the limits; 0 for an exempt message.</param>
+    /// <param name="Sender">The sender that is charged; null if per-sender accounting did not apply.</param>
     private readonly record struct Item(Envelope Envelope, long Cost, SenderUse? Sender);
 
     private sealed class SenderUse(ActorPath path)

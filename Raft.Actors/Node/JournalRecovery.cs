@@ -7,19 +7,19 @@ using Raft.Actors.Node.State;
 namespace Raft.Actors.Node;
 
 /// <summary>
-/// Builds a node's state from its journal. The journal of a compacted log begins in the middle: everything
-/// before its first event must be in the newest snapshot, or the journal is refused.
+/// Rebuilds a node's state by replaying its journal. After log compaction the journal no longer starts at the first event;
+/// recovery then fails unless the newest snapshot covers everything that was deleted.
 /// </summary>
 internal sealed class JournalRecovery(NodeState state, Outbox outbox, KeptSnapshots kept, Compaction compaction)
 {
     private const string WhatToDo = "restore the journal, or remove this server's data and let it join anew";
 
-    // The sequence numbers of the first event, above 1 where the events before were deleted, and of the latest.
+    // The sequence numbers of the first and the latest replayed event. The first is above 1 if earlier events were deleted.
     private long _first;
     private long _latest;
 
-    /// <summary>An event is read.</summary>
-    /// <exception cref="InvalidOperationException">The journal is damaged, or is none of this library's.</exception>
+    /// <summary>Replays one journal event.</summary>
+    /// <exception cref="InvalidOperationException">The journal is corrupt, or was not written by this library.</exception>
     public void Read(long sequenceNr, object read)
     {
         CheckSequence(sequenceNr);
@@ -54,9 +54,9 @@ internal sealed class JournalRecovery(NodeState state, Outbox outbox, KeptSnapsh
         compaction.Add(sequenceNr, (IJournalEvent)read);
     }
 
-    /// <summary>All of the journal is read.</summary>
+    /// <summary>Validates the recovered state after the whole journal has been replayed.</summary>
     /// <exception cref="InvalidOperationException">
-    /// The log does not go on after the newest snapshot, names no group, or has a term that cannot be.
+    /// The log does not continue from the newest snapshot, has no group identity, or has an invalid term.
     /// </exception>
     public void Check()
     {
@@ -73,8 +73,8 @@ internal sealed class JournalRecovery(NodeState state, Outbox outbox, KeptSnapsh
         }
     }
 
-    /// <summary>Says what the server begins with.</summary>
-    /// <param name="isEmpty">Whether it has never had a part in a group.</param>
+    /// <summary>Logs the state that the server starts with.</summary>
+    /// <param name="isEmpty">Whether the server has never been part of a group.</param>
     public void LogResult(bool isEmpty)
     {
         var (log, first) = (state.Log, state.Settings.InitialConfiguration);
@@ -98,7 +98,10 @@ internal sealed class JournalRecovery(NodeState state, Outbox outbox, KeptSnapsh
         }
     }
 
-    /// <summary>Akka passes over a row that is missing without a word. A log with a hole in it must not be believed.</summary>
+    /// <summary>
+    /// Detects gaps in the sequence numbers. Akka.Persistence silently skips missing rows, and a log with a gap cannot be
+    /// trusted.
+    /// </summary>
     private void CheckSequence(long sequenceNr)
     {
         if (_latest > 0 && sequenceNr != _latest + 1)
@@ -122,8 +125,8 @@ internal sealed class JournalRecovery(NodeState state, Outbox outbox, KeptSnapsh
         }
         else if (first != log.LastIndex + 1 && _first > 1)
         {
-            // The earlier entries were deleted: they are in a snapshot whose event follows. The first entry that is left is the
-            // base, and is in that snapshot too.
+            // The earlier entries were compacted into a snapshot whose event comes later in the journal. The first remaining
+            // entry, which that snapshot also covers, becomes the log's base.
             log.Reset(first, appended.Entries[0].Term);
             configurations.TruncateFrom(first);
             configurations.Append(appended.Entries[0]);
@@ -154,7 +157,7 @@ internal sealed class JournalRecovery(NodeState state, Outbox outbox, KeptSnapsh
         state.Configurations.Install(content.Index, content.ConfigurationIndex, content.Configuration, completed.DiscardsLog);
     }
 
-    /// <summary>The log must go on after the newest snapshot, without a hole between the two.</summary>
+    /// <summary>Verifies that the log continues from the newest snapshot without a gap.</summary>
     private void CheckSnapshotFits()
     {
         var log = state.Log;

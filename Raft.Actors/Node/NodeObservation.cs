@@ -2,7 +2,7 @@ using Raft.Actors.Log;
 
 namespace Raft.Actors.Node;
 
-/// <summary>A node's state between two messages.</summary>
+/// <summary>A view of a node's state between two messages.</summary>
 internal readonly record struct NodeObservation(
     RaftRole Role,
     long Term,
@@ -19,19 +19,19 @@ internal readonly record struct NodeObservation(
     long StoppedAt,
     QueueSizes Queues)
 {
-    /// <summary>The finding that keeps it out of its group; null where it takes part.</summary>
+    /// <summary>The safety violation that keeps the node out of its group; null if there is none.</summary>
     public string? BrokenSafety { get; init; }
 
-    /// <summary>Whether it sends no heartbeats, or expects none.</summary>
+    /// <summary>Whether the node is quiescent: it neither sends nor expects heartbeats.</summary>
     public bool IsResting { get; init; }
 
     /// <summary>The last consistency check, and any damage or divergence.</summary>
     public required IntegrityStatus Integrity { get; init; }
 }
 
-/// <summary>How much a node holds that others made it hold.</summary>
-/// <param name="CommandsWaiting">Commands that wait for room.</param>
-/// <param name="ReadsWaiting">Reads that wait for the leader to be confirmed.</param>
-/// <param name="Journal">The events and steps that wait for the journal.</param>
-/// <param name="LogBytes">The bytes of the log in memory.</param>
+/// <summary>The sizes of the node's buffers that clients and peers can fill.</summary>
+/// <param name="CommandsWaiting">The number of commands waiting for admission.</param>
+/// <param name="ReadsWaiting">The number of reads waiting for leadership to be confirmed.</param>
+/// <param name="Journal">The events and callbacks waiting for the journal.</param>
+/// <param name="LogBytes">The size of the in-memory log, in bytes.</param>
 internal readonly record struct QueueSizes(int CommandsWaiting, int ReadsWaiting, JournalQueueSize Journal, long LogBytes);

@@ -5,7 +5,7 @@ using Raft.Actors.Node.State;
 
 namespace Raft.Actors.Node;
 
-/// <summary>A server's reports on itself and its group. Nothing here decides anything.</summary>
+/// <summary>Builds the server's status and configuration reports. It never changes state.</summary>
 internal sealed class NodeReports(
     NodeState state, MachineState machine, Serving serving, KeptSnapshots kept, ProposalQueue proposals)
 {
@@ -13,8 +13,8 @@ internal sealed class NodeReports(
 
     private Abilities Own => machine.Version.Abilities;
 
-    /// <summary>The server's status.</summary>
-    /// <param name="leader">Its parts as a leader; null where it does not lead.</param>
+    /// <summary>Builds the server's status.</summary>
+    /// <param name="leader">The leader role; null if this server is not the leader.</param>
     public RaftStatus Status(LeaderRole? leader) => new(
         state.Settings.Group,
         state.Self,
@@ -49,14 +49,14 @@ internal sealed class NodeReports(
         Integrity = Integrity,
     };
 
-    /// <summary>The group's configuration, and what this server knows of the members.</summary>
+    /// <summary>Builds a report of the group's configuration and of what this server knows about each member.</summary>
     public ConfigurationInfo ConfigurationInfo(LeaderRole? leader) =>
         new(state.Configurations.LatestIndex, state.Configuration, state.Configurations.IsLatestCommitted)
         {
             Members = [.. MemberStatuses(leader)],
         };
 
-    /// <summary>Of itself, and, where it leads, of those that have announced something.</summary>
+    /// <summary>Lists the status of this server and, on a leader, of each follower.</summary>
     private IEnumerable<MemberStatus> MemberStatuses(LeaderRole? leader)
     {
         foreach (var server in state.Configuration.Servers)

@@ -7,16 +7,17 @@ using Raft.Actors.Replication;
 namespace Raft.Actors.Node;
 
 /// <summary>
-/// Keeps out the messages of strangers (<see cref="PeerGate"/>), answers to nothing (<see cref="QuestionBox"/>), and
-/// messages that contradict what is known here.
+/// Validates peer messages. Rejects unknown senders (<see cref="PeerGate"/>), unsolicited responses
+/// (<see cref="QuestionBox"/>) and messages that contradict local state.
 /// </summary>
 internal sealed class PeerDoor(NodeState state, Outbox outbox)
 {
     private readonly PeerGate _gate = new(state.Settings.Group, state.Self, state.Settings.Kind);
 
-    /// <summary>Whether a message is refused. The log says so, once in a while.</summary>
-    /// <param name="message">The message.</param>
-    /// <param name="wasAsked">Whether it came to where this server waits for answers.</param>
+    /// <summary>Validates a peer message, and logs a rejection at a limited rate.</summary>
+    /// <param name="message">The message to validate.</param>
+    /// <param name="wasAsked">Whether it arrived at an actor that receives the responses to this server's requests.</param>
+    /// <returns><see langword="true"/> if the message was rejected and must be dropped.</returns>
     public bool Refuses(IPeerMessage message, bool wasAsked)
     {
         if (WhyRefused(message, wasAsked) is not { } refusal)
@@ -33,14 +34,14 @@ internal sealed class PeerDoor(NodeState state, Outbox outbox)
 
         if (message is ForwardedRequest)
         {
-            // Its sender is a client. It asked a server that does not know yet that it is no member any more.
+            // The sender is a client, whose server has not yet learned of its own removal.
             outbox.Reply(new NotLeader(state.Leader.Id, state.LeaderAddress));
         }
 
         return true;
     }
 
-    /// <summary>A request that this server cannot read. The log says so, once in a while.</summary>
+    /// <summary>Rejects a request that could not be deserialized, and logs it at a limited rate.</summary>
     public void Refuse(UnreadableRequest unreadable)
     {
         if (outbox.ShouldLog(default, "unreadable"))
@@ -54,9 +55,9 @@ internal sealed class PeerDoor(NodeState state, Outbox outbox)
     }
 
     /// <summary>
-    /// A server contradicts what is known here, and nothing proves that the message comes from that server: anybody
-    /// could keep this one out of its group by such a message. So it changes nothing. While the leader that is followed
-    /// contradicts what is committed here, this server serves nobody; the leader's next entries say who was right.
+    /// Rejects a message from an unauthenticated peer that contradicts local state. The node does not exclude itself, because
+    /// anyone could then force it out of the group with a forged message. While the current leader contradicts committed
+    /// entries, this server stops serving clients; the leader's next entries resolve the doubt.
     /// </summary>
     public void RefuseContradiction(IPeerMessage message, SafetyBrokenException broken)
     {
@@ -101,8 +102,8 @@ internal sealed class PeerDoor(NodeState state, Outbox outbox)
             : null;
 
     /// <summary>
-    /// Whether a message is an answer that came to where this node can always be found. Answers to reads name a number
-    /// that nobody can guess, in the place of an actor.
+    /// Returns whether a message is a response that is valid only at a per-request endpoint, not at the node's well-known
+    /// address. Read index responses are exempt: they carry an unguessable sequence number instead.
     /// </summary>
     private static bool IsUnasked(IPeerMessage message) => message is IPeerAnswer and not ReadIndexResponse;
 }

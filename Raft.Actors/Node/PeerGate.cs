@@ -4,18 +4,17 @@ using Raft.Actors.LogLines;
 namespace Raft.Actors.Node;
 
 /// <summary>
-/// Decides whether a message of another server is handled at all: nothing from outside the group changes state. Keeps the
-/// log readable: of a sender that is refused again and again it says so once in a while.
+/// Filters peer messages by protocol version, group, identity and membership, so that nothing from outside the group changes
+/// state. It also rate-limits the logging of rejections.
 /// </summary>
 /// <remarks>
-/// A server that lags behind may not know who is a member. It must follow and vote for servers that were added meanwhile,
-/// or a group of which most servers lag would never have a leader again (dissertation 4.1). So it listens to servers that
-/// it does not know, but only while it hears no leader, and only to messages that bring a log which it can compare with
-/// its own: AppendEntries and requests for votes. See docs/architecture.md, Membership.
-/// </remarks>
-/// <remarks>
-/// The identities say which group of that name a message belongs to, and which data this server has. A server without an
-/// identity may answer questions, because a leader fills it up; it may ask only for the group to begin.
+/// A lagging server may not know the current members. It must still follow and vote for servers that were added in the
+/// meantime, or a group in which most servers lag could never elect a leader again (dissertation 4.1). It therefore accepts
+/// messages from unknown servers, but only while it has no live leader, and only messages that carry a log position to
+/// compare with its own: AppendEntries and vote requests. See docs/architecture.md, Membership.
+/// <para>The identities in a header distinguish groups of the same name, and a server's current journal from a lost one. A
+/// server without a group identity may send responses, because a leader has to catch it up; the only requests it may send are
+/// those that bootstrap the group.</para>
 /// </remarks>
 internal sealed class PeerGate(string group, ServerId self, GroupKind groupKind = GroupKind.Ordinary)
 {
@@ -23,12 +22,12 @@ internal sealed class PeerGate(string group, ServerId self, GroupKind groupKind 
 
     private readonly RepeatedLines _lines = new();
 
-    /// <summary>Why a message is refused; null where it is not.</summary>
-    /// <param name="message">The message.</param>
-    /// <param name="configuration">The configuration in force here.</param>
-    /// <param name="leader">The leader that this server follows; none where it knows none.</param>
-    /// <param name="hasLiveLeader">Whether a leader was heard of late, or is this server.</param>
-    /// <param name="own">This server's group and term, and whether it has any entries.</param>
+    /// <summary>Returns the reason for rejecting a message, or null to accept it.</summary>
+    /// <param name="message">The message to check.</param>
+    /// <param name="configuration">This server's current configuration.</param>
+    /// <param name="leader">The leader that this server follows; none if it is unknown.</param>
+    /// <param name="hasLiveLeader">Whether this server is the leader or has had recent contact with it.</param>
+    /// <param name="own">This server's group identity and term, and whether its log has entries.</param>
     public PeerRefusal? Refusal(
         IPeerMessage message, Configuration configuration, ServerId leader, bool hasLiveLeader, LocalIdentity own)
     {
@@ -70,7 +69,8 @@ internal sealed class PeerGate(string group, ServerId self, GroupKind groupKind 
 
         if (message is RequestPledge)
         {
-            // It is always answered, with the reason where there is one: its sender cannot know that there is a group.
+            // Always respond, with a rejection reason if there is one: the sender has no other way to learn that the group
+            // already exists.
             return null;
         }
 
@@ -92,7 +92,10 @@ internal sealed class PeerGate(string group, ServerId self, GroupKind groupKind 
             : new(PeerRefusalKind.Member, $"server {header.From} is not a member ({configuration})");
     }
 
-    /// <summary>A map's server of version 0.1.0 names no kind. In a group that stands, the identity tells it.</summary>
+    /// <summary>
+    /// Returns whether the peer runs a different kind of group. A partition map server of version 0.1.0 sends no kind, so in
+    /// a bootstrapped group a matching identity is enough.
+    /// </summary>
     private bool IsOfAnotherKind(PeerIdentity theirs, GroupIdentity own) =>
         theirs.Kind != groupKind && (theirs.Kind != GroupKind.Ordinary || own.IsNone || theirs.Group != own);
 
@@ -113,51 +116,51 @@ internal sealed class PeerGate(string group, ServerId self, GroupKind groupKind 
     }
 
     /// <summary>
-    /// Whether a refusal is worth a line in the log now: of each kind one in a while for each member, and one for all who
-    /// are none. So a forger of messages does not decide how long the log becomes.
+    /// Rate-limits the logging of rejections, per kind and member. All non-members share one limit, so forged messages cannot
+    /// flood the log.
     /// </summary>
     public bool ShouldLog(PeerRefusalKind kind, ServerId sender, Configuration configuration, TimeSpan now) =>
         _lines.ShouldLog(configuration.Contains(sender) ? sender : default, Kinds[(int)kind], now);
 }
 
-/// <summary>The flaw of a message of another server.</summary>
+/// <summary>The reason category of a rejected peer message.</summary>
 internal enum PeerRefusalKind
 {
-    /// <summary>Its version is not known here.</summary>
+    /// <summary>The protocol version is not supported.</summary>
     Version,
 
-    /// <summary>It is of a group of another name or kind.</summary>
+    /// <summary>The message belongs to a group with a different name or kind.</summary>
     Group,
 
-    /// <summary>It is meant for another server.</summary>
+    /// <summary>The message is addressed to another server.</summary>
     Receiver,
 
-    /// <summary>It claims to come from this server.</summary>
+    /// <summary>The message claims to come from this server.</summary>
     Sender,
 
-    /// <summary>No election reaches its term.</summary>
+    /// <summary>The term is not one that elections could have reached.</summary>
     Term,
 
-    /// <summary>It is of another group of the same name, or of a server that does not know its group.</summary>
+    /// <summary>The message belongs to another group of the same name, or its sender has no group identity.</summary>
     Identity,
 
-    /// <summary>Its sender is no member.</summary>
+    /// <summary>The sender is not a member.</summary>
     Member,
 
-    /// <summary>It is an answer to nothing.</summary>
+    /// <summary>The message is an unsolicited response.</summary>
     Unasked,
 
-    /// <summary>No leader can have sent it.</summary>
+    /// <summary>The message is malformed: no valid leader could have sent it.</summary>
     Senseless,
 }
 
-/// <summary>Why a message of another server is refused.</summary>
-/// <param name="Kind">Its flaw.</param>
-/// <param name="Reason">The same in words.</param>
+/// <summary>The rejection of a peer message.</summary>
+/// <param name="Kind">The reason category.</param>
+/// <param name="Reason">A description for the log.</param>
 internal sealed record PeerRefusal(PeerRefusalKind Kind, string Reason);
 
-/// <summary>A server's knowledge of itself, for <see cref="PeerGate"/>.</summary>
-/// <param name="Group">The identity of its group; none while it does not know it for certain.</param>
-/// <param name="HasEntries">Whether it has any entries.</param>
-/// <param name="Term">Its current term.</param>
+/// <summary>The local state that <see cref="PeerGate"/> checks messages against.</summary>
+/// <param name="Group">The group's identity; none until the server knows it for certain.</param>
+/// <param name="HasEntries">Whether the server's log has any entries.</param>
+/// <param name="Term">The server's current term.</param>
 internal readonly record struct LocalIdentity(GroupIdentity Group, bool HasEntries, long Term = 0);

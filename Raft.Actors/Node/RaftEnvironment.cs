@@ -10,14 +10,14 @@ using Raft.Actors.Telemetry;
 namespace Raft.Actors.Node;
 
 /// <summary>
-/// A node's inputs from outside, so that the same node runs in production and in a simulation. Its clock is the
-/// actor system's scheduler.
+/// The node's external dependencies, which let the same node run in production and in the simulation. The clock is the actor
+/// system's scheduler.
 /// </summary>
 /// <param name="Settings">The server's settings.</param>
-/// <param name="Peers">How it reaches the other servers.</param>
-/// <param name="StateMachine">Makes a state machine without any state; called once per life of the node.</param>
-/// <param name="Codec">Reads and writes typed commands.</param>
-/// <param name="Seed">Begins the node's randomness (election timeouts, backoff); another number for each server.</param>
+/// <param name="Peers">Resolves the other servers.</param>
+/// <param name="StateMachine">Creates an empty state machine; called once per incarnation of the node.</param>
+/// <param name="Codec">Serializes typed commands.</param>
+/// <param name="Seed">The seed for election timeouts and backoff; must differ between servers.</param>
 internal sealed record RaftEnvironment(
     RaftSettings Settings,
     IPeerResolver Peers,
@@ -25,20 +25,22 @@ internal sealed record RaftEnvironment(
     PayloadCodec Codec,
     int Seed)
 {
-    /// <summary>The state machine's changes, for those who watch; null where it does not tell.</summary>
+    /// <summary>The state machine's change feed for watchers; null if it publishes no changes.</summary>
     public Watching.ChangeFeed? Changes { get; init; }
 
-    /// <summary>The process's <see cref="Resting.PulseActor"/>; null: the group never rests.</summary>
+    /// <summary>The process's <see cref="Resting.PulseActor"/>; null if the group never quiesces.</summary>
     public IActorRef? Pulse { get; init; }
 
-    /// <summary>The pace that the process's groups share; null: this one never waits for others.</summary>
+    /// <summary>The election rate limiter shared by the process's groups; null if this group is not limited.</summary>
     public Elections.ElectionPace? Elections { get; init; }
 
-    /// <summary>Makes the directory of a state on disk, and returns its path. Only such a state machine needs one.</summary>
+    /// <summary>
+    /// Creates the directory for an on-disk state and returns its path. Only durable state machines need one.
+    /// </summary>
     public Func<string> StateDirectory { get; init; } =
         static () => throw new InvalidOperationException("this server has no directory for a state on disk");
 
-    /// <summary>Keeps the replica's marks, and a state that a repair replaces.</summary>
+    /// <summary>Stores the replica's marker files, and preserves a state that a repair replaces.</summary>
     public IReplicaFiles Files { get; init; } =
         new TransientReplicaFiles(static () => throw new InvalidOperationException("this server has no state on disk"));
 
@@ -52,15 +54,15 @@ internal sealed record RaftEnvironment(
     public IntegrityHistory IntegrityHistory { get; init; } = IntegrityHistory.Empty;
 
     /// <summary>
-    /// Draws the identities of groups and journals, and the secrets in the names of actors that wait for other servers'
-    /// answers; no number twice, and none that others can guess. By default from the system's random numbers.
+    /// Generates group and journal identities, and the secret parts of the names of actors that receive peer responses.
+    /// Values must be unique and unguessable. The default uses the system's cryptographic random number generator.
     /// </summary>
     public Func<UInt128> NewIdentity { get; init; } = RandomIdentity;
 
     /// <summary>
-    /// Whether the transport proves that what says it comes from a server does. Then a message that contradicts what is
-    /// committed here keeps this server out of its group until an operator decides; otherwise, as by default, it is refused
-    /// and logged.
+    /// Whether the transport authenticates the sender of each peer message. If so, a message that contradicts committed
+    /// entries excludes this server from its group until an operator intervenes. Otherwise, which is the default, the message
+    /// is rejected and logged.
     /// </summary>
     public bool ArePeersProven { get; init; }
 
@@ -68,25 +70,28 @@ internal sealed record RaftEnvironment(
     internal ServerMetrics Metrics { get; init; } = new(Settings.Group, Settings.ServerId);
 
     /// <summary>
-    /// Whether gauges tell of the server. They know it until it stops in good order, which a simulated one never does.
+    /// Whether the server is registered with the metric gauges. They hold on to it until it shuts down gracefully, which a
+    /// simulated server never does.
     /// </summary>
     internal bool HasGauges { get; init; }
 
-    /// <summary>
-    /// Why an earlier life of the node takes no part any more, for the group's safety is broken; null where it does.
-    /// </summary>
+    /// <summary>The safety violation that excluded an earlier incarnation of the node; null if there was none.</summary>
     internal string? BrokenSafety { get; init; }
 
-    /// <summary>Where the state machine threw in an earlier life of the node; null where it did not.</summary>
+    /// <summary>
+    /// The entries at which the state machine threw in an earlier incarnation of the node; null if it did not throw.
+    /// </summary>
     internal FailedEntries? FailedBefore { get; init; }
 
     /// <summary>
-    /// The version of the library that the node announces. The simulation gives one that is the same in every build, for
-    /// the bytes of its messages are part of a trace's hash.
+    /// The library version that the node announces. The simulation uses a fixed value, because message bytes are part of a
+    /// trace's hash.
     /// </summary>
     internal string Software { get; init; } = Protocol.Abilities.OwnSoftware;
 
-    /// <summary>Shown each node as it is made; for the simulation, which looks and never touches.</summary>
+    /// <summary>
+    /// A callback that receives each node when it is created. The simulation uses it for read-only inspection.
+    /// </summary>
     internal Action<RaftNode>? Observer { get; init; }
 
     private static UInt128 RandomIdentity()

@@ -3,7 +3,7 @@ using Raft.Actors.Node.Effects;
 
 namespace Raft.Actors.Node;
 
-/// <summary>Candidate: votes for itself and asks the others (figure 3.1, candidates).</summary>
+/// <summary>The candidate role: votes for itself and requests votes from the other voters (figure 3.1, candidates).</summary>
 internal sealed partial class RaftNode
 {
     private void BecomeCandidate(bool leadershipTransfer)
@@ -14,7 +14,7 @@ internal sealed partial class RaftNode
         _campaign.BeginTimer(_state.Settings.ElectionTimeout);
         BecomeRole(RaftRole.Candidate, Candidate);
 
-        // Its own vote counts, and the others are asked, when term and vote are on the disk.
+        // The term and the vote must be durable before the server counts its own vote or requests others.
         var term = _state.Term;
         _state.Journal.WhenDurable(() =>
         {
@@ -44,7 +44,8 @@ internal sealed partial class RaftNode
                 OnVoteResponse(response);
                 return true;
             case NodeTick.Election:
-                // When it is due nobody won: votes were split or lost. It asks first whether another try is worth a term.
+                // An election timeout means that the votes were split or lost. A pre-vote then checks whether another attempt
+                // is worth a new term.
                 OnElectionTick();
                 return true;
             default:
@@ -65,8 +66,8 @@ internal sealed partial class RaftNode
     }
 
     /// <summary>
-    /// The leader asks this server to take over. An election at once, without a pre-vote, which those who hear the
-    /// leader would refuse.
+    /// Starts an election at the leader's request (leadership transfer). It skips the pre-vote, which servers in contact with
+    /// the leader would reject.
     /// </summary>
     private void OnTimeoutNow(TimeoutNow message)
     {

@@ -10,7 +10,8 @@ using Raft.Actors.Snapshots;
 namespace Raft.Actors.Node;
 
 /// <summary>
-/// The way of a message: first to the role's own behaviour, then to what all roles share, then to the parts.
+/// Message dispatch: a message is offered to the current role, then to the handlers common to all roles, then to the node's
+/// components.
 /// </summary>
 internal sealed partial class RaftNode
 {
@@ -20,7 +21,9 @@ internal sealed partial class RaftNode
     /// </summary>
     private bool AwaitsBuild => _environment.AnnouncesBuild && _state.Identity.Build is null;
 
-    /// <summary>Takes up a role: its behaviour handles what is its own, the rest is the same for all.</summary>
+    /// <summary>
+    /// Switches to a role. Messages that the role's behaviour does not handle fall through to the common handlers.
+    /// </summary>
     private void BecomeRole(RaftRole role, Func<object, bool> behaviour)
     {
         _state.Role = role;
@@ -28,7 +31,7 @@ internal sealed partial class RaftNode
         Become(message => Handle(message, behaviour));
     }
 
-    /// <summary>Has no part in the group any more: this behaviour is all that is left.</summary>
+    /// <summary>Stops participating in the group. From now on, only the given behaviour handles messages.</summary>
     private void BecomeOutsider(UntypedReceive behaviour)
     {
         _state.Role = RaftRole.Follower;
@@ -52,7 +55,7 @@ internal sealed partial class RaftNode
 
         try
         {
-            // The most frequent messages are looked for first.
+            // The handlers are ordered by message frequency.
             if (!behaviour(message) && !OnCommon(message) && !OnPart(message) && !IsTooLate(message))
             {
                 Unhandled(message);
@@ -71,16 +74,18 @@ internal sealed partial class RaftNode
         }
     }
 
-    /// <summary>Whether the election or the leadership that a message belongs to is over. Then it is passed over.</summary>
+    /// <summary>
+    /// Returns whether an unhandled message belongs to an election or a leadership that has ended, and can be ignored.
+    /// </summary>
     private static bool IsTooLate(object message) => message
         is PreVoteResponse or VoteResponse or RequestReadIndex or NodeTick or IFollowerReport or LaterTermSeen or CommandDue;
 
-    /// <summary>Messages that belong to one part in every role.</summary>
+    /// <summary>Offers a message to the components that are active in every role.</summary>
     private bool OnPart(object message) =>
         _snapshots.Handle(message) || _founding.Handle(message) || _reading.Handle(message) || _passedOn.Handle(message)
         || OnIntegrity(message) || _storageRepair.Handle(message);
 
-    /// <summary>Messages that every role answers alike.</summary>
+    /// <summary>Handles the messages that are treated the same way in every role.</summary>
     private bool OnCommon(object message)
     {
         switch (message)
@@ -137,7 +142,8 @@ internal sealed partial class RaftNode
                 OnSettingsChanged(changed.Settings);
                 return true;
             case ForwardedRequest forwarded:
-                // A request travels once: a node that is not the leader says so, whatever its setting.
+                // A request is forwarded at most once: a node that is not the leader rejects it, whatever its forwarding
+                // setting.
                 Refuse(forwarded.Request);
                 return true;
             case IRaftRequest request:

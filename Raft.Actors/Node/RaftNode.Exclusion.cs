@@ -5,10 +5,10 @@ using Raft.Actors.Node.Effects;
 namespace Raft.Actors.Node;
 
 /// <summary>
-/// The exclusion of a node that finds the group's safety broken: a leader contradicts what is committed here, or two servers lead
-/// one term. One of the two has lost or changed what it had confirmed, and nobody can tell which. The node takes no part any
-/// more, and no later life of it does, until an operator has decided. Where nothing proves who sent a message it is refused
-/// instead: anybody could exclude a server by one.
+/// Self-exclusion after a safety violation: a leader contradicts a committed entry, or two servers lead the same term. One of
+/// the two servers has lost or changed acknowledged data, and there is no way to tell which. The node stops participating,
+/// across restarts, until an operator readmits it. A message from an unauthenticated peer is only rejected, because a forged
+/// message could otherwise exclude a server.
 /// </summary>
 internal sealed partial class RaftNode
 {
@@ -34,12 +34,13 @@ internal sealed partial class RaftNode
         _campaign.End();
         _founding.Stop();
 
-        // Should the journal fail before the event is in it, the node's next life still has it from the supervisor.
+        // If the journal fails before the event is durable, the next incarnation still learns of the exclusion from the
+        // supervisor.
         Context.Parent.Tell(new NodeExcluded(_state.Safety.Broken!), Self);
         BecomeOutsider(Excluded);
     }
 
-    /// <summary>Says nothing to other servers, and to clients why.</summary>
+    /// <summary>The behaviour of an excluded node: ignores peers, and rejects client requests with the reason.</summary>
     private void Excluded(object message)
     {
         switch (message)
@@ -48,7 +49,7 @@ internal sealed partial class RaftNode
                 OnFlush();
                 break;
             case AppliedUpTo applied:
-                // Entries that were committed before are applied and answered all the same.
+                // Entries that were committed before the exclusion are still applied, and their clients get responses.
                 _machine.Advance(applied);
                 break;
             case StateMachineFault fault:

@@ -6,8 +6,9 @@ using Raft.Actors.Node.Snapshotting;
 namespace Raft.Actors.Node;
 
 /// <summary>
-/// Follower: answers leaders and candidates, and calls for an election when it hears from neither (figure 3.1,
-/// followers). The answers to a leader are the same in every role, for whoever hears from a rightful leader becomes its follower.
+/// The follower role: responds to leaders and candidates, and starts an election when the election timeout elapses (figure
+/// 3.1, followers). Messages from a leader are handled the same way in every role, because any server that receives one from
+/// a valid leader becomes its follower.
 /// </summary>
 internal sealed partial class RaftNode
 {
@@ -21,7 +22,9 @@ internal sealed partial class RaftNode
         _reading.OnLeaderChanged();
     }
 
-    /// <summary>Becomes a follower that knows no leader, in this term or a later one (figure 3.1, all servers).</summary>
+    /// <summary>
+    /// Steps down to follower with no known leader, in the current term or a later one (figure 3.1, all servers).
+    /// </summary>
     private void StepDownTo(long term)
     {
         if (term > _state.Term)
@@ -44,7 +47,10 @@ internal sealed partial class RaftNode
         }
     }
 
-    /// <summary>Only a server with a working disk and a state stands for election: another could not win, or not serve.</summary>
+    /// <summary>
+    /// Whether this server may start an election. It needs a working disk and a state; otherwise it could not win, or could
+    /// not serve.
+    /// </summary>
     private bool IsFitToLead =>
         (_machine.HasState || MayLeadToTransfer) && !_machine.Version.IsExceeded && !_state.IsJournalStalled && !AwaitsBuild;
 
@@ -55,7 +61,7 @@ internal sealed partial class RaftNode
     private bool MayLeadToTransfer =>
         _machine is { Integrity.Isolation: not null, Loading: null } && _snapshots.UnderWay is not { IsStored: true };
 
-    /// <summary>The only voter has nobody to wait for when it starts.</summary>
+    /// <summary>Starts an election immediately at startup if this server is the only voter.</summary>
     private void CampaignIfAlone()
     {
         if (!_campaign.HasBegun && _state.Leader.HeardAt is null && _state.Configuration.Voters.Length == 1
@@ -65,7 +71,7 @@ internal sealed partial class RaftNode
         }
     }
 
-    /// <summary>No leader is heard: a voter calls for an election.</summary>
+    /// <summary>Handles an election timeout: an eligible voter starts a pre-vote or an election.</summary>
     private void OnLeaderSilent()
     {
         var hadLeader = !_state.Leader.Id.IsNone;
@@ -84,7 +90,7 @@ internal sealed partial class RaftNode
             || _faults.LeavesElectionToOthers()
             || (!hadLeader && MustWaitForTurn()))
         {
-            // A campaign that was begun before is over too, whoever still answers it.
+            // This also ends any earlier campaign, even if responses to it are still arriving.
             BecomeFollower(default);
         }
         else if (_state.Settings.PreVote)
@@ -98,8 +104,8 @@ internal sealed partial class RaftNode
     }
 
     /// <summary>
-    /// The process's groups take turns at their start and at further attempts. The first attempt after the loss of a leader never
-    /// waits, and the only voter costs no other process anything.
+    /// Rate-limits elections across the process's groups, at startup and on retries. The first attempt after losing a leader
+    /// is never delayed, and neither is a sole voter, whose election puts no load on other processes.
     /// </summary>
     private bool MustWaitForTurn() =>
         _state.Configuration.Voters.Length > 1 && _environment.Elections?.TryBegin(_state.Now) == false;
@@ -112,12 +118,14 @@ internal sealed partial class RaftNode
         }
         else
         {
-            // Rule 1 of figure 3.1: the answer's term tells the sender that its own is over.
+            // Rule 1 of figure 3.1: the term in the response tells the sender that its own term is stale.
             _receiver.Deny(append, LogMatch.Mismatch(0, 0));
         }
     }
 
-    /// <summary>A piece of the leader's snapshot. The rest of the walk is in <see cref="Installation"/>.</summary>
+    /// <summary>
+    /// Handles a chunk of the leader's snapshot. <see cref="Installation"/> implements the remaining steps.
+    /// </summary>
     private void OnInstallSnapshot(InstallSnapshot install)
     {
         if (!TryFollow(install.Header))
@@ -149,7 +157,7 @@ internal sealed partial class RaftNode
         }
     }
 
-    /// <summary>Once a rest is over, the election timer counts again.</summary>
+    /// <summary>Resumes the election timer when quiescence has ended.</summary>
     private void ResumeTimerIfWoken()
     {
         if (_rest.TryEnd() && _state.Role == RaftRole.Follower && TakesPart && !_state.Leader.Id.IsNone)
@@ -159,7 +167,7 @@ internal sealed partial class RaftNode
     }
 
     /// <summary>
-    /// Follows the sender as the leader of its term, in whatever role this server was. False where the term is over.
+    /// Accepts the sender as the leader of its term, whatever this server's role was. Returns false if that term is stale.
     /// </summary>
     private bool TryFollow(PeerHeader leader)
     {
@@ -176,7 +184,7 @@ internal sealed partial class RaftNode
 
         _state.Leader.CheckSole(leader.Term, leader.From);
         _state.Leader.Lead(leader.Term, leader.From);
-        // The leader of the term before may be this one's too, and may have come back elsewhere meanwhile (seed 440000809).
+        // The previous term's leader may lead this term too, but from a new address (seed 440000809).
         if (isLaterTerm || _state.Role != RaftRole.Follower || _state.Leader.Id != leader.From)
         {
             _logger.Info("{0} follows {1} in term {2}", PersistenceId, leader.From, leader.Term);

@@ -76,7 +76,8 @@ internal sealed partial class RaftNode
         _leader?.Checks.OnProbed(new HashingProbed(null));
         RefuseWaiting(new Unavailable(reason));
 
-        // The mark of an earlier process is void if the journal was replaced since, or if the group was recovered.
+        // A marker left by an earlier process no longer applies if the journal has since been replaced or the group
+        // recovered.
         if (isolated.Term > 0
             && (isolated.Journal != _state.Identity.Journal || TermLimits.IsRecoveryBetween(isolated.Term, _state.Log.LastTerm)))
         {
@@ -84,7 +85,10 @@ internal sealed partial class RaftNode
         }
     }
 
-    /// <summary>A damaged state, whose reads are verified, is better than none. It stays until a leader can repair it.</summary>
+    /// <summary>
+    /// Isolates a damaged state, but only once a leader can repair it. Until then a damaged state with verified reads is
+    /// better than none.
+    /// </summary>
     private void IsolateIfDamaged()
     {
         if (_machine.Integrity is { Damage: { } damage, Isolation: null } && !_hasOrderedIsolation

@@ -3,12 +3,13 @@ using Raft.Actors.Node.Effects;
 
 namespace Raft.Actors.Node;
 
-/// <summary>
-/// The writes to the journal, and their failures (docs/architecture.md, Durability).
-/// </summary>
+/// <summary>Journal writes and their failure handling (docs/architecture.md, Durability).</summary>
 internal sealed partial class RaftNode
 {
-    /// <summary>Begins the next write unless one is in flight: what gathers meanwhile is the write after it.</summary>
+    /// <summary>
+    /// Starts the next write unless one is in flight. Events that accumulate during a write are batched into the following
+    /// one.
+    /// </summary>
     private void BeginWrite()
     {
         if (!_state.Journal.TryBegin(_state.Now, out var events))
@@ -42,7 +43,7 @@ internal sealed partial class RaftNode
     /// <inheritdoc />
     protected override void OnPersistFailure(Exception cause, object @event, long sequenceNr)
     {
-        // Akka.Persistence stops the actor after this; whether the event was written is not known.
+        // Akka.Persistence stops the actor after this call. The event may or may not have been written.
         JournalFails($"a write failed: {cause.Message}");
         _logger.Error(cause, "{0} could not write to its journal and stops; it comes back when the journal works", PersistenceId);
     }
@@ -50,7 +51,7 @@ internal sealed partial class RaftNode
     /// <inheritdoc />
     protected override void OnPersistRejected(Exception cause, object @event, long sequenceNr)
     {
-        // Going on would leave a hole in the log.
+        // Continuing would leave a gap in the log.
         JournalFails($"a write was rejected: {cause.Message}");
         _logger.Error(cause, "{0} could not write to its journal and stops: {1} was rejected", PersistenceId, @event);
         Context.Stop(Self);
@@ -78,9 +79,9 @@ internal sealed partial class RaftNode
     }
 
     /// <summary>
-    /// The last word to everybody who waits here: a request in the log may yet be applied, any other never.
-    /// The state machine has answered committed commands by now. The supervisor answers messages that lie unread in
-    /// its mailbox or in this node's.
+    /// Fails all pending requests. A request that is in the log may still be applied; any other request never will be. The
+    /// state machine has already responded to committed commands, and the supervisor responds to messages left in the state
+    /// machine's or the node's mailbox.
     /// </summary>
     private void AnswerAllPending()
     {

@@ -3,7 +3,7 @@ using Raft.Actors.Node.Leading;
 
 namespace Raft.Actors.Node;
 
-/// <summary>The beginning and the end of a leadership. A leader's work stands in <see cref="LeaderRole"/>.</summary>
+/// <summary>Transitions into and out of the leader role, which <see cref="LeaderRole"/> implements.</summary>
 internal sealed partial class RaftNode
 {
     private void BecomeLeader()

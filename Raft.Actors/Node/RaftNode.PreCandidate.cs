@@ -4,8 +4,8 @@ using Raft.Actors.Node.Effects;
 namespace Raft.Actors.Node;
 
 /// <summary>
-/// PreCandidate: asks whether it could win before it raises its term (dissertation 9.6), so that a server that was cut
-/// off, or whose log is behind, disturbs nobody.
+/// The pre-candidate role: runs a pre-vote before incrementing the term (dissertation 9.6), so that a partitioned or lagging
+/// server does not disrupt the group.
 /// </summary>
 internal sealed partial class RaftNode
 {
@@ -49,7 +49,8 @@ internal sealed partial class RaftNode
         }
         else if (response.CampaignTerm == _state.Term + 1)
         {
-            // Where a majority refuses, the timer runs on: one of them may become the leader meanwhile.
+            // If a majority rejects the pre-vote, the timer keeps running: another server may become the leader in the
+            // meantime.
             if (_campaign.Record(response.Header, response.Granted))
             {
                 BecomeCandidate(leadershipTransfer: false);

@@ -3,7 +3,7 @@ using Akka.Persistence;
 
 namespace Raft.Actors.Node;
 
-/// <summary>The start of a node: it reads its journal (<see cref="JournalRecovery"/>), and goes on from there.</summary>
+/// <summary>Node startup: replays the journal (<see cref="JournalRecovery"/>), then joins the group as a follower.</summary>
 internal sealed partial class RaftNode
 {
     /// <inheritdoc />
@@ -54,7 +54,10 @@ internal sealed partial class RaftNode
         _membership.WarnOfBeginningAlone();
     }
 
-    /// <summary>Whether an earlier life found the group's safety broken, and nobody has decided yet.</summary>
+    /// <summary>
+    /// Keeps the node excluded if an earlier incarnation detected a safety violation that no operator has resolved. Returns
+    /// whether it stays excluded.
+    /// </summary>
     private bool StaysExcluded()
     {
         if (_state.Safety.Broken is null && _environment.BrokenSafety is null)
@@ -65,7 +68,7 @@ internal sealed partial class RaftNode
         Context.Parent.Tell(NodeRecovered.Instance, Self);
         if (_state.Safety.Broken is null)
         {
-            // The journal failed before that was in it.
+            // The journal failed before the exclusion was persisted.
             Exclude(_environment.BrokenSafety!);
         }
         else

@@ -6,10 +6,12 @@ using Raft.Actors.Replication;
 
 namespace Raft.Actors.Node;
 
-/// <summary>The requests of clients. Every request gets one answer.</summary>
+/// <summary>Client request handling. Every request gets exactly one response.</summary>
 internal sealed partial class RaftNode
 {
-    /// <summary>Answers the requests that any server can answer. A leader's are passed on or refused.</summary>
+    /// <summary>
+    /// Handles the requests that any server can serve. Requests that need the leader are forwarded or rejected.
+    /// </summary>
     private void OnRequest(IRaftRequest request)
     {
         if (Carriage.WhyNot(_state, _machine.Codec, request) is { } unfit)
@@ -65,7 +67,7 @@ internal sealed partial class RaftNode
         }
     }
 
-    /// <summary>Somebody watches what changes from now on, and asks from which index on that is.</summary>
+    /// <summary>Resolves the start index for a watcher that wants only future changes.</summary>
     private void OnWatchFromNow()
     {
         var read = new PendingRead(null, Sender, _state.Now, _state.Now + _state.Settings.Reads.Timeout) { AsksForNow = true };
@@ -93,7 +95,7 @@ internal sealed partial class RaftNode
         _outbox.Reply(refusal);
     }
 
-    /// <summary>Refuses every request that waits here and is in no log.</summary>
+    /// <summary>Rejects every waiting request that has not been appended to the log.</summary>
     private void RefuseWaiting(RaftFailure reason)
     {
         _leader?.Reads.RefuseAll(reason);
@@ -106,7 +108,10 @@ internal sealed partial class RaftNode
         }
     }
 
-    /// <summary>A node that stays up without a state lets nobody wait: nobody knows how long this takes.</summary>
+    /// <summary>
+    /// Handles a state machine fault. If the node stays up without a state, it rejects the waiting requests, because the
+    /// outage has no time bound.
+    /// </summary>
     private void OnFault(StateMachineFault fault)
     {
         _faults.OnFault(fault);
@@ -116,7 +121,10 @@ internal sealed partial class RaftNode
         }
     }
 
-    /// <summary>Only a leader can give this server a state, so it must not be the leader itself.</summary>
+    /// <summary>
+    /// Discards an on-disk state that does not match the log. Only a leader can supply a new state, so this server steps
+    /// down.
+    /// </summary>
     private void OnOverruled(StateOverruled overruled)
     {
         _logger.Error(

@@ -3,16 +3,20 @@ using Raft.Actors.Node.Effects;
 namespace Raft.Actors.Node;
 
 /// <summary>
-/// The steps that may be due after a message, in their order. A handler changes only the state and its own part; the
-/// consequences follow here. Each step looks at the state and does nothing where it is not due, so no handler has to know it.
+/// The follow-up steps that run after each message, in order. A handler changes only the node's state and its own component;
+/// the consequences are carried out here. Each step checks the state and does nothing unless it is due, so handlers need not
+/// know about the steps.
 /// </summary>
-/// <remarks>This runs after each message: on a healthy server, a step that is not due may cost only comparisons.</remarks>
+/// <remarks>
+/// This is the hot path: on a healthy server, a step that is not due must cost no more than a few comparisons.
+/// </remarks>
 internal sealed partial class RaftNode
 {
     /// <inheritdoc />
     protected override bool AroundReceive(Receive receive, object message)
     {
-        // A read that joins others makes nothing due that the first has not. The list would take a twentieth of its time.
+        // A read that joins a pending batch triggers nothing that the first read did not. Settle would add about 5% to its
+        // cost.
         var joinsOthers = message is Read && _leader is { Reads.AreGathering: true };
         var handled = base.AroundReceive(receive, message);
         if (joinsOthers)
@@ -31,8 +35,8 @@ internal sealed partial class RaftNode
 
     private void Settle()
     {
-        // 1. Commit. It comes first: a leader that steps down still answers what it has committed, and the state machine must
-        // get the entries before any query that may have to see them.
+        // 1. Commit. This comes first: a leader that steps down still responds to the commands it has committed, and the
+        // state machine must receive entries before any query that has to see them.
         _leader?.CommitIfDue();
         if (_state.TryTakeCommitted(out var before) && !TryHandOut(before))
         {
@@ -44,7 +48,7 @@ internal sealed partial class RaftNode
             _proposals.Applied(_machine.Answered, _state.Now);
         }
 
-        // 2. Roles. No later step sees a leader that has ended.
+        // 2. Role changes. No later step sees a leader that has stepped down.
         StepDownIfResigned();
         _handOver.EndIfSucceeded();
         StopIfHandedOver();
@@ -52,7 +56,7 @@ internal sealed partial class RaftNode
         CampaignIfAlone();
         if (TakesPart)
         {
-            // 3. Snapshots. They come before the intake, for which a shorter log makes room.
+            // 3. Snapshots. These come before admission, because log compaction makes room for new entries.
             var followers = _leader?.Followers.Present ?? [];
             _installation.AbandonIfLeft();
             _leader?.Transfers.RenewIfOutdated();
@@ -61,7 +65,7 @@ internal sealed partial class RaftNode
             _sweeping.SweepIfDue(followers);
             _snapshots.TakeIfDue();
 
-            // 4. New entries. A successor is told last, because it needs them all.
+            // 4. New entries. TimeoutNow is sent last, because the transfer target needs all of them.
             _leader?.Intake.AcceptWaiting();
             _leader?.Changes.PromoteIfClose();
             _leader?.Succession.TellSuccessorIfReady();
@@ -70,13 +74,13 @@ internal sealed partial class RaftNode
             _leader?.Reads.AnswerConfirmed();
             _reading.AnswerOrAsk();
 
-            // 6. The state machine. To build its state anew may end this life.
+            // 6. The state machine. Rebuilding its state may restart the node.
             _machine.AskVersionIfExceeded();
             IsolateIfDamaged();
             _faults.RebuildIfSkipped();
         }
 
-        // 7. The end of a rest. Any step before may have brought work.
+        // 7. Wake from quiescence. Any earlier step may have created work.
         _leader?.Rest.WakeIfNeeded();
         ResumeTimerIfWoken();
 
@@ -88,8 +92,8 @@ internal sealed partial class RaftNode
 
     private bool TakesPart => !_lastWords.IsStopping && _state.Safety.Broken is null;
 
-    /// <summary>Gives the entries that are newly committed to the state machine and to the parts that wait for them.</summary>
-    /// <returns>False where they end this life of the node.</returns>
+    /// <summary>Passes newly committed entries to the state machine and to the components that wait for them.</summary>
+    /// <returns>False if the entries forced the node to restart.</returns>
     private bool TryHandOut(long before)
     {
         var replies = _proposals.Commit(_state.CommitIndex);
@@ -111,8 +115,8 @@ internal sealed partial class RaftNode
     }
 
     /// <summary>
-    /// The flush stands behind the messages that are in the mailbox already, so that they share one write, one AppendEntries and
-    /// one round of heartbeats. With an idle mailbox it comes at once.
+    /// Schedules a flush behind the messages already in the mailbox, so that they share one journal write, one AppendEntries
+    /// and one heartbeat round. If the mailbox is empty, the flush runs immediately.
     /// </summary>
     private void RequestFlushIfDue()
     {

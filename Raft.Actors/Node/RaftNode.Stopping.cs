@@ -4,11 +4,12 @@ using Raft.Actors.Node.Effects;
 
 namespace Raft.Actors.Node;
 
-/// <summary>The stop of a node: it hands leadership over first, and answers what it still holds.</summary>
+/// <summary>Graceful shutdown: the node transfers leadership, then responds to its pending requests.</summary>
 internal sealed partial class RaftNode
 {
     /// <summary>
-    /// A leader that is told to stop hands over first, so that the group need not wait for an election timeout.
+    /// Starts a graceful shutdown. A leader transfers leadership first, so that the group does not have to wait for an
+    /// election timeout.
     /// </summary>
     private void OnShutdown()
     {
@@ -37,8 +38,8 @@ internal sealed partial class RaftNode
     }
 
     /// <summary>
-    /// Stops in good order: takes nothing more, tells those whose commands are not committed, and goes when what is committed has
-    /// been answered and what was decided is on the disk, or when the disk takes too long.
+    /// Stops accepting requests and fails the uncommitted commands. The node stops once all committed commands have responses
+    /// and all journal writes are durable, or when the journal times out.
     /// </summary>
     private void BecomeStopping()
     {
@@ -87,7 +88,7 @@ internal sealed partial class RaftNode
         }
     }
 
-    /// <summary>Leaves through the supervisor, which would otherwise start the node again.</summary>
+    /// <summary>Shuts down a removed server through the supervisor, which would otherwise restart the node.</summary>
     private void ShutDownRemoved()
     {
         _logger.Warning("{0} was removed from its group and shuts down (raft.shutdown-on-remove)", PersistenceId);

@@ -2,13 +2,13 @@ using Raft.Actors.Elections;
 
 namespace Raft.Actors.Node;
 
-/// <summary>The answers to candidates; the same in every role (RequestVote of figure 3.1).</summary>
+/// <summary>The receiver side of RequestVote (figure 3.1) and of the pre-vote, which is the same in every role.</summary>
 internal sealed partial class RaftNode
 {
     /// <summary>
-    /// Whether this server may have heard a leader right before it started. By its answer it promised that leader not to
-    /// vote for another yet, and it has forgotten that. Where leases count, it keeps the promise for as long as it can
-    /// have lasted.
+    /// Whether a leader lease granted just before this server restarted may still be running. Acknowledging a heartbeat
+    /// promises the leader not to vote for another server for a while, and that promise is not persisted. With leader leases
+    /// on, the server therefore withholds its vote after startup for the longest time that the promise could last.
     /// </summary>
     private bool MayHaveForgottenLeader =>
         _state.Settings.Reads.Lease && _state.Leader.MayBeForgotten(_state.Now, _state.Settings.HeartbeatTimeout);
@@ -18,7 +18,7 @@ internal sealed partial class RaftNode
         var candidate = request.Header.From;
         var granted = request.Header.Term >= _state.Term
             && !_state.HasLiveLeader && !MayHaveForgottenLeader
-            && !_state.IsJournalStalled // It could not give the vote that it would promise here.
+            && !_state.IsJournalStalled // A server with a stalled journal could not persist the real vote.
             && MayVoteFor(request.Header, request.LastLogTerm, request.LastLogIndex)
             && VotingRule.MayPreVote(request.Header.Term, _state.Term, _state.VotedFor, candidate)
             && VotingRule.IsUpToDate(request.LastLogTerm, request.LastLogIndex, _state.Log.LastTerm, _state.Log.LastIndex);
@@ -38,8 +38,8 @@ internal sealed partial class RaftNode
             || ((_state.HasLiveLeader || MayHaveForgottenLeader) && !request.LeadershipTransfer)
             || _state.IsJournalStalled || !MayVoteFor(request.Header, request.LastLogTerm, request.LastLogIndex))
         {
-            // A term is not adopted if it is refused for the leader's sake, or comes from a server that does not vote. If
-            // the disk hangs, the terms of all candidates would pile up, and the vote could not be given anyway.
+            // Do not adopt the term if the request is rejected because a leader is alive, or comes from a nonvoter. With a
+            // stalled journal, every candidate's term would queue up for writing, and the vote could not be granted anyway.
             AnswerVote(candidate, granted: false);
             return;
         }
@@ -61,7 +61,7 @@ internal sealed partial class RaftNode
             _state.EnterTerm(_state.Term, candidate);
         }
 
-        // The candidate gets its time before this server tries for itself (3.4).
+        // Granting a vote resets the election timer, which gives the candidate time to win (dissertation 3.4).
         _campaign.ExtendTimer();
         var header = _state.HeaderTo(candidate);
         var sender = Sender;
@@ -69,9 +69,9 @@ internal sealed partial class RaftNode
     }
 
     /// <summary>
-    /// Whether the configuration lets a server be voted for. A server that does not vote in the configuration in force
-    /// here may vote in a later one that this server does not know; then its log is ahead of this one (dissertation 4.1).
-    /// A server without entries may have lost them: the candidate decides whether its vote counts.
+    /// Returns whether the configuration allows a vote for the candidate. A candidate that is not a voter in the local
+    /// configuration may be one in a later configuration, in which case its log is ahead of this server's (dissertation 4.1).
+    /// A server with an empty log may have lost its entries; the candidate decides whether that vote counts.
     /// </summary>
     private bool MayVoteFor(PeerHeader candidate, long lastLogTerm, long lastLogIndex) =>
         _state.Configuration.IsVoter(candidate.From)
@@ -81,7 +81,7 @@ internal sealed partial class RaftNode
 
     private void OnElectionTick()
     {
-        // A rest lets the timer run out, and sets it again at its end.
+        // While the follower is quiescent, ticks are ignored. The timer is restarted when it wakes.
         if (!_state.Leader.IsResting && _campaign.IsTimerDue())
         {
             OnLeaderSilent();

@@ -16,12 +16,12 @@ using Raft.Actors.Settings;
 namespace Raft.Actors.Node;
 
 /// <summary>
-/// One server of a Raft group: the actor that owns the roles. It gives each message to its role or to a part, and then does
-/// what is due (RaftNode.Settle.cs). The state of figure 3.1 is <see cref="NodeState"/>.
+/// The actor that implements one server of a Raft group. It dispatches each message to the current role or to a component,
+/// then runs the follow-up steps (RaftNode.Settle.cs). <see cref="NodeState"/> holds the state of figure 3.1.
 /// </summary>
 /// <remarks>
-/// The node decides and delegates. Its path has no async, no locks, no clock but the scheduler's and no randomness but
-/// the seed's. Nothing that asserts durability leaves before the journal has confirmed it (<see cref="JournalQueue"/>).
+/// The node is deterministic: it uses no async code, no locks, only the scheduler's clock and only seeded randomness. A
+/// message that asserts durability is never sent before the journal has acknowledged the write (<see cref="JournalQueue"/>).
 /// </remarks>
 internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
 {
@@ -33,7 +33,7 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
     private readonly ProposalQueue _proposals;
     private readonly LastWords _lastWords;
 
-    // The parts that every node has. Each owns its state, and knows only parts that the constructor makes before it.
+    // The components that exist in every role. Each owns its state and depends only on components constructed before it.
     private readonly Observing _observing;
     private readonly MachineState _machine;
     private readonly MachineFaults _faults;
@@ -58,11 +58,11 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
     private readonly PeerDoor _door;
     private readonly NodeReports _reports;
 
-    // The parts of a leader; null in every other role.
+    // Null unless this server is the leader.
     private LeaderRole? _leader;
     private bool _isFlushRequested;
 
-    /// <summary>Makes a node; a <see cref="RaftSupervisor"/> does.</summary>
+    /// <summary>Creates a node. Called by <see cref="RaftSupervisor"/>.</summary>
     public RaftNode(RaftEnvironment environment)
     {
         _environment = environment;
@@ -103,8 +103,8 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
         _reports = new NodeReports(state, _machine, serving, _kept, _proposals);
         JournalPluginId = _state.Settings.Journal.Plugin;
 
-        // The node's snapshots are none of Akka's (see Snapshots/), and Akka's default store would make a directory of files
-        // for nothing.
+        // The node does not use Akka.Persistence's snapshot recovery (see Snapshots/), and the default store would create an
+        // unused directory.
         SnapshotPluginId = "akka.persistence.no-snapshot-store";
         environment.Observer?.Invoke(this);
     }
@@ -118,7 +118,7 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
     /// <inheritdoc />
     public ITimerScheduler Timers { get; set; } = null!;
 
-    /// <summary>The props of a node.</summary>
+    /// <summary>Creates the props for a node.</summary>
     public static Props Props(RaftEnvironment environment) =>
         Akka.Actor.Props.Create(() => new RaftNode(environment))
             .On(environment.Settings.Dispatcher)
@@ -136,7 +136,7 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
         var (shortest, longest) = (_state.Settings.RestartMinBackoff, _state.Settings.RestartMaxBackoff);
         var source = new SnapshotSource(_kept.Store, _kept.Keys, shortest, longest, _state.Random.Next());
 
-        // Akka.NET compiles whatever is computed inside of the expression, each time.
+        // Copy to locals first: Akka.NET compiles any computation inside the Props expression on every call.
         var (make, codec, settings) = (_environment.StateMachine, _environment.Codec, _state.Settings);
         var (directory, failedBefore, metrics) = (_environment.StateDirectory, _environment.FailedBefore, _environment.Metrics);
         var (files, reportsBuild) = (_environment.Files, _environment.AnnouncesBuild);
@@ -146,16 +146,14 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
         base.PreStart();
     }
 
-    /// <summary>
-    /// A child that fails is a fault of the library: the node goes down with it and comes back from its journal.
-    /// </summary>
+    /// <summary>Escalates child failures, which are library bugs: the node stops and recovers from its journal.</summary>
     protected override SupervisorStrategy SupervisorStrategy() =>
         new OneForOneStrategy(static _ => Directive.Escalate);
 
     /// <inheritdoc />
     protected override void OnCommand(object message) => Unhandled(message);
 
-    /// <summary>The state that the simulation holds against the rules of Raft after every step.</summary>
+    /// <summary>Returns the state that the simulation checks against Raft's invariants after every step.</summary>
     internal NodeObservation Observe() => new(
         _state.Role, _state.Term, _state.HardState.DurableTerm, _state.VotedFor, _state.Leader.Id,
         _state.Log.View, _state.Journal.DurableIndex, _state.CommitIndex, _machine.LastApplied, _state.Configuration,
@@ -168,7 +166,9 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
         Integrity = _state.Metrics.Integrity,
     };
 
-    /// <summary>Other settings, which the supervisor has checked and gives to the node's next lives too.</summary>
+    /// <summary>
+    /// Applies reloaded settings. The supervisor has validated them, and also passes them to later incarnations.
+    /// </summary>
     private void OnSettingsChanged(RaftSettings settings)
     {
         _logger.Info("{0} has new settings: {1}", PersistenceId, ReloadSettings.Of(settings));

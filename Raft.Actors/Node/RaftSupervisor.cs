@@ -12,13 +12,13 @@ using Raft.Actors.Watching;
 namespace Raft.Actors.Node;
 
 /// <summary>
-/// Stands at <c>/user/raft-{group}</c> and keeps the group's node alive: passes on to it what clients and peers send, and
-/// starts it again, with growing pauses, when its journal or its state machine failed. Meanwhile it answers <see
-/// cref="Unavailable"/>.
+/// Supervises a group's node at <c>/user/raft-{group}</c>. It forwards client and peer messages to the node, and restarts the
+/// node with exponential backoff after a journal or state machine failure. While the node is down, it responds with
+/// <see cref="Unavailable"/>.
 /// </summary>
 internal sealed class RaftSupervisor : UntypedActor, IWithTimers
 {
-    /// <summary>The node's name below its supervisor.</summary>
+    /// <summary>The node's actor name under the supervisor.</summary>
     public const string NodeName = "node";
 
     private static readonly TimeSpan LogAgainAfter = TimeSpan.FromSeconds(30);
@@ -41,7 +41,6 @@ internal sealed class RaftSupervisor : UntypedActor, IWithTimers
     private string? _isolation;
     private readonly LinePace _refusals = new(LogAgainAfter);
 
-    /// <summary>Makes a supervisor.</summary>
     public RaftSupervisor(RaftEnvironment environment)
     {
         _environment = environment;
@@ -56,14 +55,14 @@ internal sealed class RaftSupervisor : UntypedActor, IWithTimers
 
     private static TimeSpan Now => Context.System.Scheduler.HighResMonotonicClock;
 
-    /// <summary>The answer to another process that wants this server to stop.</summary>
+    /// <summary>The response to a shutdown request from another process.</summary>
     internal static InvalidRequest RefusedShutdown { get; } = new(
         "a server is shut down by its own process only; raft.accept-remote-shutdown = on lets other processes do it too");
 
-    /// <summary>The name of a group's supervisor below <c>/user</c>.</summary>
+    /// <summary>Returns the actor name of a group's supervisor under <c>/user</c>.</summary>
     public static string NameOf(string group) => $"raft-{group}";
 
-    /// <summary>The props of a supervisor.</summary>
+    /// <summary>Creates the props for a supervisor.</summary>
     public static Props Props(RaftEnvironment environment) =>
         Akka.Actor.Props.Create(() => new RaftSupervisor(environment))
             .On(environment.Settings.Dispatcher)
@@ -96,7 +95,9 @@ internal sealed class RaftSupervisor : UntypedActor, IWithTimers
         }
     }
 
-    /// <summary>A node that throws is stopped, not restarted in place: a fresh one reads the journal after a pause.</summary>
+    /// <summary>
+    /// Stops a node that throws instead of restarting it in place. A new node recovers from the journal after a backoff.
+    /// </summary>
     protected override SupervisorStrategy SupervisorStrategy() =>
         new OneForOneStrategy(thrown =>
         {
@@ -163,14 +164,14 @@ internal sealed class RaftSupervisor : UntypedActor, IWithTimers
                 _environment.Metrics.Begin(Context.System.Scheduler, _environment.HasGauges);
                 StartNode();
 
-                // Its successor serves the new feed.
+                // When it terminates, a new changes actor is started for the new feed.
                 _changes?.Tell(PoisonPill.Instance);
                 break;
             case ForwardedRequest when _isStopping || _node is null || !_condition.HasRecovered:
                 Sender.Tell(NotDone(), Self);
                 break;
             case IPeerMessage peerMessage:
-                // From here on by reference: see RemotePeerResolver.
+                // Peers address the supervisor rather than the node; see RemotePeerResolver.
                 _node?.Forward(peerMessage);
                 break;
             case ReloadSettings reload when !_isStopping:
@@ -215,7 +216,7 @@ internal sealed class RaftSupervisor : UntypedActor, IWithTimers
         _observers.NodeStopped(Self);
         if (_isStopping)
         {
-            // Behind what the node left in its mailbox, which is here already and gets its answer first.
+            // Queue behind the dead letters from the node's mailbox, so that their senders get responses first.
             Self.Tell(Tick.Finish);
             return;
         }
@@ -243,7 +244,7 @@ internal sealed class RaftSupervisor : UntypedActor, IWithTimers
             return;
         }
 
-        // One that reads its journal takes them up when it is done.
+        // A node that is still recovering applies the settings afterwards.
         _node?.Tell(new SettingsChanged(Settings), Self);
         Sender.Tell(new SettingsReloaded(ReloadSettings.Of(Settings)), Self);
     }
@@ -283,13 +284,14 @@ internal sealed class RaftSupervisor : UntypedActor, IWithTimers
         }
         catch (Exception unusable)
         {
-            // The node needs it too, and says at each start what is wrong with it.
+            // The node needs the journal too, and reports the problem on every start.
             _logger.Debug("{0} cannot watch its journal: {1}", Settings.PersistenceId, unusable.Message);
         }
     }
 
     /// <summary>
-    /// Akka.Persistence makes a journal's actor once. An event for a stopped one is neither written nor refused.
+    /// Handles the termination of the journal actor. Akka.Persistence never recreates it, and writes to a stopped journal are
+    /// neither persisted nor rejected.
     /// </summary>
     private void OnJournalEnded()
     {
@@ -350,8 +352,8 @@ internal sealed class RaftSupervisor : UntypedActor, IWithTimers
 
         if (_staysWithSystem)
         {
-            // The other phases of a system's end may take long. A client that still asks here is told to ask another server; from
-            // an actor that is gone clients would hear nothing, and wait for as long as a server may be slow.
+            // The remaining phases of the actor system's shutdown can take a long time. Stay alive to direct clients to
+            // another server; if this actor stopped, they would get no response and wait for their full timeout.
             _isShutDown = true;
             _awaitingShutdown.Clear();
             _environment.Metrics.End();

@@ -1,18 +1,20 @@
 namespace Raft.Actors.Observation;
 
 /// <summary>
-/// Notices when a leader's followers fall silent and when they answer again: once each, however often it is looked.
+/// Detects when a leader's followers become unresponsive and when they recover. Each transition is reported once.
 /// </summary>
 internal sealed class FollowerSilence
 {
     private readonly Dictionary<ServerId, Watched> _watched = [];
 
-    /// <summary>Looks at a follower. Returns for how long it has been silent, if that is new; null if nothing is new.</summary>
-    /// <param name="follower">The follower.</param>
-    /// <param name="contact">When what it last answered was sent; null if it answered nothing yet.</param>
-    /// <param name="now">The time.</param>
-    /// <param name="timeout">From how long on it counts as silent.</param>
-    /// <returns>Zero if it answers again.</returns>
+    /// <summary>Checks whether a follower's responsiveness has changed.</summary>
+    /// <param name="follower">The follower to check.</param>
+    /// <param name="contact">When the last message that it acknowledged was sent; null if it has acknowledged none.</param>
+    /// <param name="now">The current time.</param>
+    /// <param name="timeout">The time without contact after which it counts as unresponsive.</param>
+    /// <returns>
+    /// The time without contact if it has just become unresponsive, zero if it has just recovered, and otherwise null.
+    /// </returns>
     public TimeSpan? Look(ServerId follower, TimeSpan? contact, TimeSpan now, TimeSpan timeout)
     {
         if (!_watched.TryGetValue(follower, out var watched))
@@ -31,7 +33,9 @@ internal sealed class FollowerSilence
         return isSilent ? silentFor : TimeSpan.Zero;
     }
 
-    /// <summary>Forgets those that are followers no more; should one become one again, its silence counts from then.</summary>
+    /// <summary>
+    /// Stops tracking servers that are no longer followers. If one is added again, its timeout starts from then.
+    /// </summary>
     public void Retain(Predicate<ServerId> isFollower)
     {
         foreach (var follower in _watched.Keys)

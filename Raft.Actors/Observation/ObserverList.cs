@@ -3,19 +3,21 @@ using Raft.Actors.Telemetry;
 namespace Raft.Actors.Observation;
 
 /// <summary>
-/// The observers of this server, and the state that a late observer is told first. It belongs to the supervisor, which outlives
-/// the node; its owner watches the observers.
+/// This server's observers, and the current state that a new observer receives first. It is owned by the supervisor, which
+/// outlives the node and watches the observers.
 /// </summary>
 internal sealed class ObserverList(string group, ServerId server, int limit, ServerMetrics? metrics = null)
 {
     private readonly List<(IActorRef Observer, ObservationKinds Kinds)> _observers = [];
 
-    /// <summary>The state after all known events.</summary>
+    /// <summary>The state after all published events.</summary>
     public ObservedState State { get; private set; } = ObservedState.Unknown(group, server);
 
     public int Count => _observers.Count;
 
-    /// <summary>Why an observer is refused; null if it is told from now on, of the kinds that it asked for last.</summary>
+    /// <summary>
+    /// Subscribes an observer, or replaces the kinds that it is subscribed to. Returns the reason if it is rejected, or null.
+    /// </summary>
     public string? Add(Observe request)
     {
         if (request.Observer is IActorRefScope { IsLocal: false })
@@ -41,7 +43,7 @@ internal sealed class ObserverList(string group, ServerId server, int limit, Ser
 
     public void Remove(IActorRef observer) => _observers.RemoveAll(known => known.Observer.Equals(observer));
 
-    /// <summary>Takes note of what happened, and tells those who want to know.</summary>
+    /// <summary>Updates the state with an event, and sends the event to the observers subscribed to its kind.</summary>
     public void Tell(RaftObservation observation, IActorRef sender)
     {
         State = State.After(observation);
@@ -55,7 +57,9 @@ internal sealed class ObserverList(string group, ServerId server, int limit, Ser
         }
     }
 
-    /// <summary>The node is gone: it does not lead or follow until its next life has read the journal.</summary>
+    /// <summary>
+    /// Publishes that the node has stopped: it has no leader and no role until the next incarnation has recovered.
+    /// </summary>
     public void NodeStopped(IActorRef sender)
     {
         if (!State.LeaderId.IsNone)

@@ -5,14 +5,15 @@ using System.Text;
 namespace Raft.Actors.Protocol;
 
 /// <summary>
-/// The things that a server can read: it announces them to its leader, which takes no command that a voter is known not to read.
-/// Types are announced by a hash of their names, so that a long list stays far below a frame.
+/// The entry kinds, types and state machine version that a server supports. It announces them to the leader, which rejects
+/// commands that a voter is known not to support. Types are announced as hashes of their names, so that even a long list fits
+/// easily in one frame.
 /// </summary>
 internal sealed class Abilities
 {
     /// <summary>
-    /// How many types one server may announce: 256 KiB of hashes. <see cref="Serialization.PayloadCodec"/> refuses a longer
-    /// list of types. An announcement of more is refused too: only a broken server sends it.
+    /// The maximum number of types that a server may announce (256 KiB of hashes). <see cref="Serialization.PayloadCodec"/>
+    /// rejects a longer list of types. A larger announcement is rejected too, because only a faulty server would send one.
     /// </summary>
     internal const int MaxTypes = 32 * 1024;
 
@@ -32,32 +33,32 @@ internal sealed class Abilities
     /// <summary>The version of the RaftAkka library that the server runs.</summary>
     public string Software { get; }
 
-    /// <summary>The highest number of a kind of log entry that it knows.</summary>
+    /// <summary>The highest log entry kind that the server supports.</summary>
     public byte HighestEntryKind { get; }
 
-    /// <summary>The hashes of the names of all types that it reads, in ascending order.</summary>
+    /// <summary>The hashes of the names of all supported types, in ascending order.</summary>
     public ImmutableArray<ulong> Types { get; }
 
     /// <summary>
-    /// The version of commands that its state machine supports (<see cref="StateMachine.IVersionedStateMachine"/>); 0 if it has
-    /// none, or has not been made yet.
+    /// The command version that the server's state machine supports (<see cref="StateMachine.IVersionedStateMachine"/>); 0 if
+    /// it is unversioned or has not been created yet.
     /// </summary>
     public int StateMachineVersion { get; }
 
-    /// <summary>Stands for all of it. Two servers with the same abilities have the same digest.</summary>
+    /// <summary>A hash of all capabilities. Servers with the same capabilities have the same digest.</summary>
     public ulong Digest { get; }
 
-    /// <summary>Whether the server reads objects of a type.</summary>
+    /// <summary>Returns whether the server can deserialize the type with the given hash.</summary>
     public bool Reads(ulong type) => _types.Contains(type);
 
-    /// <summary>The version of the library in this process: its number and the commit that it was built from.</summary>
+    /// <summary>The version of the library in this process, including the commit that it was built from.</summary>
     internal static string OwnSoftware { get; } =
         typeof(Abilities).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()?.InformationalVersion ?? "unknown";
 
-    /// <summary>The same abilities, of a server whose state machine supports that version.</summary>
+    /// <summary>Returns a copy with a different state machine version.</summary>
     internal Abilities With(int stateMachineVersion) => new(Software, HighestEntryKind, Types, stateMachineVersion);
 
-    /// <summary>The hash that stands for a type (FNV-1a).</summary>
+    /// <summary>Computes the FNV-1a hash of a type name.</summary>
     internal static ulong Hash(ReadOnlySpan<byte> name)
     {
         var hash = Offset;

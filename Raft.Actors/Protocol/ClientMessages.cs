@@ -1,222 +1,258 @@
 namespace Raft.Actors.Protocol;
 
-/// <summary>A message that an actor system sends to a group's node and that is always answered.</summary>
+/// <summary>
+/// Marks a request that can be sent to a group's node. The node responds to every request with an <see cref="IRaftReply"/>.
+/// </summary>
 public interface IRaftRequest;
 
-/// <summary>An answer to an <see cref="IRaftRequest"/>.</summary>
+/// <summary>Marks a response to an <see cref="IRaftRequest"/>.</summary>
 public interface IRaftReply;
 
 /// <summary>
-/// Replicates a command and applies it. Answered by <see cref="Applied"/> once it is committed and applied, or by one of the
-/// <see cref="RaftFailure"/> records, whose <see cref="RaftFailure.Outcome"/> says whether it may still be applied.
+/// Replicates a command and applies it to the state machine (dissertation 3.5). The response is <see cref="Applied"/> once
+/// the command is committed and applied, or a <see cref="RaftFailure"/> whose <see cref="RaftFailure.Outcome"/> says whether
+/// it may still be applied.
 /// </summary>
-/// <param name="Command">Bytes (<c>byte[]</c> or <c>ReadOnlyMemory&lt;byte&gt;</c>), not to be changed after sending, or an
-/// object of a type that is listed in <c>raft.types</c>.</param>
+/// <param name="Command">
+/// The command: bytes (<c>byte[]</c> or <c>ReadOnlyMemory&lt;byte&gt;</c>), which must not be modified after sending, or an
+/// object of a type listed in <c>raft.types</c>.
+/// </param>
 public sealed record Apply(object Command) : IRaftRequest
 {
-    /// <summary>Bytes that are kept beside the command in its log entry and are shown to the state machine.</summary>
+    /// <summary>
+    /// Opaque bytes that are stored with the command in its log entry and passed to the state machine. Empty by default.
+    /// </summary>
     public ReadOnlyMemory<byte> Extensions { get; init; }
 
     /// <summary>
-    /// How long the command may wait to be <b>accepted</b> into the log while the intake is full, counted by the leader
-    /// from the message's arrival (hashicorp/raft's enqueue timeout). It does not bound the time to commit. Null takes
-    /// <c>raft.intake.enqueue-timeout</c>; zero means not at all.
+    /// How long the command may wait to be <b>accepted</b> into the log while the leader is at its in-flight limit, measured
+    /// from its arrival at the leader (the enqueue timeout of hashicorp/raft). It does not limit the time to commit. Null
+    /// uses <c>raft.admission.enqueue-timeout</c>; zero means that the command does not wait.
     /// </summary>
     public TimeSpan? EnqueueTimeout { get; init; }
 
     /// <summary>
-    /// The client session that the command belongs to. It is then applied once, however often you send it, and each copy gets
-    /// the first answer. If the session has ended, the answer is <see cref="SessionExpired"/>. Null: each copy is applied.
+    /// The client session of the command (dissertation 6.3). With a session, the command is applied only once, however often
+    /// it is sent, and every duplicate gets the original result. If the session has ended, the response is
+    /// <see cref="SessionExpired"/>. If null, every duplicate is applied.
     /// </summary>
     public CommandSession? Session { get; init; }
 
     /// <summary>
-    /// The version of the group (<see cref="StateMachine.IVersionedStateMachine"/>) from which on the command may be applied.
-    /// While the group has a lower version, the leader answers <see cref="Unavailable"/>: certainly not done, and worth another
-    /// try once all servers are upgraded. A server whose library does not know this field refuses it too. 0: any version.
+    /// The lowest command version of the group (<see cref="StateMachine.IVersionedStateMachine"/>) at which the command may
+    /// be applied; 0, the default, allows any version. While the group's version is lower, the leader responds with
+    /// <see cref="Unavailable"/>: the command was not applied, and can be retried once all servers are upgraded. A server
+    /// whose library predates this field also rejects the command.
     /// </summary>
     public int MinimumVersion { get; init; }
 
     /// <summary>
-    /// The span that caused the command, as W3C's <c>traceparent</c> (<c>Activity.Current.Id</c>): the steps of the command's way
-    /// are its children. <see cref="Client.RaftClient"/> sets it by itself. Null: the command is not traced.
+    /// The parent span of the command, as a W3C <c>traceparent</c> (<c>Activity.Current.Id</c>). The stages of replication
+    /// are recorded as its child spans. <see cref="Client.RaftClient"/> sets it automatically. If null, the command is not
+    /// traced.
     /// </summary>
     public string? TraceParent { get; init; }
 
-    /// <summary>Names the command's type and not the command: logs of dead letters print messages.</summary>
+    /// <summary>
+    /// Returns a description with the command's type but not its content, because dead letter logs print messages.
+    /// </summary>
     public override string ToString() =>
         $"{nameof(Apply)} of {PayloadName.Of(Command)}{(Session is null ? string.Empty : $" in {Session}")}";
 }
 
 /// <summary>
-/// Answered by <see cref="Applied"/> (without a result) when every entry before it has been applied on the leader.
+/// Waits until the leader has applied all earlier log entries. The response is <see cref="Applied"/> with no result, or a
+/// <see cref="RaftFailure"/>.
 /// </summary>
 public sealed record ApplyBarrier : IRaftRequest
 {
-    /// <summary>As <see cref="Apply.EnqueueTimeout"/>.</summary>
+    /// <summary>How long the barrier may wait to be accepted into the log; see <see cref="Apply.EnqueueTimeout"/>.</summary>
     public TimeSpan? EnqueueTimeout { get; init; }
 }
 
-/// <summary>Answered by <see cref="LeaderVerified"/> when a quorum has confirmed the leader after the request came.</summary>
+/// <summary>
+/// Verifies that the receiving node is still the leader. The response is <see cref="LeaderVerified"/> once a quorum has
+/// confirmed its leadership after the request arrived, or a <see cref="RaftFailure"/>.
+/// </summary>
 public sealed record VerifyLeader : IRaftRequest;
 
-/// <summary>How fresh an answer to <see cref="Read"/> must be.</summary>
+/// <summary>The consistency level of a <see cref="Read"/>.</summary>
 public enum ReadConsistency : byte
 {
     /// <summary>
-    /// Shows every write that was acknowledged before the read began (read index, dissertation 6.4); the leader answers.
+    /// The read reflects every write acknowledged before it started. The leader serves it, using a read index (dissertation
+    /// 6.4).
     /// </summary>
     Linearizable = 0,
 
-    /// <summary>The state that this node has applied; any node answers, at once, a partitioned one too.</summary>
+    /// <summary>
+    /// The read reflects whatever the receiving node has applied, which may be arbitrarily old. Any node serves it
+    /// immediately, even during a network partition.
+    /// </summary>
     Stale = 1,
 
     /// <summary>
-    /// As fresh as <see cref="Linearizable"/>, and answered by the server that you ask. It asks the leader for the read index,
-    /// once for all reads that wait, and answers when it has applied that much (dissertation 6.4).
+    /// As consistent as <see cref="Linearizable"/>, but served by the receiving server. That server requests one read index
+    /// from the leader for all waiting reads, and responds once it has applied that index (dissertation 6.4).
     /// </summary>
     Follower = 2,
 
     /// <summary>
-    /// As fresh as <see cref="Linearizable"/>, if no two clocks differ by more than <c>raft.reads.max-clock-drift</c>. The
-    /// leader answers at once while a quorum has promised it not to elect another (dissertation 6.4.1). Without such a lease,
-    /// or with <c>raft.reads.lease = off</c>, the read is answered as <see cref="Linearizable"/>.
+    /// As consistent as <see cref="Linearizable"/>, provided that clock drift stays within <c>raft.reads.max-clock-drift</c>.
+    /// The leader serves it immediately while it holds a leader lease (dissertation 6.4.1). Without a valid lease, or with
+    /// <c>raft.reads.lease = off</c>, it is served as <see cref="Linearizable"/>.
     /// </summary>
     Lease = 3,
 
     /// <summary>
-    /// Any node answers, with every write that was committed <see cref="Read.MaxStaleness"/> before it answers or earlier. If
-    /// the node knows itself to be that fresh, the read costs nothing. Otherwise the node asks the leader first, and refuses
-    /// (<see cref="TooStale"/>) if that does not help.
+    /// The read reflects every write committed at least <see cref="Read.MaxStaleness"/> before the response. Any node serves
+    /// it, without contacting the leader if it knows that it is fresh enough. Otherwise it requests a read index first, and
+    /// responds with <see cref="TooStale"/> if it still cannot meet the bound.
     /// </summary>
     Bounded = 4,
 }
 
 /// <summary>
-/// Asks the state machine. Answered by <see cref="ReadResult"/> or a <see cref="RaftFailure"/>. Writes no log entry.
+/// Runs a query against the state machine without writing a log entry (dissertation 6.4). The response is
+/// <see cref="ReadResult"/> or a <see cref="RaftFailure"/>.
 /// </summary>
-/// <param name="Query">Bytes or an object of a listed type, as with <see cref="Apply"/>.</param>
-/// <param name="Consistency">How fresh the answer must be.</param>
+/// <param name="Query">
+/// The query: bytes, or an object of a type listed in <c>raft.types</c>, as for <see cref="Apply"/>.
+/// </param>
+/// <param name="Consistency">The consistency level. The default is <see cref="ReadConsistency.Linearizable"/>.</param>
 public sealed record Read(object Query, ReadConsistency Consistency = ReadConsistency.Linearizable) : IRaftRequest
 {
     /// <summary>
-    /// With <see cref="ReadConsistency.Bounded"/>, how old the answer may be, by the clock of the node that answers. Null takes
-    /// <c>raft.reads.max-staleness</c>; must not be negative.
+    /// The maximum staleness of a <see cref="ReadConsistency.Bounded"/> read, measured on the serving node's clock. Null uses
+    /// <c>raft.reads.max-staleness</c>. Must not be negative.
     /// </summary>
     public TimeSpan? MaxStaleness { get; init; }
 
     /// <summary>
-    /// How long the read may wait to be confirmed, counted by the node from the message's arrival; then it is answered by
-    /// <see cref="ReadTimedOut"/>. Null takes <c>raft.reads.timeout</c>.
+    /// How long the read may wait for confirmation, measured from its arrival at the node, before it fails with
+    /// <see cref="ReadTimedOut"/>. Null uses <c>raft.reads.timeout</c>.
     /// </summary>
     public TimeSpan? Timeout { get; init; }
 
-    /// <summary>As <see cref="Apply.ToString"/>.</summary>
+    /// <summary>Returns a description with the query's type but not its content.</summary>
     public override string ToString() => $"{nameof(Read)} ({Consistency}) of {PayloadName.Of(Query)}";
 }
 
-/// <summary>Answered at once by <see cref="LeaderInfo"/>, by any node.</summary>
+/// <summary>Requests the current leader. Any node responds immediately with <see cref="LeaderInfo"/>.</summary>
 public sealed record GetLeader : IRaftRequest;
 
-/// <summary>Answered at once by <see cref="RaftStatus"/>, by any node.</summary>
+/// <summary>Requests a node's status. Any node responds immediately with <see cref="RaftStatus"/>.</summary>
 public sealed record GetStatus : IRaftRequest;
 
 /// <summary>
-/// Stops the node in good order: it answers what waits, and then <see cref="ShutdownComplete"/>. From another process it is
-/// refused by <see cref="InvalidRequest"/>, unless <c>raft.accept-remote-shutdown</c> is on.
+/// Shuts the node down gracefully. The node responds to its pending requests, and then with <see cref="ShutdownComplete"/>. A
+/// request from another process is rejected with <see cref="InvalidRequest"/> unless <c>raft.accept-remote-shutdown</c> is
+/// on.
 /// </summary>
 public sealed record Shutdown : IRaftRequest
 {
-    /// <summary>Whether another process sent it. A sender's path proves nothing: it may name any actor of this process.</summary>
+    /// <summary>
+    /// Whether the request came from another process. The sender's path is no evidence, because a remote sender can name any
+    /// local actor.
+    /// </summary>
     internal bool CameOverTheWire { get; init; }
 
     /// <summary>
-    /// Whether the actor system stops too. Until it has stopped, requests are answered at once: this server stops.
+    /// Whether the actor system is stopping too. Until it has stopped, requests are rejected immediately with
+    /// <see cref="ShuttingDown"/>.
     /// </summary>
     internal bool WithSystem { get; init; }
 }
 
-/// <summary>The command (or barrier) is committed and applied: done.</summary>
-/// <param name="Index">Its log index.</param>
-/// <param name="Term">The term it was appended in.</param>
-/// <param name="Result">The state machine's result.</param>
+/// <summary>The successful response to a command or barrier: its entry is committed and applied.</summary>
+/// <param name="Index">The log index of the entry.</param>
+/// <param name="Term">The term in which the entry was appended.</param>
+/// <param name="Result">The state machine's result; null for a barrier.</param>
 public sealed record Applied(long Index, long Term, object? Result) : IRaftReply
 {
-    /// <summary>As <see cref="Apply.ToString"/>.</summary>
+    /// <summary>Returns a description with the result's type but not its content.</summary>
     public override string ToString() => $"{nameof(Applied)} at {Index} of term {Term}: {PayloadName.Of(Result)}";
 }
 
-/// <summary>The answer to a <see cref="Read"/>.</summary>
-/// <param name="Index">The state that answered had applied the log up to here at least.</param>
+/// <summary>The successful response to a <see cref="Read"/>.</summary>
+/// <param name="Index">A log index that the queried state had applied; it may have applied more.</param>
 /// <param name="Result">The query's result.</param>
 public sealed record ReadResult(long Index, object? Result) : IRaftReply
 {
-    /// <summary>As <see cref="Apply.ToString"/>.</summary>
+    /// <summary>Returns a description with the result's type but not its content.</summary>
     public override string ToString() => $"{nameof(ReadResult)} at {Index}: {PayloadName.Of(Result)}";
 
     /// <inheritdoc cref="ChangesRead.GroupIdentity"/>
     internal string? GroupIdentity { get; init; }
 
     /// <summary>
-    /// With <see cref="ReadConsistency.Bounded"/>: every write that was committed so long before the node answered, by its
-    /// clock, is shown. Null with other reads.
+    /// For a <see cref="ReadConsistency.Bounded"/> read, the actual staleness bound: the result reflects every write
+    /// committed at least this long before the response, on the node's clock. Null for other reads.
     /// </summary>
     public TimeSpan? Staleness { get; init; }
 }
 
-/// <summary>The node was the leader at some time after <see cref="VerifyLeader"/> arrived.</summary>
-/// <param name="Term">Its term.</param>
-/// <param name="CommitIndex">Its commit index when it was confirmed, which is at least that of the request's arrival.</param>
+/// <summary>
+/// The successful response to <see cref="VerifyLeader"/>: the node was the leader at some point after the request arrived.
+/// </summary>
+/// <param name="Term">The leader's term.</param>
+/// <param name="CommitIndex">
+/// The commit index at the time of confirmation, which is at least the commit index when the request arrived.
+/// </param>
 public sealed record LeaderVerified(long Term, long CommitIndex) : IRaftReply;
 
-/// <summary>The leader that the answering node knows.</summary>
-/// <param name="Term">The node's term.</param>
-/// <param name="LeaderId">The leader; none if the node knows none.</param>
-/// <param name="LeaderAddress">The address from which the node hears the leader, which may be newer than the configuration's;
-/// or null.</param>
+/// <summary>The response to <see cref="GetLeader"/>: the leader as known to the responding node.</summary>
+/// <param name="Term">The node's current term.</param>
+/// <param name="LeaderId">The leader's id; none if no leader is known.</param>
+/// <param name="LeaderAddress">
+/// The address that the leader's messages come from, which may be newer than the one in the configuration; null if unknown.
+/// </param>
 public sealed record LeaderInfo(long Term, ServerId LeaderId, string? LeaderAddress) : IRaftReply;
 
-/// <summary>The node has stopped; its journal is closed.</summary>
+/// <summary>The response to <see cref="Shutdown"/>: the node has stopped, and its journal is closed.</summary>
 public sealed record ShutdownComplete : IRaftReply;
 
 /// <summary>A server's role (dissertation, figure 3.3, with the pre-vote of 9.6).</summary>
 public enum RaftRole : byte
 {
-    /// <summary>Reads its journal; takes part in nothing yet.</summary>
+    /// <summary>The server is replaying its journal, and does not participate in the group yet.</summary>
     Recovering = 0,
 
-    /// <summary>Follows a leader or waits for one.</summary>
+    /// <summary>The server follows a leader, or is waiting for one.</summary>
     Follower = 1,
 
-    /// <summary>Asks whether it could win an election.</summary>
+    /// <summary>The server is running a pre-vote to learn whether it could win an election.</summary>
     PreCandidate = 2,
 
-    /// <summary>Asks for votes.</summary>
+    /// <summary>The server is requesting votes in an election.</summary>
     Candidate = 3,
 
-    /// <summary>Leads.</summary>
+    /// <summary>The server is the leader.</summary>
     Leader = 4,
 }
 
-/// <summary>A node's state, for operators and for tests.</summary>
+/// <summary>The response to <see cref="GetStatus"/>: a node's state, for monitoring and tests.</summary>
 /// <param name="Group">The group's name.</param>
-/// <param name="ServerId">The node.</param>
-/// <param name="Role">Its role.</param>
-/// <param name="Term">Its current term.</param>
-/// <param name="VotedFor">The server that has its vote in that term.</param>
-/// <param name="LeaderId">The leader it knows of; none if it knows none.</param>
-/// <param name="LeaderAddress">The address from which the node hears the leader, which may be newer than the configuration's;
-/// or null.</param>
-/// <param name="CommitIndex">The last entry that it knows to be committed.</param>
-/// <param name="LastApplied">The last entry that its state machine has applied.</param>
-/// <param name="FirstLogIndex">The first entry that it holds.</param>
-/// <param name="LastLogIndex">Its last entry.</param>
-/// <param name="LastLogTerm">The term of its last entry.</param>
-/// <param name="DurableIndex">The last entry that is on its disk.</param>
-/// <param name="Configuration">The configuration in force.</param>
-/// <param name="InFlight">On a leader: commands accepted and not yet applied.</param>
-/// <param name="LastLeaderContact">On a follower: how long ago the leader was heard; null if never.</param>
-/// <param name="Followers">On a leader: how far each follower is; otherwise empty.</param>
+/// <param name="ServerId">The server's id.</param>
+/// <param name="Role">The server's role.</param>
+/// <param name="Term">The current term.</param>
+/// <param name="VotedFor">
+/// The candidate that received this server's vote in the current term; none if it has not voted.
+/// </param>
+/// <param name="LeaderId">The leader's id; none if no leader is known.</param>
+/// <param name="LeaderAddress">
+/// The address that the leader's messages come from, which may be newer than the one in the configuration; null if unknown.
+/// </param>
+/// <param name="CommitIndex">The index of the last entry known to be committed.</param>
+/// <param name="LastApplied">The index of the last entry that the state machine has applied.</param>
+/// <param name="FirstLogIndex">The index of the first entry in the log.</param>
+/// <param name="LastLogIndex">The index of the last entry in the log.</param>
+/// <param name="LastLogTerm">The term of the last entry in the log.</param>
+/// <param name="DurableIndex">The index of the last entry that is durable in the journal.</param>
+/// <param name="Configuration">The current configuration.</param>
+/// <param name="InFlight">On a leader, the number of commands accepted but not yet applied.</param>
+/// <param name="LastLeaderContact">On a follower, the time since the last leader contact; null if there was none.</param>
+/// <param name="Followers">On a leader, the replication status of each follower; otherwise empty.</param>
 public sealed record RaftStatus(
     string Group,
     ServerId ServerId,
@@ -239,80 +275,86 @@ public sealed record RaftStatus(
     /// <summary>The latest complete snapshot.</summary>
     public SnapshotStatus Snapshot { get; init; } = SnapshotStatus.None;
 
-    /// <summary>The snapshot that is being restored by hand; null if there is none.</summary>
+    /// <summary>The manual snapshot restore in progress; null if there is none.</summary>
     public RestoreStatus? Restore { get; init; }
 
-    /// <summary>The identity of the group; none while the server does not know it.</summary>
+    /// <summary>The group's identity; none until the server has learned it.</summary>
     public GroupIdentity Identity { get; init; }
 
-    /// <summary>The server's journal.</summary>
+    /// <summary>The identity of the server's journal.</summary>
     public JournalIdentity Journal { get; init; }
 
-    /// <summary>Why this node serves no client, in words; null if it serves.</summary>
+    /// <summary>The reason why the node is not serving clients; null if it is serving.</summary>
     public string? NotServing { get; init; }
 
-    /// <summary>The version of the library that this node runs; null if it does not say.</summary>
+    /// <summary>The library version that the node runs; null if it does not report one.</summary>
     public string? Software { get; init; }
 
     /// <summary>
-    /// The entry at which its state machine throws, so that the node goes on without a state; null if it does not throw.
+    /// The entry at which the state machine keeps throwing, which leaves the node running without a state; null if there is
+    /// none.
     /// </summary>
     public StateMachineFailure? Failure { get; init; }
 
-    /// <summary>On a leader: how long its latest commands took; null if there were none.</summary>
+    /// <summary>On a leader, the latency of recent commands; null if there were none.</summary>
     public CommandTimes? CommandTimes { get; init; }
 
     /// <summary>
-    /// Whether the group is quiet and has no heartbeats of its own (<c>raft.rest-after</c>). The time since the last contact is
-    /// then zero for each server whose process vouches for it.
+    /// Whether the group is quiescent and sends no heartbeats of its own (<c>raft.quiesce-after</c>). The time since the last
+    /// contact is then reported as zero for each server covered by coalesced heartbeats.
     /// </summary>
     public bool IsResting { get; init; }
 
-    /// <summary>The server's state machine, build and runtime; null if it does not say.</summary>
+    /// <summary>The server's state machine, build and runtime; null if it does not report them.</summary>
     public ServerBuild? Build { get; init; }
 
     /// <summary>The last consistency check, and any damage or divergence.</summary>
     public IntegrityStatus Integrity { get; init; } = IntegrityStatus.Unchecked;
 }
 
-/// <summary>How long the latest hundred commands took from the leader's log until its state machine had applied them.</summary>
-/// <param name="Median">Half of them took less.</param>
-/// <param name="Slowest">The one that took longest.</param>
+/// <summary>
+/// The latency of the last 100 commands, from being appended to the leader's log until being applied to its state machine.
+/// </summary>
+/// <param name="Median">The median latency.</param>
+/// <param name="Slowest">The maximum latency.</param>
 public sealed record CommandTimes(TimeSpan Median, TimeSpan Slowest);
 
 /// <summary>
-/// The entry at which a state machine threw in two lives of its node in a row. <see cref="SkipEntry"/> is the last resort.
+/// The entry at which a state machine threw, and threw again after the node restarted. As a last resort, skip it with
+/// <see cref="SkipEntry"/>.
 /// </summary>
-/// <param name="Index">The entry.</param>
-/// <param name="Term">Its term.</param>
-/// <param name="Reason">The message of what the state machine threw.</param>
+/// <param name="Index">The index of the entry.</param>
+/// <param name="Term">The term of the entry.</param>
+/// <param name="Reason">The message of the exception.</param>
 public sealed record StateMachineFailure(long Index, long Term, string Reason);
 
-/// <summary>A follower as its leader sees it.</summary>
-/// <param name="ServerId">The follower.</param>
-/// <param name="State">How entries are sent to it.</param>
-/// <param name="MatchIndex">The last entry up to which its log is known to equal the leader's.</param>
-/// <param name="NextIndex">The next entry to send.</param>
-/// <param name="LastContact">How long ago it last answered; null where never in this term.</param>
+/// <summary>The leader's view of a follower's replication progress.</summary>
+/// <param name="ServerId">The follower's id.</param>
+/// <param name="State">The replication mode used for the follower.</param>
+/// <param name="MatchIndex">The highest index up to which the follower's log is known to match the leader's.</param>
+/// <param name="NextIndex">The index of the next entry to send.</param>
+/// <param name="LastContact">The time since the follower last responded; null if it has not responded in this term.</param>
 public sealed record FollowerStatus(
     ServerId ServerId, ProgressState State, long MatchIndex, long NextIndex, TimeSpan? LastContact)
 {
-    /// <summary>The snapshot that is on its way to it; null if there is none.</summary>
+    /// <summary>The snapshot transfer to the follower that is in progress; null if there is none.</summary>
     public SnapshotTransfer? Transfer { get; init; }
 
-    /// <summary>The version of the library that it has announced; null if it has announced nothing in this term.</summary>
+    /// <summary>The library version that the follower has announced; null if it has announced none in this term.</summary>
     public string? Software { get; init; }
 
-    /// <summary>How many of the types that the leader reads it has announced that it does not read.</summary>
+    /// <summary>
+    /// The number of types that the leader supports but the follower does not, according to its announcement.
+    /// </summary>
     public int LacksTypes { get; init; }
 
-    /// <summary>Its state machine, build and runtime; null if it has not announced them in this term.</summary>
+    /// <summary>The follower's state machine, build and runtime; null if it has not announced them in this term.</summary>
     public ServerBuild? Build { get; init; }
 }
 
 /// <summary>
-/// Stands for a request that arrived and could not be read: a type that is not listed, bytes that make no sense. The
-/// node logs it, answers <see cref="InvalidRequest"/> and changes nothing. Never sent.
+/// A placeholder for a received request that could not be deserialized, because of an unlisted type or malformed bytes. The
+/// node logs it, responds with <see cref="InvalidRequest"/> and changes nothing. It is never sent.
 /// </summary>
-/// <param name="Reason">The problem.</param>
+/// <param name="Reason">The deserialization error.</param>
 internal sealed record UnreadableRequest(string Reason) : IRaftRequest;

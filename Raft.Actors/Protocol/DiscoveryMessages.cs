@@ -1,37 +1,37 @@
 namespace Raft.Actors.Protocol;
 
 /// <summary>
-/// Asks who a server is. Send it to <c>/user/raft-{group}-discovery</c>, which answers <see cref="ServerDescription"/>. It does
-/// not answer while its node does not run.
+/// Requests a server's description for discovery. Send it to <c>/user/raft-{group}-discovery</c>, which responds with
+/// <see cref="ServerDescription"/>. There is no response while the server's node is not running.
 /// </summary>
 public sealed record DescribeServer : IRaftRequest;
 
-/// <summary>A server's description of itself, for discovery. It is a hint: nothing rests on it.</summary>
-/// <param name="ServerId">The server.</param>
-/// <param name="Address">Its address, as it says.</param>
-/// <param name="BootstrapExpect">Its <c>raft.discovery.bootstrap-expect</c>.</param>
-/// <param name="IsEmpty">Whether it has no log, knows no configuration, and has done no more than pledge itself
-/// (<see cref="PledgeBootstrap"/>).</param>
-/// <param name="Configuration">The configuration in force there.</param>
+/// <summary>A server's description of itself, used for discovery. It is only a hint; safety does not depend on it.</summary>
+/// <param name="ServerId">The server's id.</param>
+/// <param name="Address">The address that the server advertises.</param>
+/// <param name="BootstrapExpect">The server's <c>raft.discovery.bootstrap-expect</c> setting.</param>
+/// <param name="IsEmpty">
+/// Whether the server has no log and no configuration, and has at most cast a bootstrap vote (<see cref="PledgeBootstrap"/>).
+/// </param>
+/// <param name="Configuration">The server's current configuration.</param>
 public sealed record ServerDescription(
     ServerId ServerId, string Address, int BootstrapExpect, bool IsEmpty, Configuration Configuration) : IRaftReply
 {
-    /// <summary>Of an empty server: the coordinator that has its pledge; none if it has not pledged itself.</summary>
+    /// <summary>For an empty server, the coordinator that received its bootstrap vote; none if it has not voted.</summary>
     public ServerId PledgedTo { get; init; }
 }
 
 /// <summary>
-/// Asks an empty server to leave the beginning of the group to another server. The pledge is a vote in term 1, in which no
-/// server leads. It is durable, given once, and never taken back. A coordinator that has the pledges of all servers of a
-/// configuration, its own among them, may write that configuration as the group's first. So no two configurations that share a
-/// server can both begin. Answered by <see cref="BootstrapPledged"/> when it is durable, or by
-/// <see cref="ConfigurationRefused"/>.
+/// Requests an empty server's bootstrap vote on behalf of discovery. The vote is cast in term 1, which never has a leader; it
+/// is durable, cast once and never revoked. A coordinator that has the votes of all servers in a configuration, including its
+/// own, may write it as the group's initial configuration. Two configurations that share a server therefore cannot both
+/// bootstrap. The response is <see cref="BootstrapPledged"/> once the vote is durable, or <see cref="ConfigurationRefused"/>.
 /// </summary>
-/// <param name="Coordinator">The server that will begin the group.</param>
-/// <param name="Configuration">The first configuration; the server must see the same.</param>
+/// <param name="Coordinator">The server that will bootstrap the group.</param>
+/// <param name="Configuration">The initial configuration, which must match the receiver's.</param>
 internal sealed record PledgeBootstrap(ServerId Coordinator, Configuration Configuration) : IRaftRequest;
 
-/// <summary>The server has pledged itself, durably.</summary>
-/// <param name="ServerId">The server.</param>
-/// <param name="Coordinator">The coordinator that has the pledge.</param>
+/// <summary>The response to <see cref="PledgeBootstrap"/>: the server's bootstrap vote is durable.</summary>
+/// <param name="ServerId">The server that voted.</param>
+/// <param name="Coordinator">The coordinator that received the vote.</param>
 internal sealed record BootstrapPledged(ServerId ServerId, ServerId Coordinator) : IRaftReply;

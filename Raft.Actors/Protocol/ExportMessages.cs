@@ -1,23 +1,24 @@
 namespace Raft.Actors.Protocol;
 
 /// <summary>
-/// Asks a node for a piece of a snapshot that it has stored, to copy it elsewhere. Any node answers, with
-/// <see cref="SnapshotPiece"/> or <see cref="SnapshotNotFound"/>. A snapshot that is being read is kept until a minute has
-/// passed since the last such request.
+/// Reads a chunk of a node's stored snapshot, for export. Any node responds, with <see cref="SnapshotPiece"/> or
+/// <see cref="SnapshotNotFound"/>. The snapshot is retained until one minute after the last such request.
 /// </summary>
-/// <param name="Number">The snapshot's number, as <see cref="SnapshotPiece"/> says it; 0 is the latest.</param>
-/// <param name="Offset">Where in the content to begin, in bytes.</param>
+/// <param name="Number">
+/// The snapshot's number, as returned in <see cref="SnapshotPiece"/>; 0 selects the latest snapshot.
+/// </param>
+/// <param name="Offset">The byte offset in the content at which to start.</param>
 public sealed record ReadSnapshot(long Number, long Offset) : IRaftRequest;
 
-/// <summary>A piece of a snapshot's content.</summary>
-/// <param name="Number">The snapshot's number, for the next piece.</param>
-/// <param name="Content">The snapshot's content.</param>
-/// <param name="Offset">Where in the content the piece begins, in bytes.</param>
-/// <param name="Bytes">The piece; empty only at the end.</param>
+/// <summary>The successful response to <see cref="ReadSnapshot"/>: one chunk of a snapshot's content.</summary>
+/// <param name="Number">The snapshot's number, to be used when requesting the next chunk.</param>
+/// <param name="Content">The descriptor of the whole snapshot.</param>
+/// <param name="Offset">The byte offset of the chunk in the content.</param>
+/// <param name="Bytes">The chunk; empty only at the end of the content.</param>
 public sealed record SnapshotPiece(long Number, SnapshotDescriptor Content, long Offset, ReadOnlyMemory<byte> Bytes) : IRaftReply;
 
-/// <summary>There is no such snapshot here, or it was removed, or it cannot be read.</summary>
-/// <param name="Reason">Which of these.</param>
+/// <summary>The requested snapshot does not exist on this server, has been deleted, or cannot be read.</summary>
+/// <param name="Reason">A description of the cause.</param>
 public sealed record SnapshotNotFound(string Reason) : RaftFailure(Outcome.NotDone)
 {
     /// <inheritdoc />

@@ -1,36 +1,41 @@
 namespace Raft.Actors.Protocol;
 
-/// <summary>The conclusion that a client may draw from an answer about its command.</summary>
+/// <summary>Indicates whether a command was applied, and so whether it is safe to retry.</summary>
 public enum Outcome : byte
 {
     /// <summary>The command is committed and applied.</summary>
     Done = 0,
 
-    /// <summary>The command is not in the log and never will be: it may be sent again.</summary>
+    /// <summary>The command is not in the log and never will be. It is safe to retry.</summary>
     NotDone = 1,
 
-    /// <summary>The command may or may not be applied, now or later. Sending it again may apply it twice.</summary>
+    /// <summary>
+    /// The command may have been applied, or may still be. Retrying it without a session may apply it twice.
+    /// </summary>
     Unknown = 2,
 }
 
-/// <summary>A request was not carried out, or it is not known whether it was.</summary>
-/// <param name="Outcome">Which of the two.</param>
+/// <summary>
+/// The base type of all failure responses. <see cref="Outcome"/> says whether the request may have taken effect.
+/// </summary>
+/// <param name="Outcome">Whether the request was applied.</param>
 public abstract record RaftFailure(Outcome Outcome) : IRaftReply
 {
-    /// <summary>The problem and its remedy, in one sentence.</summary>
+    /// <summary>A one-sentence description of the problem and its remedy.</summary>
     public abstract string Message { get; }
 
     /// <summary>
-    /// Whether the very same request would be refused again, however often you send it: the request must change. False if it
-    /// may succeed later (a leader is elected, there is room). Whether the command was carried out is <see cref="Outcome"/>.
+    /// Whether retrying the same request will always fail, so that the request must change. False if it may succeed later,
+    /// for example after an election or when the load drops. See <see cref="Outcome"/> for whether the command was applied.
     /// </summary>
     public virtual bool IsPermanent => false;
 }
 
-/// <summary>Another node leads, or none does. Nothing was done here.</summary>
-/// <param name="LeaderId">The leader that this node knows of; none if it knows none.</param>
-/// <param name="LeaderAddress">The address from which the node hears the leader, which may be newer than the configuration's;
-/// or null.</param>
+/// <summary>The node is not the leader. The request was not applied.</summary>
+/// <param name="LeaderId">The leader's id; none if no leader is known.</param>
+/// <param name="LeaderAddress">
+/// The address that the leader's messages come from, which may be newer than the one in the configuration; null if unknown.
+/// </param>
 public sealed record NotLeader(ServerId LeaderId, string? LeaderAddress) : RaftFailure(Outcome.NotDone)
 {
     /// <inheritdoc />
@@ -41,8 +46,10 @@ public sealed record NotLeader(ServerId LeaderId, string? LeaderAddress) : RaftF
             : $"this node is not the leader; send to {LeaderId} at {LeaderAddress}";
 }
 
-/// <summary>The intake stayed full for as long as the command was allowed to wait.</summary>
-/// <param name="Waited">How long it waited.</param>
+/// <summary>
+/// The command's enqueue timeout expired while the leader was at its in-flight limit. The command was not applied.
+/// </summary>
+/// <param name="Waited">How long the command waited.</param>
 public sealed record EnqueueTimedOut(TimeSpan Waited) : RaftFailure(Outcome.NotDone)
 {
     /// <inheritdoc />
@@ -51,9 +58,9 @@ public sealed record EnqueueTimedOut(TimeSpan Waited) : RaftFailure(Outcome.NotD
         + "send less at once or allow more time";
 }
 
-/// <summary>The intake is full.</summary>
-/// <param name="InFlight">How many commands are in flight; if a read is refused, how many reads wait.</param>
-/// <param name="RetryAfter">A hint of when to try again.</param>
+/// <summary>Admission control rejected the request because too many are in flight. The request was not applied.</summary>
+/// <param name="InFlight">The number of commands in flight or, for a read, the number of waiting reads.</param>
+/// <param name="RetryAfter">The suggested delay before a retry.</param>
 public sealed record Overloaded(int InFlight, TimeSpan RetryAfter) : RaftFailure(Outcome.NotDone)
 {
     /// <inheritdoc />
@@ -61,9 +68,11 @@ public sealed record Overloaded(int InFlight, TimeSpan RetryAfter) : RaftFailure
         $"the intake is full ({InFlight} requests in flight); try again in {RetryAfter.TotalMilliseconds:0} ms";
 }
 
-/// <summary>The command is larger than can ever be sent to a follower.</summary>
-/// <param name="Size">Its encoded size with its extensions, in bytes.</param>
-/// <param name="Limit"><c>raft.intake.max-command-bytes</c>; the size of a frame if the client could not send it.</param>
+/// <summary>The command is too large to be replicated. It was not applied.</summary>
+/// <param name="Size">The encoded size of the command and its extensions, in bytes.</param>
+/// <param name="Limit">
+/// The limit in bytes: <c>raft.admission.max-command-bytes</c>, or the frame size if the client could not send the command.
+/// </param>
 public sealed record TooLarge(long Size, long Limit) : RaftFailure(Outcome.NotDone)
 {
     /// <inheritdoc />
@@ -75,8 +84,10 @@ public sealed record TooLarge(long Size, long Limit) : RaftFailure(Outcome.NotDo
         + "split it or raise the limit and Akka.Remote's maximum-frame-size on every node";
 }
 
-/// <summary>The request itself is at fault: a type that is not listed, bytes that cannot be read, a null.</summary>
-/// <param name="Reason">The problem.</param>
+/// <summary>
+/// The request is invalid, for example because its payload is null, malformed or of an unlisted type. It was not applied.
+/// </summary>
+/// <param name="Reason">A description of the problem.</param>
 public sealed record InvalidRequest(string Reason) : RaftFailure(Outcome.NotDone)
 {
     /// <inheritdoc />
@@ -86,9 +97,12 @@ public sealed record InvalidRequest(string Reason) : RaftFailure(Outcome.NotDone
     public override string Message => Reason;
 }
 
-/// <summary>The node lost leadership while the command was in its log and not yet committed.</summary>
-/// <param name="Index">The command's index; 0 for a read, which leaves nothing behind.</param>
-/// <param name="Term">The term that ended.</param>
+/// <summary>
+/// The node lost leadership before the command was committed or the read was confirmed. A command's outcome is unknown,
+/// because the next leader may still commit it.
+/// </summary>
+/// <param name="Index">The command's log index; 0 for a read, which is safe to retry.</param>
+/// <param name="Term">The term in which leadership was lost.</param>
 public sealed record LeadershipLost(long Index, long Term) : RaftFailure(Index == 0 ? Outcome.NotDone : Outcome.Unknown)
 {
     /// <inheritdoc />
@@ -97,9 +111,11 @@ public sealed record LeadershipLost(long Index, long Term) : RaftFailure(Index =
         : $"leadership of term {Term} was lost before entry {Index} was committed; the next leader may still commit it";
 }
 
-/// <summary>A server passed the request on to the leader, and that one was gone before it answered.</summary>
-/// <param name="Leader">The leader.</param>
-/// <param name="Term">Its term.</param>
+/// <summary>
+/// A server forwarded the request to the leader, but lost that leader before it responded. The outcome is unknown.
+/// </summary>
+/// <param name="Leader">The leader to which the request was forwarded.</param>
+/// <param name="Term">That leader's term.</param>
 public sealed record LeaderGone(ServerId Leader, long Term) : RaftFailure(Outcome.Unknown)
 {
     /// <inheritdoc />
@@ -107,7 +123,9 @@ public sealed record LeaderGone(ServerId Leader, long Term) : RaftFailure(Outcom
         $"the request was passed on to leader {Leader} of term {Term}, which is gone and has not answered; it may have been done";
 }
 
-/// <summary>Leadership is being handed over; nothing is accepted meanwhile.</summary>
+/// <summary>
+/// The leader accepts no new work while it transfers leadership (dissertation 3.10). The request was not applied.
+/// </summary>
 public sealed record LeadershipTransferInProgress() : RaftFailure(Outcome.NotDone)
 {
     /// <inheritdoc />
@@ -115,32 +133,32 @@ public sealed record LeadershipTransferInProgress() : RaftFailure(Outcome.NotDon
 }
 
 /// <summary>
-/// The leader does not make this change: it would break a rule of membership changes, or the server did not catch up. The
-/// change is not in force and will not come into force.
+/// The configuration change was refused, because it would violate a membership rule or the server did not catch up. The
+/// change has not taken effect and never will.
 /// </summary>
-/// <param name="Reason">Which rule, or what was missing.</param>
+/// <param name="Reason">The violated rule or unmet condition.</param>
 public sealed record ConfigurationRefused(string Reason) : RaftFailure(Outcome.NotDone)
 {
     /// <inheritdoc />
     public override string Message => $"the configuration was not changed: {Reason}";
 }
 
-/// <summary>The node's journal failed, refused a write or hangs.</summary>
+/// <summary>The node's journal failed, rejected a write or stalled.</summary>
 /// <param name="Reason">The journal's error.</param>
-/// <param name="Outcome">Unknown for a command that was in the log already.</param>
+/// <param name="Outcome">Unknown for a command that was already in the log; otherwise not done.</param>
 public sealed record StorageFailed(string Reason, Outcome Outcome) : RaftFailure(Outcome)
 {
     /// <inheritdoc />
     public override string Message => $"the node's journal failed: {Reason}";
 }
 
-/// <summary>The state machine threw, on a command (which is committed) or on a query.</summary>
-/// <param name="Index">The command's index; 0 for a query.</param>
-/// <param name="Reason">Its error.</param>
+/// <summary>The state machine threw an exception while handling a committed command or a query.</summary>
+/// <param name="Index">The command's log index; 0 for a query.</param>
+/// <param name="Reason">The error message.</param>
 /// <param name="Outcome">Unknown for a command; not done for a query.</param>
 public sealed record StateMachineFailed(long Index, string Reason, Outcome Outcome) : RaftFailure(Outcome)
 {
-    /// <summary>For a query: the state machine refused that one and goes on.</summary>
+    /// <summary>True for a query: the state machine rejected that query and keeps running.</summary>
     public override bool IsPermanent => Index == 0;
 
     /// <inheritdoc />
@@ -149,29 +167,36 @@ public sealed record StateMachineFailed(long Index, string Reason, Outcome Outco
         : $"the state machine failed before it could answer entry {Index}: {Reason}";
 }
 
-/// <summary>The node is stopping or has stopped.</summary>
-/// <param name="Outcome">Unknown for a command that was in the log already.</param>
+/// <summary>The node is shutting down or has stopped.</summary>
+/// <param name="Outcome">Unknown for a command that was already in the log; otherwise not done.</param>
 public sealed record ShuttingDown(Outcome Outcome) : RaftFailure(Outcome)
 {
     /// <inheritdoc />
     public override string Message => "the node is shutting down; send to another";
 }
 
-/// <summary>The node is not running just now: it restarts after a failure, or still reads its journal.</summary>
-/// <param name="Reason">Why.</param>
+/// <summary>
+/// The node cannot serve the request at the moment, for example because it is restarting after a failure or replaying its
+/// journal. The request was not applied.
+/// </summary>
+/// <param name="Reason">A description of the cause.</param>
 public sealed record Unavailable(string Reason) : RaftFailure(Outcome.NotDone)
 {
-    /// <summary>Whether the node never runs again in this process. It is not sent to others.</summary>
+    /// <summary>
+    /// Whether the node will stay down until its process is restarted. This property is not sent over the network.
+    /// </summary>
     public bool OnlyRestartHelps { get; init; }
 
     /// <inheritdoc />
     public override string Message => $"the node does not serve just now ({Reason}); try again or send to another";
 }
 
-/// <summary>A client's time was over before the group had answered. Only a client says so, never a node.</summary>
-/// <param name="Outcome">Not done if every copy that was sent was refused, or no copy was sent; otherwise unknown.</param>
-/// <param name="Attempts">How often the request was sent.</param>
-/// <param name="Reason">The last answer that was heard.</param>
+/// <summary>
+/// The client's deadline passed before the group responded. This failure is produced by the client, never by a node.
+/// </summary>
+/// <param name="Outcome">Not done if every attempt was rejected or none was sent; otherwise unknown.</param>
+/// <param name="Attempts">The number of times the request was sent.</param>
+/// <param name="Reason">A description of the last response received.</param>
 public sealed record DeadlinePassed(Outcome Outcome, int Attempts, string Reason) : RaftFailure(Outcome)
 {
     /// <inheritdoc />
@@ -179,9 +204,10 @@ public sealed record DeadlinePassed(Outcome Outcome, int Attempts, string Reason
 }
 
 /// <summary>
-/// The client has stopped, as it does with its actor system, and sends nothing any more. Only a client says so, never a node.
+/// The client has stopped, for example with its actor system, and sends no more requests. This failure is produced by the
+/// client, never by a node.
 /// </summary>
-/// <param name="Outcome">Unknown for a command that it had taken.</param>
+/// <param name="Outcome">Unknown for a command that the client had already accepted.</param>
 public sealed record ClientStopped(Outcome Outcome) : RaftFailure(Outcome)
 {
     /// <inheritdoc />
@@ -192,10 +218,11 @@ public sealed record ClientStopped(Outcome Outcome) : RaftFailure(Outcome)
 }
 
 /// <summary>
-/// The group's answer is of another type than the caller of a typed client expects. Only a client says so, never a node.
+/// The result does not have the type that the caller of a typed client expected. This failure is produced by the client,
+/// never by a node.
 /// </summary>
-/// <param name="Expected">The type that was asked for.</param>
-/// <param name="Actual">The type that came; null if nothing came.</param>
+/// <param name="Expected">The name of the expected type.</param>
+/// <param name="Actual">The name of the result's type; null if the result was null.</param>
 /// <param name="Outcome">Done for a command, which was applied; not done for a query.</param>
 public sealed record WrongResultType(string Expected, string? Actual, Outcome Outcome) : RaftFailure(Outcome)
 {

@@ -1,11 +1,11 @@
 namespace Raft.Actors.Protocol;
 
 /// <summary>
-/// An empty server that was told to begin a group asks the founder to do it. Not answered: the founder asks for pledges, if it
-/// may.
+/// Relays an operator's bootstrap request from an empty server to the bootstrap coordinator. There is no response: the
+/// coordinator requests bootstrap votes if it is able to.
 /// </summary>
-/// <param name="Header">The term is 1.</param>
-/// <param name="Configuration">The group's first configuration.</param>
+/// <param name="Header">The header, with term 1.</param>
+/// <param name="Configuration">The group's initial configuration.</param>
 internal sealed record RequestFounding(PeerHeader Header, Configuration Configuration) : IPeerMessage
 {
     /// <inheritdoc />
@@ -13,13 +13,13 @@ internal sealed record RequestFounding(PeerHeader Header, Configuration Configur
 }
 
 /// <summary>
-/// The founder of a group asks an empty server to leave the beginning to it. The pledge is a vote in term 1, in which no server
-/// leads. It is durable, given once, and never taken back. A founder that has the pledges of all voters of a configuration may
-/// write that configuration as the group's first. So no two configurations that share a server can both begin. Answered by
+/// The coordinator's request for an empty server's bootstrap vote. The vote is cast in term 1, which never has a leader; it
+/// is durable, cast once and never revoked. A coordinator that has the votes of all voters in a configuration may write it as
+/// the group's initial configuration. Two configurations that share a server therefore cannot both bootstrap. The response is
 /// <see cref="PledgeResponse"/>.
 /// </summary>
-/// <param name="Header">The term is 1.</param>
-/// <param name="Configuration">The group's first configuration.</param>
+/// <param name="Header">The header, with term 1.</param>
+/// <param name="Configuration">The group's initial configuration.</param>
 internal sealed record RequestPledge(PeerHeader Header, Configuration Configuration) : IPeerMessage
 {
     /// <inheritdoc />
@@ -27,11 +27,11 @@ internal sealed record RequestPledge(PeerHeader Header, Configuration Configurat
 }
 
 /// <summary>
-/// The answer to <see cref="RequestPledge"/>; a pledge is durable before it leaves, and its header names the journal that gave
-/// it.
+/// The response to <see cref="RequestPledge"/>. A granted vote is durable before this is sent, and the header identifies the
+/// journal that holds it.
 /// </summary>
-/// <param name="Header">The term is the answering server's own.</param>
-/// <param name="Refusal">Why the server does not pledge itself; null if it has pledged itself.</param>
+/// <param name="Header">The header, with the responding server's own term.</param>
+/// <param name="Refusal">The reason why the vote was refused; null if it was granted.</param>
 internal sealed record PledgeResponse(PeerHeader Header, string? Refusal) : IPeerAnswer
 {
     /// <inheritdoc />
@@ -39,11 +39,14 @@ internal sealed record PledgeResponse(PeerHeader Header, string? Refusal) : IPee
 }
 
 /// <summary>
-/// The founder has all pledges, and the group's first entry is on its disk: each server that pledged itself may write the same
-/// one, so that any of them can lead. Not answered: a server that misses it gets the entry from the first leader.
+/// Announces that the coordinator has all bootstrap votes, and that the group's first entry is durable. Each voter may now
+/// write the same entry, so that any of them can be elected. There is no response: a server that misses it gets the entry
+/// from the first leader.
 /// </summary>
-/// <param name="Header">The term is 1.</param>
-/// <param name="Configuration">The first configuration, with the group's identity and the voters' journals.</param>
+/// <param name="Header">The header, with term 1.</param>
+/// <param name="Configuration">
+/// The initial configuration, with the group's identity and the voters' journal identities.
+/// </param>
 internal sealed record BeginGroup(PeerHeader Header, Configuration Configuration) : IPeerMessage
 {
     /// <inheritdoc />

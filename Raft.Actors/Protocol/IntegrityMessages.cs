@@ -9,14 +9,17 @@ namespace Raft.Actors.Protocol;
 public sealed record VerifyReplicas : IRaftRequest
 {
     /// <summary>
-    /// The voter whose state replaces all states that differ from it; none by default. The leader refuses it unless the last
-    /// check found no majority. It takes effect if this check finds none either, and every voter that has a state takes part.
+    /// The voter whose state replaces all states that differ from it; none by default. The leader rejects a source unless the
+    /// last check found no majority. It takes effect only if this check finds no majority either, and every voter that has a
+    /// state participates.
     /// </summary>
     public ServerId Source { get; init; }
 }
 
 /// <summary>The hash of a replica's state and client sessions at a log index.</summary>
-/// <param name="Format">The hash of <see cref="StateMachine.ICanonicalSnapshot.Format"/>. Only equal ones are compared.</param>
+/// <param name="Format">
+/// The hash of <see cref="StateMachine.ICanonicalSnapshot.Format"/>. Only hashes of the same format are compared.
+/// </param>
 /// <param name="Value">The first 128 bits of the SHA-256 of the canonical bytes.</param>
 public readonly record struct StateHash(ulong Format, UInt128 Value)
 {
@@ -43,41 +46,48 @@ public enum CheckOutcome : byte
 /// <summary>The result of a consistency check for one replica. The numbers are part of the log's format.</summary>
 public enum ReplicaOutcome : byte
 {
-    /// <summary>It reported no hash: it was down, behind or without a state, or its release or settings have no checks.</summary>
+    /// <summary>
+    /// The replica reported no hash: it was down, lagging or without a state, or its release or settings do not support
+    /// checks.
+    /// </summary>
     NoHash = 0,
 
-    /// <summary>Its snapshot is no <see cref="StateMachine.ICanonicalSnapshot"/>, or could not be read.</summary>
+    /// <summary>
+    /// The replica's snapshot is not an <see cref="StateMachine.ICanonicalSnapshot"/>, or could not be read.
+    /// </summary>
     NotHashable = 1,
 
     /// <summary>Too few replicas reported a hash in the same format, as during an upgrade.</summary>
     NotCompared = 2,
 
-    /// <summary>Its state equals the majority's, or that of all replicas with which it was compared.</summary>
+    /// <summary>The replica's state equals that of the majority, or of all replicas with which it was compared.</summary>
     Agrees = 3,
 
-    /// <summary>Its state differs from the majority's or the source's, and is replaced.</summary>
+    /// <summary>The replica's state differs from that of the majority or the source, and is replaced.</summary>
     Outvoted = 4,
 
-    /// <summary>Its state differs from another replica's, and no state has a majority.</summary>
+    /// <summary>The replica's state differs from another replica's, and no state has a majority.</summary>
     Differs = 5,
 }
 
-/// <summary>One replica's part in a consistency check.</summary>
+/// <summary>The result of a consistency check for one replica.</summary>
 /// <param name="ServerId">The replica's server.</param>
-/// <param name="Outcome">The result.</param>
-/// <param name="Hash">Its hash; null if it reported none.</param>
+/// <param name="Outcome">How its state compared with the others.</param>
+/// <param name="Hash">The hash of its state; null if it reported none.</param>
 public sealed record ReplicaCheck(ServerId ServerId, ReplicaOutcome Outcome, StateHash? Hash)
 {
-    /// <summary>The index of the last check in which it agreed with the others; 0 if none is known.</summary>
+    /// <summary>The index of the last check in which the replica agreed with the others; 0 if none is known.</summary>
     public long LastAgreedIndex { get; init; }
 
     /// <summary>
-    /// Whether its state is a copy of another replica's that no check has confirmed since. A copy outvotes nobody: otherwise a
-    /// diverged leader would gain a majority by sending its snapshot.
+    /// Whether the replica's state was copied from another replica, and no check has confirmed it since. A copy cannot
+    /// outvote other replicas; otherwise a diverged leader could gain a majority by sending its snapshot.
     /// </summary>
     public bool IsCopy { get; init; }
 
-    /// <summary>The journal that the server had. The result does not concern the same server with a new disk.</summary>
+    /// <summary>
+    /// The server's journal at the time of the check. The result does not apply to the same server with a new disk.
+    /// </summary>
     internal JournalIdentity Journal { get; init; }
 }
 
@@ -87,10 +97,10 @@ public sealed record ReplicaCheck(ServerId ServerId, ReplicaOutcome Outcome, Sta
 /// <param name="Replicas">The result for each member.</param>
 public sealed record ConsistencyCheck(long Index, CheckOutcome Outcome, ImmutableArray<ReplicaCheck> Replicas)
 {
-    /// <summary>The operator's source, if it decided this check; otherwise none.</summary>
+    /// <summary>The source chosen by the operator, if it decided this check; otherwise none.</summary>
     public ServerId Source { get; init; }
 
-    /// <summary>Describes the result, with the range of entries whose results may have been wrong.</summary>
+    /// <summary>A description of the result, including the range of entries whose results may have been wrong.</summary>
     public string Summary => Outcome switch
     {
         CheckOutcome.Consistent => $"the states of {Names(ReplicaOutcome.Agrees)} were equal at index {Index}",
@@ -126,23 +136,28 @@ public sealed record ServerBuild(string StateMachine, string Build, string Runti
 /// <summary>A server's view of its own state's integrity, and of its group's (docs/integrity.md).</summary>
 public sealed record IntegrityStatus
 {
-    /// <summary>The status of a server on which checks are off, or whose release has none.</summary>
+    /// <summary>The status of a server on which checks are turned off, or whose release does not support them.</summary>
     public static IntegrityStatus Unchecked { get; } =
         new() { NotChecked = "raft.integrity.check-interval or snapshots are off, or the server's release has no checks" };
 
     /// <summary>The last check that the server has applied since its start; null if there is none.</summary>
     public ConsistencyCheck? LastCheck { get; init; }
 
-    /// <summary>Why the server's state is not compared with the others; null if it is, or if that is not known yet.</summary>
+    /// <summary>
+    /// The reason why the server's state is not compared with the others; null if it is compared, or if that is not known
+    /// yet.
+    /// </summary>
     public string? NotChecked { get; init; }
 
     /// <summary>Damage on this server or divergence in the group that is not repaired yet; null if none is known.</summary>
     public string? Problem { get; init; }
 
-    /// <summary>Whether the server serves no client because its state is not trusted. It still votes and replicates.</summary>
+    /// <summary>
+    /// Whether the server has stopped serving clients because its state is not trusted. It still votes and replicates.
+    /// </summary>
     public bool IsIsolated { get; init; }
 
-    /// <summary>How often the server's state or storage was repaired since its process started.</summary>
+    /// <summary>The number of times that the server's state or storage has been repaired since its process started.</summary>
     public int Repairs { get; init; }
 }
 

@@ -1,114 +1,128 @@
 namespace Raft.Actors.Protocol;
 
 /// <summary>
-/// A change of the group's configuration, one server at a time (dissertation 4.1). The leader answers:
-/// <see cref="ConfigurationChanged"/> when the change is committed, or a <see cref="RaftFailure"/>, most often
+/// The base type of single-server membership changes (dissertation 4.1). The leader responds with
+/// <see cref="ConfigurationChanged"/> once the change is committed, or with a <see cref="RaftFailure"/>, usually
 /// <see cref="ConfigurationRefused"/>.
 /// </summary>
-/// <param name="Server">The server that is added, changed or removed.</param>
+/// <param name="Server">The server to add, change or remove.</param>
 public abstract record MembershipRequest(ServerId Server) : IRaftRequest
 {
     /// <summary>
-    /// The index of the configuration that the change is meant for. The change is refused if another one is in force. Zero: not
-    /// checked (hashicorp/raft's <c>prevIndex</c>).
+    /// The index of the configuration that the change is based on (<c>prevIndex</c> in hashicorp/raft). The change is refused
+    /// if the current configuration has a different index. Zero, the default, disables the check.
     /// </summary>
     public long PreviousIndex { get; init; }
 
     /// <summary>
-    /// Makes the change even if no majority that follows the leader at present would be left, or if no server answers at the
-    /// address under that id, or if the server to remove still holds replicas of partitions. Otherwise such changes are refused.
+    /// Whether to skip the safety checks; false by default. Without it, a change is refused if it would leave no responsive
+    /// majority, if no server with that id responds at the address, or if the server to remove still holds partition
+    /// replicas.
     /// </summary>
     public bool Force { get; init; }
 }
 
 /// <summary>
-/// Makes a server a voter. A server that does not vote yet is a nonvoter first, and is promoted when it has caught up with the
-/// log (dissertation 4.2.1). So adding it never keeps the group from committing. The answer comes when it votes. If it does not
-/// catch up in time it stays a nonvoter, and a later AddVoter goes on with it. If it votes already, its address changes.
+/// Adds a server as a voter, or updates the address of an existing voter. A new voter joins as a nonvoter and is promoted
+/// once it has caught up with the log (dissertation 4.2.1), so adding it never blocks commits. The response is sent after the
+/// promotion. If the server does not catch up in time, it stays a nonvoter, and a later <c>AddVoter</c> resumes the
+/// promotion.
 /// </summary>
-/// <param name="Server">The server.</param>
-/// <param name="Address">Where its actor system listens, such as <c>akka.tcp://raft@10.0.0.4:4053</c>.</param>
+/// <param name="Server">The server's id.</param>
+/// <param name="Address">The address that its actor system listens on, such as <c>akka.tcp://raft@10.0.0.4:4053</c>.</param>
 public sealed record AddVoter(ServerId Server, string Address) : MembershipRequest(Server)
 {
-    /// <summary>How long it may take to catch up. Null takes <c>raft.membership.catch-up-timeout</c>.</summary>
+    /// <summary>How long the server may take to catch up. Null uses <c>raft.membership.catch-up-timeout</c>.</summary>
     public TimeSpan? CatchUpTimeout { get; init; }
 }
 
 /// <summary>
-/// Adds a server that receives the log and applies it, and does not vote. If it is a member already, its address changes. A
-/// voter stays a voter, as in hashicorp/raft; <see cref="DemoteVoter"/> takes a vote away.
+/// Adds a server that receives and applies the log but does not vote, or updates the address of an existing member. As in
+/// hashicorp/raft, an existing voter stays a voter; use <see cref="DemoteVoter"/> to demote it.
 /// </summary>
-/// <param name="Server">The server.</param>
-/// <param name="Address">Where its actor system listens.</param>
+/// <param name="Server">The server's id.</param>
+/// <param name="Address">The address that its actor system listens on.</param>
 public sealed record AddNonvoter(ServerId Server, string Address) : MembershipRequest(Server);
 
-/// <summary>Makes a voter a nonvoter. A leader that takes its own vote away steps down once that is committed.</summary>
-/// <param name="Server">The server.</param>
+/// <summary>Demotes a voter to a nonvoter. A leader that demotes itself steps down once the change is committed.</summary>
+/// <param name="Server">The voter to demote.</param>
 public sealed record DemoteVoter(ServerId Server) : MembershipRequest(Server);
 
 /// <summary>
-/// Removes a server. A leader that removes itself steps down once that is committed, and does not count itself for it.
+/// Removes a server from the group. A leader that removes itself does not count toward the majority for that change, and
+/// steps down once it is committed (dissertation 4.2.2).
 /// </summary>
-/// <param name="Server">The server.</param>
+/// <param name="Server">The server to remove.</param>
 public sealed record RemoveServer(ServerId Server) : MembershipRequest(Server);
 
-/// <summary>Answered at once by <see cref="ConfigurationInfo"/>, by any node.</summary>
+/// <summary>
+/// Requests a node's current configuration. Any node responds immediately with <see cref="ConfigurationInfo"/>.
+/// </summary>
 public sealed record GetConfiguration : IRaftRequest;
 
-/// <summary>The configuration in force at a node, which may be older than the group's.</summary>
-/// <param name="Index">The index of its entry, for <see cref="MembershipRequest.PreviousIndex"/>; 0 if there is none.</param>
+/// <summary>
+/// The response to <see cref="GetConfiguration"/>: the node's current configuration, which may lag behind the leader's.
+/// </summary>
+/// <param name="Index">
+/// The log index of the configuration entry, for use as <see cref="MembershipRequest.PreviousIndex"/>; 0 if there is none.
+/// </param>
 /// <param name="Configuration">The configuration.</param>
-/// <param name="IsCommitted">Whether the node knows it to be committed.</param>
+/// <param name="IsCommitted">Whether the node knows that the configuration is committed.</param>
 public sealed record ConfigurationInfo(long Index, Configuration Configuration, bool IsCommitted) : IRaftReply
 {
-    /// <summary>
-    /// The node's view of the members: of itself, and of the others if it leads.
-    /// </summary>
+    /// <summary>The status of the responding node and, if it is the leader, of the other members.</summary>
     public ImmutableArray<MemberStatus> Members { get; init; } = [];
 }
 
-/// <summary>A member's announcement to its leader.</summary>
-/// <param name="ServerId">The member.</param>
+/// <summary>The capabilities and status that a member has announced to the leader.</summary>
+/// <param name="ServerId">The member's id.</param>
 public sealed record MemberStatus(ServerId ServerId)
 {
-    /// <summary>How many of <see cref="LackedTypes"/> are named at most.</summary>
+    /// <summary>The maximum number of names in <see cref="LackedTypes"/>.</summary>
     public const int MaxNames = 16;
 
-    /// <summary>
-    /// The version of the RaftAkka library that it runs; null if it has announced nothing yet.
-    /// </summary>
+    /// <summary>The RaftAkka version that the member runs; null if it has not announced one yet.</summary>
     public string? Software { get; init; }
 
-    /// <summary>The highest number of a kind of log entry that it knows (<see cref="Model.EntryKind"/>).</summary>
+    /// <summary>The highest log entry kind that the member supports (<see cref="Model.EntryKind"/>).</summary>
     public byte HighestEntryKind { get; init; }
 
-    /// <summary>The version that its state machine supports (<see cref="StateMachine.IVersionedStateMachine"/>).</summary>
+    /// <summary>
+    /// The version that the member's state machine supports (<see cref="StateMachine.IVersionedStateMachine"/>).
+    /// </summary>
     public int StateMachineVersion { get; init; }
 
     /// <summary>
-    /// How many of the types that the answering node reads it does not read, with the lists and arrays of them.
+    /// The number of types that the responding node supports but the member does not, counting their list and array types
+    /// too.
     /// </summary>
     public int LacksTypes { get; init; }
 
-    /// <summary>The first of those that the answering node's <c>raft.types</c> lists, by name.</summary>
+    /// <summary>
+    /// The names of up to <see cref="MaxNames"/> types in the responding node's <c>raft.types</c> that the member does not
+    /// support.
+    /// </summary>
     public ImmutableArray<string> LackedTypes { get; init; } = [];
 
-    /// <summary>Why it serves no client; null if it serves, or if nothing is known.</summary>
+    /// <summary>The reason why the member is not serving clients; null if it is serving or its status is unknown.</summary>
     public string? NotServing { get; init; }
 
-    /// <summary>The reason why a server that has caught up still waits for its vote; otherwise null.</summary>
+    /// <summary>The reason why a server that has caught up is not promoted to voter yet; otherwise null.</summary>
     public string? WaitsToVote { get; init; }
 }
 
-/// <summary>The configuration is in force and committed: done.</summary>
-/// <param name="Index">The index of its entry.</param>
-/// <param name="Configuration">The configuration.</param>
+/// <summary>
+/// The successful response to a membership change or a bootstrap: the configuration is in effect and committed.
+/// </summary>
+/// <param name="Index">The log index of the configuration entry.</param>
+/// <param name="Configuration">The resulting configuration.</param>
 public sealed record ConfigurationChanged(long Index, Configuration Configuration) : IRaftReply;
 
 /// <summary>
-/// Gives a server that has no state a group's first configuration (hashicorp/raft's <c>BootstrapCluster</c>). Send it to one
-/// server, or the same to several: each writes the same first entry. Answered by <see cref="ConfigurationChanged"/> when that
-/// is durable, or by <see cref="ConfigurationRefused"/> if the server has a log, a term or a vote, or would not vote.
+/// Bootstraps a new group with its initial configuration (<c>BootstrapCluster</c> in hashicorp/raft). Send it to one empty
+/// server, or send the same request to several; each writes the same first entry. The response is
+/// <see cref="ConfigurationChanged"/> once that entry is durable, or <see cref="ConfigurationRefused"/> if the server already
+/// has a log, a term or a vote, or is not a voter in the configuration.
 /// </summary>
-/// <param name="Configuration">The configuration.</param>
+/// <param name="Configuration">The group's initial configuration.</param>
 public sealed record Bootstrap(Configuration Configuration) : IRaftRequest;

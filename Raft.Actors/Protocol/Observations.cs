@@ -1,80 +1,93 @@
 namespace Raft.Actors.Protocol;
 
-/// <summary>The kinds of events that an observer wants.</summary>
+/// <summary>The kinds of events that an observer subscribes to with <see cref="Observe"/>.</summary>
 [Flags]
 public enum ObservationKinds
 {
-    /// <summary>Nothing but the present state, once.</summary>
+    /// <summary>No events. The observer receives only the initial <see cref="ObservedState"/>.</summary>
     None = 0,
 
-    /// <summary><see cref="RoleChanged"/>.</summary>
+    /// <summary>Role and term changes (<see cref="RoleChanged"/>).</summary>
     Roles = 1,
 
-    /// <summary><see cref="LeaderChanged"/>.</summary>
+    /// <summary>Leader changes (<see cref="LeaderChanged"/>).</summary>
     Leaders = 2,
 
-    /// <summary><see cref="MembershipChanged"/>.</summary>
+    /// <summary>Configuration changes (<see cref="MembershipChanged"/>).</summary>
     Membership = 4,
 
-    /// <summary><see cref="HeartbeatFailed"/> and <see cref="HeartbeatResumed"/>.</summary>
+    /// <summary>
+    /// Changes in a follower's reachability (<see cref="HeartbeatFailed"/> and <see cref="HeartbeatResumed"/>).
+    /// </summary>
     Heartbeats = 8,
 
-    /// <summary><see cref="SnapshotProgress"/>.</summary>
+    /// <summary>Snapshot activity (<see cref="SnapshotProgress"/>).</summary>
     Snapshots = 16,
 
-    /// <summary>All of it.</summary>
+    /// <summary>All kinds of events.</summary>
     All = Roles | Leaders | Membership | Heartbeats | Snapshots,
 }
 
 /// <summary>
-/// Tells an actor of this process what happens at this server (hashicorp/raft's <c>RegisterObserver</c>). Send it to
-/// <c>/user/raft-{group}</c>. The observer first gets <see cref="ObservedState"/>, or <see cref="ObservationRefused"/>. From
-/// then on it gets each <see cref="RaftObservation"/> of the kinds that it asked for, also over restarts of the node, until it
-/// ends or sends <see cref="StopObserving"/>. If you send it again, it replaces the kinds, and the present state is told again.
+/// Subscribes a local actor to this server's events (hashicorp/raft's <c>RegisterObserver</c>). Send it to
+/// <c>/user/raft-{group}</c>.
 /// </summary>
+/// <param name="Observer">The actor that receives the events. It must belong to this actor system.</param>
+/// <param name="Kinds">The kinds of events to receive. The default is <see cref="ObservationKinds.All"/>.</param>
 /// <remarks>
-/// Observers are local: a remote one would have to be watched across partitions. Every process has a server or a client of its
-/// own to ask.
+/// The observer first receives <see cref="ObservedState"/>, or <see cref="ObservationRefused"/> if the subscription fails. It
+/// then receives every <see cref="RaftObservation"/> of the requested kinds, across node restarts, until it terminates or
+/// sends <see cref="StopObserving"/>. Subscribing again replaces the kinds and resends the current state.
+/// <para>Observers must be local, because a remote one would have to be watched across network partitions. Every process has
+/// its own server or client to query.</para>
 /// </remarks>
-/// <param name="Observer">The actor that is told; it belongs to this actor system.</param>
-/// <param name="Kinds">The kinds of events that it gets.</param>
 public sealed record Observe(IActorRef Observer, ObservationKinds Kinds = ObservationKinds.All)
     : INoSerializationVerificationNeeded;
 
-/// <summary>Ends an observation. There is no answer; earlier events may still lie in the observer's mailbox.</summary>
-/// <param name="Observer">The observer.</param>
+/// <summary>
+/// Unsubscribes an observer. There is no response, and earlier events may still be in the observer's mailbox.
+/// </summary>
+/// <param name="Observer">The actor to unsubscribe.</param>
 public sealed record StopObserving(IActorRef Observer) : INoSerializationVerificationNeeded;
 
-/// <summary>The observer is refused: it is in another process, or there are <c>raft.max-observers</c> already.</summary>
-/// <param name="Reason">Why.</param>
+/// <summary>
+/// The response to a rejected <see cref="Observe"/>: the observer is in another process, or <c>raft.max-observers</c> has
+/// been reached.
+/// </summary>
+/// <param name="Reason">The reason for the rejection.</param>
 public sealed record ObservationRefused(string Reason) : INoSerializationVerificationNeeded;
 
-/// <summary>A message to an observer. It is sent when the node has done it, which does not mean that it is durable.</summary>
-/// <param name="Group">The group.</param>
-/// <param name="ServerId">The server at which it was seen.</param>
+/// <summary>
+/// The base type of events sent to observers. An event is published when the node changes its state, which may be before the
+/// change is durable.
+/// </summary>
+/// <param name="Group">The name of the group.</param>
+/// <param name="ServerId">The server on which the event occurred.</param>
 public abstract record RaftObservation(string Group, ServerId ServerId) : INoSerializationVerificationNeeded
 {
-    /// <summary>Its kind; <see cref="ObservationKinds.None"/> for the present state.</summary>
+    /// <summary>The kind of this event; <see cref="ObservationKinds.None"/> for <see cref="ObservedState"/>.</summary>
     public abstract ObservationKinds Kind { get; }
 }
 
-/// <summary>The server has another role, or the same one in another term.</summary>
-/// <param name="Group">The group.</param>
-/// <param name="ServerId">The server.</param>
-/// <param name="Role">Its role; <see cref="RaftRole.Recovering"/> also while the node waits to be started again.</param>
-/// <param name="Term">Its term.</param>
+/// <summary>Published when the server's role or term changes.</summary>
+/// <param name="Group">The name of the group.</param>
+/// <param name="ServerId">The server on which the event occurred.</param>
+/// <param name="Role">
+/// The new role. It is also <see cref="RaftRole.Recovering"/> while the node waits to be restarted.
+/// </param>
+/// <param name="Term">The server's current term.</param>
 public sealed record RoleChanged(string Group, ServerId ServerId, RaftRole Role, long Term) : RaftObservation(Group, ServerId)
 {
     /// <inheritdoc />
     public override ObservationKinds Kind => ObservationKinds.Roles;
 }
 
-/// <summary>The server knows another leader, or none any more.</summary>
-/// <param name="Group">The group.</param>
-/// <param name="ServerId">The server.</param>
-/// <param name="Term">Its term.</param>
-/// <param name="LeaderId">The leader; none if it knows none.</param>
-/// <param name="LeaderAddress">The leader's address, or null.</param>
+/// <summary>Published when the server learns of a new leader or no longer has one.</summary>
+/// <param name="Group">The name of the group.</param>
+/// <param name="ServerId">The server on which the event occurred.</param>
+/// <param name="Term">The server's current term.</param>
+/// <param name="LeaderId">The leader's ID, or the default value if no leader is known.</param>
+/// <param name="LeaderAddress">The leader's address, or <see langword="null"/> if it is unknown.</param>
 public sealed record LeaderChanged(string Group, ServerId ServerId, long Term, ServerId LeaderId, string? LeaderAddress)
     : RaftObservation(Group, ServerId)
 {
@@ -83,14 +96,14 @@ public sealed record LeaderChanged(string Group, ServerId ServerId, long Term, S
 }
 
 /// <summary>
-/// Another configuration is in force at the server (it was appended, or a later one was truncated), or the one in force is now
-/// known to be committed.
+/// Published when the server's active configuration changes, because a configuration entry was appended or truncated, and
+/// when the server learns that the active configuration is committed (dissertation 4).
 /// </summary>
-/// <param name="Group">The group.</param>
-/// <param name="ServerId">The server.</param>
-/// <param name="Index">The index of the configuration's entry.</param>
-/// <param name="Configuration">The configuration.</param>
-/// <param name="IsCommitted">Whether the server knows it to be committed.</param>
+/// <param name="Group">The name of the group.</param>
+/// <param name="ServerId">The server on which the event occurred.</param>
+/// <param name="Index">The log index of the configuration entry.</param>
+/// <param name="Configuration">The active configuration.</param>
+/// <param name="IsCommitted">Whether the configuration is known to be committed.</param>
 public sealed record MembershipChanged(string Group, ServerId ServerId, long Index, Configuration Configuration, bool IsCommitted)
     : RaftObservation(Group, ServerId)
 {
@@ -98,11 +111,14 @@ public sealed record MembershipChanged(string Group, ServerId ServerId, long Ind
     public override ObservationKinds Kind => ObservationKinds.Membership;
 }
 
-/// <summary>On a leader: a follower has not answered for the heartbeat timeout. Told once, until it answers again.</summary>
-/// <param name="Group">The group.</param>
+/// <summary>
+/// Published by a leader when a follower has not responded within the heartbeat timeout. It is not repeated until the
+/// follower has responded again.
+/// </summary>
+/// <param name="Group">The name of the group.</param>
 /// <param name="ServerId">The leader.</param>
-/// <param name="Follower">The follower that is silent.</param>
-/// <param name="SilentFor">For how long, or since this leader began to send to it.</param>
+/// <param name="Follower">The unresponsive follower.</param>
+/// <param name="SilentFor">The time since the follower's last response, or since this leader started sending to it.</param>
 public sealed record HeartbeatFailed(string Group, ServerId ServerId, ServerId Follower, TimeSpan SilentFor)
     : RaftObservation(Group, ServerId)
 {
@@ -111,53 +127,54 @@ public sealed record HeartbeatFailed(string Group, ServerId ServerId, ServerId F
 }
 
 /// <summary>
-/// On a leader: a follower of which <see cref="HeartbeatFailed"/> was told answers again. When leadership ends, earlier
-/// failures are void.
+/// Published by a leader when a follower responds again after <see cref="HeartbeatFailed"/>. When the leader steps down, its
+/// earlier failure events no longer apply.
 /// </summary>
-/// <param name="Group">The group.</param>
+/// <param name="Group">The name of the group.</param>
 /// <param name="ServerId">The leader.</param>
-/// <param name="Follower">The follower that answers.</param>
+/// <param name="Follower">The follower that is reachable again.</param>
 public sealed record HeartbeatResumed(string Group, ServerId ServerId, ServerId Follower) : RaftObservation(Group, ServerId)
 {
     /// <inheritdoc />
     public override ObservationKinds Kind => ObservationKinds.Heartbeats;
 }
 
-/// <summary>The work that is under way on a snapshot.</summary>
+/// <summary>The stage of a snapshot operation, as reported by <see cref="SnapshotProgress"/>.</summary>
 public enum SnapshotActivity : byte
 {
-    /// <summary>The server has begun to take one of its own state.</summary>
+    /// <summary>The server has started taking a snapshot of its own state.</summary>
     Taking = 0,
 
-    /// <summary>It has taken one.</summary>
+    /// <summary>The server has finished taking a snapshot.</summary>
     Taken = 1,
 
-    /// <summary>A leader sends one to a follower.</summary>
+    /// <summary>The leader is sending a snapshot to a follower.</summary>
     Sending = 2,
 
-    /// <summary>The follower has it.</summary>
+    /// <summary>The leader has finished sending the snapshot to the follower.</summary>
     Sent = 3,
 
-    /// <summary>A follower receives one from its leader.</summary>
+    /// <summary>The follower is receiving a snapshot from its leader.</summary>
     Receiving = 4,
 
-    /// <summary>It has the snapshot, and its log goes on after it.</summary>
+    /// <summary>The follower has installed the snapshot, and its log continues after the snapshot's index.</summary>
     Installed = 5,
 
-    /// <summary>The last activity failed; it is tried again if it is still needed.</summary>
+    /// <summary>The last operation failed. It is retried if it is still needed.</summary>
     Failed = 6,
 }
 
 /// <summary>
-/// A snapshot is on its way. The progress of sending is told at most once in a heartbeat interval for each follower.
+/// Reports progress in taking, sending or receiving a snapshot (dissertation 5). Send progress is published at most once per
+/// heartbeat interval for each follower.
 /// </summary>
-/// <param name="Group">The group.</param>
-/// <param name="ServerId">The server.</param>
-/// <param name="Activity">The work on it.</param>
-/// <param name="Peer">The server to or from which it is sent; none for a snapshot of the server's own state.</param>
-/// <param name="Index">The last entry that is in it; 0 while that is not known.</param>
-/// <param name="BytesDone">How much is done, in bytes.</param>
-/// <param name="Bytes">How much there is in all, in bytes; 0 while that is not known.</param>
+/// <param name="Group">The name of the group.</param>
+/// <param name="ServerId">The server on which the event occurred.</param>
+/// <param name="Activity">The stage of the operation.</param>
+/// <param name="Peer">The other server in a transfer, or the default value when the server snapshots its own state.</param>
+/// <param name="Index">The index of the last entry included in the snapshot; 0 if not yet known.</param>
+/// <param name="BytesDone">The number of bytes processed so far.</param>
+/// <param name="Bytes">The total size in bytes; 0 if not yet known.</param>
 public sealed record SnapshotProgress(
     string Group, ServerId ServerId, SnapshotActivity Activity, ServerId Peer, long Index, long BytesDone, long Bytes)
     : RaftObservation(Group, ServerId)
@@ -166,17 +183,22 @@ public sealed record SnapshotProgress(
     public override ObservationKinds Kind => ObservationKinds.Snapshots;
 }
 
-/// <summary>The present state, with which every observation begins: what a late observer missed.</summary>
-/// <param name="Group">The group.</param>
-/// <param name="ServerId">The server.</param>
-/// <param name="Role">Its role.</param>
-/// <param name="Term">Its term.</param>
-/// <param name="LeaderId">The leader that it knows; none if it knows none.</param>
-/// <param name="LeaderAddress">The leader's address, or null.</param>
-/// <param name="ConfigurationIndex">The index of the configuration in force; 0 if there is none.</param>
-/// <param name="Configuration">The configuration in force.</param>
-/// <param name="IsCommitted">Whether the server knows it to be committed.</param>
-/// <param name="Silent">On a leader: the followers of which <see cref="HeartbeatFailed"/> was told last.</param>
+/// <summary>
+/// The server's current state. It is the first message of every subscription, and summarizes the events that the observer
+/// missed.
+/// </summary>
+/// <param name="Group">The name of the group.</param>
+/// <param name="ServerId">The observed server.</param>
+/// <param name="Role">The server's role.</param>
+/// <param name="Term">The server's current term.</param>
+/// <param name="LeaderId">The leader's ID, or the default value if no leader is known.</param>
+/// <param name="LeaderAddress">The leader's address, or <see langword="null"/> if it is unknown.</param>
+/// <param name="ConfigurationIndex">The log index of the active configuration; 0 if there is none.</param>
+/// <param name="Configuration">The active configuration.</param>
+/// <param name="IsCommitted">Whether the configuration is known to be committed.</param>
+/// <param name="Silent">
+/// On a leader, the followers that were reported by <see cref="HeartbeatFailed"/> and have not responded since.
+/// </param>
 public sealed record ObservedState(
     string Group,
     ServerId ServerId,
@@ -192,11 +214,20 @@ public sealed record ObservedState(
     /// <inheritdoc />
     public override ObservationKinds Kind => ObservationKinds.None;
 
-    /// <summary>The state of a server that has not read its journal yet.</summary>
+    /// <summary>Creates the state of a server that has not yet recovered from its journal.</summary>
+    /// <param name="group">The name of the group.</param>
+    /// <param name="server">The server's ID.</param>
+    /// <returns>
+    /// A state with the role <see cref="RaftRole.Recovering"/>, term 0, no leader and an empty configuration.
+    /// </returns>
     public static ObservedState Unknown(string group, ServerId server) =>
         new(group, server, RaftRole.Recovering, 0, default, null, 0, Configuration.Empty, true, []);
 
-    /// <summary>The state once this has happened too.</summary>
+    /// <summary>Applies an event to this state.</summary>
+    /// <param name="observation">The event to apply.</param>
+    /// <returns>
+    /// The updated state, or this instance for events that carry no state, such as <see cref="SnapshotProgress"/>.
+    /// </returns>
     public ObservedState After(RaftObservation observation) => observation switch
     {
         RoleChanged role => this with { Role = role.Role, Term = role.Term, Silent = role.Role == RaftRole.Leader ? Silent : [] },

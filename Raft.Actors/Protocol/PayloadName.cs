@@ -1,7 +1,7 @@
 namespace Raft.Actors.Protocol;
 
 /// <summary>
-/// Names the kind of a command, a query or a result, for lines of the log. The content is the application's, and is never
+/// Describes a command, query or result by its type or size, for log messages. The content is application data and is never
 /// logged.
 /// </summary>
 internal static class PayloadName

@@ -1,10 +1,12 @@
 namespace Raft.Actors.Protocol;
 
 /// <summary>
-/// A server asks the leader how far it must have applied the log to answer reads (the read index, dissertation 6.4).
+/// Asks the leader for a read index: the index that the sender must apply before it can serve reads (dissertation 6.4).
 /// </summary>
-/// <param name="Header">The term is the asking server's; the answer does not depend on it.</param>
-/// <param name="Sequence">Counts the questions of one life of a node, from a random number on; the answer repeats it.</param>
+/// <param name="Header">The header, with the sender's term. The response does not depend on the term.</param>
+/// <param name="Sequence">
+/// The sequence number, echoed in the response. Each incarnation of a node starts at a random value.
+/// </param>
 internal sealed record RequestReadIndex(PeerHeader Header, long Sequence) : IPeerMessage
 {
     /// <inheritdoc />
@@ -12,13 +14,14 @@ internal sealed record RequestReadIndex(PeerHeader Header, long Sequence) : IPee
 }
 
 /// <summary>
-/// The answer to <see cref="RequestReadIndex"/>, once a quorum has confirmed the leader after the question came. A server that
-/// does not lead, or loses leadership, does not answer, and the question is asked again.
+/// The response to <see cref="RequestReadIndex"/>, sent once a quorum has confirmed leadership after the request arrived. A
+/// server that is not the leader, or that steps down, does not respond, and the sender retries.
 /// </summary>
-/// <param name="Header">The term is the leader's.</param>
-/// <param name="Sequence">The sequence of the question.</param>
-/// <param name="Index">The leader's commit index: all that was committed before the question was sent is at or below
-/// it.</param>
+/// <param name="Header">The header, with the leader's term.</param>
+/// <param name="Sequence">The sequence number of the request.</param>
+/// <param name="Index">
+/// The leader's commit index, which covers every entry that was committed before the request was sent.
+/// </param>
 internal sealed record ReadIndexResponse(PeerHeader Header, long Sequence, long Index) : IPeerAnswer
 {
     /// <inheritdoc />
@@ -26,9 +29,10 @@ internal sealed record ReadIndexResponse(PeerHeader Header, long Sequence, long 
 }
 
 /// <summary>
-/// A read was not confirmed in its time: the node is cut off, or what the read needs is not committed or applied.
+/// The failure returned when a read was not confirmed within its timeout (dissertation 6.4). The node may be partitioned from
+/// the group, or the entries that the read depends on are not yet committed or applied. It is safe to retry.
 /// </summary>
-/// <param name="Waited">How long it waited.</param>
+/// <param name="Waited">How long the read waited.</param>
 public sealed record ReadTimedOut(TimeSpan Waited) : RaftFailure(Outcome.NotDone)
 {
     /// <inheritdoc />
@@ -36,9 +40,11 @@ public sealed record ReadTimedOut(TimeSpan Waited) : RaftFailure(Outcome.NotDone
         $"the read was not confirmed within {Waited.TotalMilliseconds:0} ms: the node may be cut off; try again or ask another";
 }
 
-/// <summary>The node cannot answer within the staleness that was asked for.</summary>
-/// <param name="Staleness">How old its state may be; null if it has never known.</param>
-/// <param name="MaxStaleness">The bound.</param>
+/// <summary>The failure returned when a node cannot serve a read within the requested staleness bound.</summary>
+/// <param name="Staleness">
+/// The maximum age of the node's state; <see langword="null"/> if the node has never been able to determine it.
+/// </param>
+/// <param name="MaxStaleness">The requested bound.</param>
 public sealed record TooStale(TimeSpan? Staleness, TimeSpan MaxStaleness) : RaftFailure(Outcome.NotDone)
 {
     /// <inheritdoc />

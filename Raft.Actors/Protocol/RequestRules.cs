@@ -1,19 +1,21 @@
 namespace Raft.Actors.Protocol;
 
-/// <summary>The rules of a request. Clients, mailboxes, followers and leaders all look them up here.</summary>
-/// <param name="Answerer">The server that answers it.</param>
-/// <param name="Effect">Its effect, and that of a second copy.</param>
-/// <param name="Passing">Its way from a follower to the leader, with <c>raft.apply-on-follower = forward</c>.</param>
-/// <param name="Bytes">The size of its content, where that is more than a few numbers.</param>
+/// <summary>
+/// The routing, retry and size properties of a request. Clients, mailboxes, followers and leaders all look them up here.
+/// </summary>
+/// <param name="Answerer">The server that handles the request.</param>
+/// <param name="Effect">Whether the request changes state, and whether it is idempotent.</param>
+/// <param name="Passing">How a follower forwards it to the leader when <c>raft.apply-on-follower = forward</c>.</param>
+/// <param name="Bytes">The payload size in bytes; 0 for a request that holds only a few numbers.</param>
 internal readonly record struct RequestRules(Answerer Answerer, Effect Effect, Passing Passing = Passing.Never, int Bytes = 0)
 {
-    /// <summary>Whether a second copy does no harm.</summary>
+    /// <summary>Whether the request is idempotent, and therefore safe to retry.</summary>
     public bool IsRepeatable => Effect != Effect.EachCopy;
 
-    /// <summary>Its share of the bounds for bytes.</summary>
+    /// <summary>The number of bytes that the request counts toward size limits.</summary>
     public int Size => LogEntry.Overhead + Bytes;
 
-    /// <summary>The table. Each request of the library has a row: a test sees to it.</summary>
+    /// <summary>Returns the rules for a request. A test ensures that every request type of the library is listed.</summary>
     public static RequestRules Of(IRaftRequest request) => request switch
     {
         Apply apply => new(
@@ -27,7 +29,8 @@ internal readonly record struct RequestRules(Answerer Answerer, Effect Effect, P
         VerifyReplicas => new(Answerer.Log, Effect.Once, Passing.Watched),
         SkipEntry => new(Answerer.Log, Effect.EachCopy, Passing.Watched),
 
-        // A client brings a restore to the leader itself, so that no snapshot travels twice. The last step changes the state.
+        // The client sends a restore directly to the leader, so the snapshot is not transmitted twice. Only the last step
+        // changes the state.
         BeginRestore => new(Answerer.Log, Effect.None),
         RestoreBlock block => new(Answerer.Log, Effect.None, Bytes: block.Bytes.Length),
         CompleteRestore => new(Answerer.Log, Effect.Once),
@@ -39,13 +42,14 @@ internal readonly record struct RequestRules(Answerer Answerer, Effect Effect, P
         GetLeader or GetStatus or ReadChanges => new(Answerer.AnyServer, Effect.None),
         GetConfiguration => new(Answerer.AskedServer, Effect.None),
 
-        // A copy may reach another server, and mean something else there.
+        // A retry may reach a different server, where it would have a different effect.
         TakeSnapshot or ReadSnapshot or ReloadSettings or Shutdown or Bootstrap or PledgeBootstrap or DescribeServer
             or UnreadableRequest => new(Answerer.AskedServer, Effect.EachCopy),
         _ => new(Answerer.Nobody, Effect.EachCopy),
     };
 
-    // An object of the user's is bytes only once it is encoded. A large one counts as small: the bound in number holds it.
+    // An application object's size is unknown until it is encoded, so it counts as 0 bytes. The limit on the number of
+    // requests still applies.
     private static int SizeOf(object payload) => payload switch
     {
         byte[] bytes => bytes.Length,
@@ -55,47 +59,47 @@ internal readonly record struct RequestRules(Answerer Answerer, Effect Effect, P
     };
 }
 
-/// <summary>The server that answers a request.</summary>
+/// <summary>Identifies the server that handles a request.</summary>
 internal enum Answerer
 {
-    /// <summary>The request is none of the library's.</summary>
+    /// <summary>No server: the request type is not one of the library's.</summary>
     Nobody,
 
-    /// <summary>Every server; a client asks any.</summary>
+    /// <summary>Any server; a client may pick any.</summary>
     AnyServer,
 
-    /// <summary>Every server, each for itself; a client asks the leader first.</summary>
+    /// <summary>The addressed server, on its own behalf; a client tries the leader first.</summary>
     AskedServer,
 
     /// <summary>The leader.</summary>
     Leader,
 
-    /// <summary>The leader, once the request has gone through its intake and the log.</summary>
+    /// <summary>The leader, after the request has passed admission control and gone through the log.</summary>
     Log,
 }
 
-/// <summary>The effect of a request.</summary>
+/// <summary>The effect of a request on the state, which determines whether it can be retried.</summary>
 internal enum Effect
 {
-    /// <summary>It leaves the state as it is, answered or not.</summary>
+    /// <summary>The request never changes the state, whether or not it completes.</summary>
     None,
 
-    /// <summary>It may change the state; further copies do no harm.</summary>
+    /// <summary>The request may change the state, but duplicates have no further effect.</summary>
     Once,
 
-    /// <summary>Each copy may change the state.</summary>
+    /// <summary>Every duplicate of the request may change the state again.</summary>
     EachCopy,
 }
 
-/// <summary>The way of a request from a follower to the leader.</summary>
+/// <summary>The ways in which a follower forwards a request to the leader.</summary>
 internal enum Passing
 {
-    /// <summary>There is none: the follower answers, if only with <see cref="NotLeader"/>.</summary>
+    /// <summary>The request is not forwarded. The follower responds itself, possibly with <see cref="NotLeader"/>.</summary>
     Never,
 
-    /// <summary>The answer comes back through the follower, which notices when the leader is gone.</summary>
+    /// <summary>The response returns through the follower, which detects the loss of the leader.</summary>
     Watched,
 
-    /// <summary>The leader answers the client itself, also after its leadership has ended.</summary>
+    /// <summary>The leader responds to the client directly, even after it has stepped down.</summary>
     Unwatched,
 }

@@ -1,24 +1,32 @@
 namespace Raft.Actors.Protocol;
 
 /// <summary>
-/// A leader's last heartbeat to a follower of a quiet group. From now on the pulses of their two processes say that both live.
-/// Not answered: without the follower's pulses the leader wakes again.
+/// The leader's last heartbeat to a follower before an idle group quiesces. From then on, coalesced heartbeats between their
+/// two processes prove that both are alive. There is no response: the leader wakes if the follower's coalesced heartbeats do
+/// not arrive.
 /// </summary>
-/// <param name="Header">The term is the leader's.</param>
-/// <param name="Token">Names this rest of these two servers. It is random, so no other process can vouch for it.</param>
+/// <param name="Header">The header, with the leader's term.</param>
+/// <param name="Token">
+/// Identifies this quiescent period of the two servers. It is random, so no other process can renew it.
+/// </param>
 internal sealed record Rest(PeerHeader Header, ulong Token) : IPeerMessage
 {
     /// <inheritdoc />
     public IPeerMessage With(PeerHeader header) => this with { Header = header };
 }
 
-/// <summary>One process vouches to another for all groups that rest between the two. Not answered.</summary>
-/// <param name="Header">The header of any one of these groups, which is held against the sender's certificate.</param>
-/// <param name="Digest">The sum of the tokens of these rests.</param>
-/// <param name="Tokens">The tokens themselves; empty while both processes are known to have the same.</param>
+/// <summary>
+/// A single heartbeat from one process to another, on behalf of all quiescent groups that they share. There is no response.
+/// </summary>
+/// <param name="Header">The header of any one of these groups, which is checked against the sender's certificate.</param>
+/// <param name="Digest">The sum of the groups' quiescence tokens.</param>
+/// <param name="Tokens">The tokens themselves; empty while both processes are known to have the same set.</param>
 internal sealed record Pulse(PeerHeader Header, ulong Digest, ImmutableArray<ulong> Tokens) : IPeerMessage
 {
-    /// <summary>So many tokens take half of Akka.Remote's default frame. Further groups of two processes stay awake.</summary>
+    /// <summary>
+    /// The token limit, which fills half of Akka.Remote's default frame. Additional groups shared by two processes stay
+    /// awake.
+    /// </summary>
     public const int MaxTokens = 8000;
 
     /// <inheritdoc />

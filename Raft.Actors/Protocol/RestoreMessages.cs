@@ -1,71 +1,81 @@
 namespace Raft.Actors.Protocol;
 
 /// <summary>
-/// The steps that restore a snapshot by hand (hashicorp/raft's user restore): the state of a running group is replaced by a
-/// given one. The leader answers them; each is an entry of the log, so that every server takes the new state at the same place,
-/// and a restore goes on under the next leader.
+/// The base type of the steps of a manual snapshot restore (hashicorp/raft's user restore), which replaces the state of a
+/// running group. The leader handles each step as a log entry, so every server switches to the new state at the same index,
+/// and a restore survives a leader change.
 /// </summary>
 /// <remarks>
-/// <see cref="BeginRestore"/>, then one <see cref="RestoreBlock"/> after the other, then <see cref="CompleteRestore"/>. Until
-/// then the group works with the old state. The configuration and the client sessions stay as they are.
-/// <see cref="Client.RaftClient.RestoreSnapshotAsync"/> does all of it.
+/// Send <see cref="BeginRestore"/>, then each <see cref="RestoreBlock"/> in order, then <see cref="CompleteRestore"/>. The
+/// group keeps serving the old state until the last step. The configuration and the client sessions are not changed.
+/// <see cref="Client.RaftClient.RestoreSnapshotAsync"/> performs the whole sequence.
 /// </remarks>
 public abstract record RestoreRequest : IRaftRequest;
 
 /// <summary>
-/// Begins a restore, or goes on with one of the same length and checksum that is under way, so that it is safe to repeat.
-/// Answered by <see cref="RestoreBegun"/>; by <see cref="RestoreRefused"/> while another is under way; by
-/// <see cref="TooLarge"/> if the snapshot is larger than <c>raft.snapshots.max-restore-bytes</c>. A restore that no client
-/// continues is given up after a minute of the log's time.
+/// Starts a restore, or resumes one in progress that has the same length and checksum. The request is idempotent.
 /// </summary>
-/// <param name="Bytes">How long the snapshot's content is, in bytes; above 0.</param>
-/// <param name="Checksum">The CRC-32C of its content.</param>
+/// <param name="Bytes">The length of the snapshot content in bytes; must be positive.</param>
+/// <param name="Checksum">The CRC-32C of the snapshot content.</param>
+/// <remarks>
+/// The response is <see cref="RestoreBegun"/> on success, <see cref="RestoreRefused"/> if a different restore is in progress,
+/// or <see cref="TooLarge"/> if the snapshot exceeds <c>raft.snapshots.max-restore-bytes</c>. A restore that no client
+/// continues is abandoned after one minute, measured by log timestamps.
+/// </remarks>
 public sealed record BeginRestore(long Bytes, uint Checksum) : RestoreRequest;
 
-/// <summary>
-/// The next piece of the content. Answered by <see cref="RestoreBlockTaken"/>, also if the group had the piece already or it is
-/// not the next one: its <see cref="RestoreBlockTaken.Offset"/> says where to go on. Safe to repeat.
-/// </summary>
-/// <param name="RestoreId">Of <see cref="RestoreBegun"/>.</param>
-/// <param name="Offset">Where in the content the piece begins, in bytes.</param>
-/// <param name="Bytes">The piece: at least one byte, and no more than <c>raft.intake.max-command-bytes</c>.</param>
+/// <summary>Uploads the next chunk of the snapshot content. The request is idempotent.</summary>
+/// <param name="RestoreId">The ID returned in <see cref="RestoreBegun"/>.</param>
+/// <param name="Offset">The byte offset of the chunk within the content.</param>
+/// <param name="Bytes">The chunk: at least one byte, and at most <c>raft.admission.max-command-bytes</c>.</param>
+/// <remarks>
+/// The response is <see cref="RestoreBlockTaken"/>, even for a duplicate or out-of-order chunk. Continue from its
+/// <see cref="RestoreBlockTaken.Offset"/>.
+/// </remarks>
 public sealed record RestoreBlock(long RestoreId, long Offset, ReadOnlyMemory<byte> Bytes) : RestoreRequest;
 
-/// <summary>
-/// All pieces were taken: replace the state. Answered by <see cref="SnapshotRestored"/>, or by <see cref="RestoreRefused"/> if
-/// pieces are missing, the checksum differs, or the leader's state machine cannot read it. Safe to repeat: it is done once, and
-/// each copy gets the same answer until a later restore is completed.
-/// </summary>
-/// <param name="RestoreId">Of <see cref="RestoreBegun"/>.</param>
+/// <summary>Replaces the group's state with the uploaded snapshot.</summary>
+/// <param name="RestoreId">The ID returned in <see cref="RestoreBegun"/>.</param>
+/// <remarks>
+/// The response is <see cref="SnapshotRestored"/>, or <see cref="RestoreRefused"/> if chunks are missing, the checksum does
+/// not match, or the leader's state machine cannot read the content. The request is idempotent: duplicates receive the same
+/// response until a later restore completes.
+/// </remarks>
 public sealed record CompleteRestore(long RestoreId) : RestoreRequest
 {
     /// <summary>
-    /// Whether the leader has seen that its state machine can read the content. Only leaders write it, into the log.
+    /// Whether the leader has verified that its state machine can read the content. Only the leader sets it, in the log
+    /// entry.
     /// </summary>
     internal bool IsChecked { get; init; }
 }
 
-/// <summary>The restore has begun.</summary>
-/// <param name="RestoreId">Its id: the index of its first entry.</param>
-/// <param name="Offset">Up to here the group has the content already.</param>
+/// <summary>The response to a successful <see cref="BeginRestore"/>.</summary>
+/// <param name="RestoreId">The ID of the restore, which is the index of its first log entry.</param>
+/// <param name="Offset">The number of bytes that the group already has. Upload from this offset.</param>
 public sealed record RestoreBegun(long RestoreId, long Offset) : IRaftReply;
 
-/// <summary>How far the restore is.</summary>
-/// <param name="RestoreId">The restore.</param>
-/// <param name="Offset">Up to here the group has the content; the next piece begins here.</param>
+/// <summary>The response to <see cref="RestoreBlock"/>, which reports the upload's progress.</summary>
+/// <param name="RestoreId">The ID of the restore.</param>
+/// <param name="Offset">The number of bytes that the group has. The next chunk must start at this offset.</param>
 public sealed record RestoreBlockTaken(long RestoreId, long Offset) : IRaftReply;
 
-/// <summary>The state was replaced; every read from now on shows it.</summary>
-/// <param name="Index">The place in the log where that happened: commands before it are gone with the old state, commands after
-/// it are applied to the new one.</param>
-/// <param name="Term">That entry's term.</param>
-/// <param name="Size">How long the snapshot's content was, in bytes.</param>
+/// <summary>
+/// The response to a successful <see cref="CompleteRestore"/>. The state has been replaced, and subsequent reads reflect it.
+/// </summary>
+/// <param name="Index">
+/// The log index at which the state was replaced. The effects of earlier commands are discarded with the old state; later
+/// commands apply to the new state.
+/// </param>
+/// <param name="Term">The term of that entry.</param>
+/// <param name="Size">The length of the snapshot content in bytes.</param>
 public sealed record SnapshotRestored(long Index, long Term, long Size) : IRaftReply;
 
-/// <summary>A step of a restore was refused.</summary>
-/// <param name="Reason">Why.</param>
-/// <param name="Outcome">Unknown only if the restore is so old that it may have been completed before a later one. Otherwise
-/// this step has changed nothing.</param>
+/// <summary>The failure returned when a step of a restore is rejected.</summary>
+/// <param name="Reason">The reason for the rejection.</param>
+/// <param name="Outcome">
+/// Unknown only if the restore is so old that it may have completed before a later one. Otherwise this step changed nothing.
+/// </param>
 public sealed record RestoreRefused(string Reason, Outcome Outcome) : RaftFailure(Outcome)
 {
     /// <inheritdoc />

@@ -1,52 +1,57 @@
 namespace Raft.Actors.Protocol;
 
 /// <summary>
-/// Begins a client session (dissertation 6.3), through the log. Answered by <see cref="SessionRegistered"/> or a
-/// <see cref="RaftFailure"/>; a session whose answer was lost expires by itself.
+/// Registers a client session through the log, so that retried commands are applied at most once (dissertation 6.3). The
+/// response is <see cref="SessionRegistered"/> or a <see cref="RaftFailure"/>. If the response is lost, the unused session
+/// eventually expires.
 /// </summary>
 public sealed record RegisterSession : IRaftRequest
 {
-    /// <summary>As <see cref="Apply.EnqueueTimeout"/>.</summary>
+    /// <summary>The maximum time to wait for admission to the log; see <see cref="Apply.EnqueueTimeout"/>.</summary>
     public TimeSpan? EnqueueTimeout { get; init; }
 }
 
 /// <summary>
-/// Keeps a session from expiring, and says which answers may be forgotten. A command of the session does the same. Answered by
-/// <see cref="SessionKeptAlive"/> or <see cref="SessionExpired"/>.
+/// Renews a session and releases the results that the client no longer needs. Every command in the session does the same. The
+/// response is <see cref="SessionKeptAlive"/> or <see cref="SessionExpired"/>.
 /// </summary>
-/// <param name="SessionId">The session.</param>
-/// <param name="LowestUnanswered">The lowest sequence whose answer the client may still ask for, from 1 on; commands below it
-/// are never applied any more.</param>
+/// <param name="SessionId">The ID of the session.</param>
+/// <param name="LowestUnanswered">
+/// The lowest sequence number (at least 1) whose result the client may still request. Commands with a lower number are no
+/// longer applied.
+/// </param>
 public sealed record KeepSessionAlive(long SessionId, long LowestUnanswered) : IRaftRequest;
 
 /// <summary>
-/// Ends a session and forgets its answers. Answered by <see cref="SessionClosed"/>, also if it has ended already.
+/// Closes a session and discards its retained results. The response is <see cref="SessionClosed"/>, even if the session has
+/// already ended.
 /// </summary>
-/// <param name="SessionId">The session.</param>
+/// <param name="SessionId">The ID of the session.</param>
 public sealed record CloseSession(long SessionId) : IRaftRequest;
 
-/// <summary>The session has begun.</summary>
-/// <param name="SessionId">Its id: the index of the entry that registered it.</param>
-/// <param name="Timeout">It expires when it is not used for this long, by the leader's clock.</param>
+/// <summary>The response to a successful <see cref="RegisterSession"/>.</summary>
+/// <param name="SessionId">The ID of the session, which is the index of the entry that registered it.</param>
+/// <param name="Timeout">The idle time after which the session expires, measured by the leader's clock.</param>
 /// <param name="MaxAnswers">
-/// How many answers the session keeps (<c>raft.sessions.max-answers</c>). Send no command whose number is so far above the
-/// lowest unanswered one.
+/// The number of results that the session retains (<c>raft.sessions.max-results</c>). A command's sequence number must be
+/// less than the lowest pending sequence number plus this value.
 /// </param>
 public sealed record SessionRegistered(long SessionId, TimeSpan Timeout, int MaxAnswers) : IRaftReply;
 
-/// <summary>The session was alive, and its time begins anew.</summary>
-/// <param name="SessionId">The session.</param>
+/// <summary>The response to a successful <see cref="KeepSessionAlive"/>. The session's idle timeout has been reset.</summary>
+/// <param name="SessionId">The ID of the session.</param>
 public sealed record SessionKeptAlive(long SessionId) : IRaftReply;
 
-/// <summary>The session has ended.</summary>
-/// <param name="SessionId">The session.</param>
+/// <summary>The response to <see cref="CloseSession"/>.</summary>
+/// <param name="SessionId">The ID of the closed session.</param>
 public sealed record SessionClosed(long SessionId) : IRaftReply;
 
 /// <summary>
-/// The session has expired, was closed or never was. <b>This</b> copy of the command was not applied and never will be. If you
-/// sent only this copy, it is not done. An earlier copy may have been applied while the session lived.
+/// The failure returned when a session has expired, was closed or never existed. <b>This</b> attempt was not applied and
+/// never will be, so a command that was sent only once had no effect. An earlier attempt may have been applied while the
+/// session was still active.
 /// </summary>
-/// <param name="SessionId">The session.</param>
+/// <param name="SessionId">The ID of the session.</param>
 public sealed record SessionExpired(long SessionId) : RaftFailure(Outcome.Unknown)
 {
     /// <inheritdoc />
@@ -58,19 +63,27 @@ public sealed record SessionExpired(long SessionId) : RaftFailure(Outcome.Unknow
         + "but an earlier one may have been";
 }
 
-/// <summary>A limit of raft.sessions is reached: this copy of the command was not applied, or no session was begun.</summary>
-/// <param name="Reason">Which limit.</param>
+/// <summary>
+/// The failure returned when a <c>raft.sessions</c> limit is reached. This attempt of the command was not applied, or the
+/// session was not registered.
+/// </summary>
+/// <param name="Reason">A description of the limit that was reached.</param>
 public sealed record SessionLimitReached(string Reason) : RaftFailure(Outcome.NotDone)
 {
     /// <inheritdoc />
     public override string Message => Reason;
 }
 
-/// <summary>A command of a session came again and was not applied again, but its answer is not there any more.</summary>
-/// <param name="SessionId">The session.</param>
-/// <param name="Sequence">The command.</param>
-/// <param name="Outcome">Done: it was applied, and its result was larger than <c>raft.sessions.max-answer-bytes</c>. Unknown:
-/// the client had said that it no longer waits for it. It was applied before that, or never will be.</param>
+/// <summary>
+/// The failure returned for a duplicate session command whose result is no longer available. The command was not applied
+/// again.
+/// </summary>
+/// <param name="SessionId">The ID of the session.</param>
+/// <param name="Sequence">The command's sequence number.</param>
+/// <param name="Outcome">
+/// Done if the command was applied but its result exceeded <c>raft.sessions.max-result-bytes</c>. Unknown if the client had
+/// already released this sequence number; the command was then applied earlier or never will be.
+/// </param>
 public sealed record AnswerNotKept(long SessionId, long Sequence, Outcome Outcome) : RaftFailure(Outcome)
 {
     /// <inheritdoc />

@@ -3,40 +3,47 @@ using Raft.Actors.Settings;
 namespace Raft.Actors.Protocol;
 
 /// <summary>
-/// Changes settings of this server while it runs (hashicorp/raft's <c>ReloadConfig</c>); null leaves a setting as it is. The
-/// settings are checked together with those that stay, and all are taken or all are refused. Any node answers at once, for
-/// itself alone: <see cref="SettingsReloaded"/>, or <see cref="SettingsRefused"/> with the reason. They last until the process
-/// ends. To keep them, change its configuration.
+/// Changes settings of a running server (hashicorp/raft's <c>ReloadConfig</c>). A <see langword="null"/> property leaves that
+/// setting unchanged.
 /// </summary>
+/// <remarks>
+/// The new values are validated together with the unchanged ones, and are applied either all or not at all. Any node responds
+/// immediately with <see cref="SettingsReloaded"/> or <see cref="SettingsRefused"/>, and only that node is affected. The
+/// changes last until the process exits; to make them permanent, also change its configuration.
+/// </remarks>
 public sealed record ReloadSettings : IRaftRequest
 {
     /// <summary>
-    /// As <see cref="RaftSettings.HeartbeatTimeout"/>. A leader's heartbeats, and a follower's patience, follow at once.
+    /// The new <see cref="RaftSettings.HeartbeatTimeout"/>. It immediately affects a leader's heartbeat interval and a
+    /// follower's timeout.
     /// </summary>
     public TimeSpan? HeartbeatTimeout { get; init; }
 
-    /// <summary>As <see cref="RaftSettings.ElectionTimeout"/>.</summary>
+    /// <summary>The new <see cref="RaftSettings.ElectionTimeout"/>.</summary>
     public TimeSpan? ElectionTimeout { get; init; }
 
-    /// <summary>As <see cref="RaftSettings.LeaderLeaseTimeout"/>.</summary>
+    /// <summary>The new <see cref="RaftSettings.LeaderLeaseTimeout"/>.</summary>
     public TimeSpan? LeaderLeaseTimeout { get; init; }
 
-    /// <summary>As <see cref="SnapshotSettings.Interval"/>.</summary>
+    /// <summary>The new <see cref="SnapshotSettings.Interval"/>.</summary>
     public TimeSpan? SnapshotInterval { get; init; }
 
-    /// <summary>As <see cref="SnapshotSettings.ThresholdEntries"/>.</summary>
+    /// <summary>The new <see cref="SnapshotSettings.ThresholdEntries"/>.</summary>
     public long? SnapshotThresholdEntries { get; init; }
 
-    /// <summary>As <see cref="SnapshotSettings.ThresholdBytes"/>, in bytes.</summary>
+    /// <summary>The new <see cref="SnapshotSettings.ThresholdBytes"/>, in bytes.</summary>
     public long? SnapshotThresholdBytes { get; init; }
 
-    /// <summary>As <see cref="SnapshotSettings.TrailingEntries"/>. Compacted entries do not come back.</summary>
+    /// <summary>
+    /// The new <see cref="SnapshotSettings.TrailingEntries"/>. Raising it does not restore entries that were already
+    /// compacted.
+    /// </summary>
     public long? TrailingEntries { get; init; }
 
-    /// <summary>As <see cref="SnapshotSettings.TrailingBytes"/>, in bytes.</summary>
+    /// <summary>The new <see cref="SnapshotSettings.TrailingBytes"/>, in bytes.</summary>
     public long? TrailingBytes { get; init; }
 
-    /// <summary>The settings of a server that can be changed at run time, all of them.</summary>
+    /// <summary>Returns the current values of all reloadable settings.</summary>
     internal static ReloadSettings Of(RaftSettings settings) => new()
     {
         HeartbeatTimeout = settings.HeartbeatTimeout,
@@ -49,12 +56,14 @@ public sealed record ReloadSettings : IRaftRequest
         TrailingBytes = settings.Snapshots.TrailingBytes,
     };
 
-    /// <summary>A server's settings with these changes.</summary>
-    /// <exception cref="RaftConfigurationException">They do not fit together; the message names the setting.</exception>
+    /// <summary>Returns the given settings with these changes applied.</summary>
+    /// <exception cref="RaftConfigurationException">
+    /// The resulting settings are invalid; the message names the setting.
+    /// </exception>
     internal RaftSettings ApplyTo(RaftSettings settings)
     {
-        // Another server's lease may rest on what this one has promised by answering, and this one's lease on the promises of
-        // others.
+        // Leader leases depend on the heartbeat timeout: by responding to a heartbeat, a server promises not to vote for that
+        // long.
         RaftSettings.Check(
             !settings.Reads.Lease || (HeartbeatTimeout ?? settings.HeartbeatTimeout) == settings.HeartbeatTimeout,
             "raft.heartbeat-timeout", HeartbeatTimeout ?? settings.HeartbeatTimeout,
@@ -78,12 +87,16 @@ public sealed record ReloadSettings : IRaftRequest
     };
 }
 
-/// <summary>The settings are in force at this server: done.</summary>
-/// <param name="InForce">All settings that can be changed at run time, as they are now.</param>
+/// <summary>
+/// The response to a successful <see cref="ReloadSettings"/>. The settings are now in effect on this server.
+/// </summary>
+/// <param name="InForce">The current values of all reloadable settings.</param>
 public sealed record SettingsReloaded(ReloadSettings InForce) : IRaftReply;
 
-/// <summary>The settings do not fit together, and none was changed.</summary>
-/// <param name="Reason">Which one, and why.</param>
+/// <summary>
+/// The failure returned when <see cref="ReloadSettings"/> would result in invalid settings. No setting was changed.
+/// </summary>
+/// <param name="Reason">The invalid setting and the reason.</param>
 public sealed record SettingsRefused(string Reason) : RaftFailure(Outcome.NotDone)
 {
     /// <inheritdoc />

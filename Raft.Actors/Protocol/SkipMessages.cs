@@ -1,27 +1,29 @@
 namespace Raft.Actors.Protocol;
 
 /// <summary>
-/// Lets the whole group leave out a committed command at which every state machine throws: the last resort of an operator. The
-/// leader puts this into the log, and every server leaves the command out, in all of its lives. Answered by
-/// <see cref="EntrySkipped"/> when that is committed, or by a <see cref="RaftFailure"/>, most often <see cref="SkipRefused"/>.
-/// Safe to repeat.
+/// Makes the whole group skip a committed command on which every state machine throws. This is an operator's last resort. The
+/// leader records the skip in the log, and every server omits the command, also after restarts.
 /// </summary>
-/// <remarks>
-/// The leader does it only if its own state machine and those of all other voters throw at exactly this entry, if no server
-/// has applied it, and if every server has announced that it can read a skip.
-/// </remarks>
-/// <param name="Index">The index of the entry, as status and log name it.</param>
+/// <param name="Index">The index of the entry, as shown in the status and in log messages.</param>
 /// <param name="Term">The term of the entry.</param>
+/// <remarks>
+/// The response is <see cref="EntrySkipped"/> once the skip is committed, or a <see cref="RaftFailure"/>, usually
+/// <see cref="SkipRefused"/>. The request is safe to retry.
+/// <para>The leader accepts it only if its own state machine and those of all other voters throw at exactly this entry, no
+/// server has applied the entry, and every server has announced that it supports skip entries.</para>
+/// </remarks>
 public sealed record SkipEntry(long Index, long Term) : IRaftRequest;
 
-/// <summary>The skip is committed: no server applies the entry.</summary>
-/// <param name="Index">The entry that is skipped.</param>
-/// <param name="Term">Its term.</param>
-/// <param name="At">The index of the entry that says so.</param>
+/// <summary>
+/// The response to a successful <see cref="SkipEntry"/>. The skip is committed, and no server will apply the entry.
+/// </summary>
+/// <param name="Index">The index of the skipped entry.</param>
+/// <param name="Term">The term of the skipped entry.</param>
+/// <param name="At">The index of the entry that records the skip.</param>
 public sealed record EntrySkipped(long Index, long Term, long At) : IRaftReply;
 
-/// <summary>The leader does not skip the entry.</summary>
-/// <param name="Reason">Why.</param>
+/// <summary>The failure returned when the leader rejects a <see cref="SkipEntry"/> request.</summary>
+/// <param name="Reason">The reason for the rejection.</param>
 public sealed record SkipRefused(string Reason) : RaftFailure(Outcome.NotDone)
 {
     /// <inheritdoc />
@@ -29,9 +31,10 @@ public sealed record SkipRefused(string Reason) : RaftFailure(Outcome.NotDone)
 }
 
 /// <summary>
-/// An operator had the group skip this command, because no state machine could apply it. It had no effect and never will.
+/// The failure returned for a command that an operator skipped because no state machine could apply it. The command had no
+/// effect and never will.
 /// </summary>
-/// <param name="Index">The command's index.</param>
+/// <param name="Index">The log index of the command.</param>
 public sealed record CommandSkipped(long Index) : RaftFailure(Outcome.NotDone)
 {
     /// <inheritdoc />

@@ -1,19 +1,22 @@
 namespace Raft.Actors.Protocol;
 
 /// <summary>
-/// Makes this node take a snapshot now, whatever its thresholds say. Any node does so. Answered by <see cref="SnapshotTaken"/>
-/// when it is complete, or by <see cref="SnapshotNotTaken"/>.
+/// Takes a snapshot on the receiving node now, regardless of its thresholds (dissertation 5). Any node accepts it. The
+/// response is <see cref="SnapshotTaken"/> once the snapshot is complete, or <see cref="SnapshotNotTaken"/>.
 /// </summary>
 public sealed record TakeSnapshot : IRaftRequest;
 
-/// <summary>The snapshot is complete and on disk.</summary>
-/// <param name="Index">The last entry that is in it.</param>
-/// <param name="Term">That entry's term.</param>
-/// <param name="Size">How large it is, in bytes.</param>
+/// <summary>The response to a successful <see cref="TakeSnapshot"/>. The snapshot is complete and durable.</summary>
+/// <param name="Index">The index of the last entry included in the snapshot.</param>
+/// <param name="Term">The term of that entry.</param>
+/// <param name="Size">The size of the snapshot in bytes.</param>
 public sealed record SnapshotTaken(long Index, long Term, long Size) : IRaftReply;
 
-/// <summary>No snapshot was taken: there is nothing new, one is under way, or it failed.</summary>
-/// <param name="Reason">Why.</param>
+/// <summary>
+/// The failure returned when no snapshot was taken: nothing has changed since the last one, another is in progress, or the
+/// attempt failed.
+/// </summary>
+/// <param name="Reason">The reason why no snapshot was taken.</param>
 public sealed record SnapshotNotTaken(string Reason) : RaftFailure(Outcome.NotDone)
 {
     internal const string Receiving = "one is being received from the leader";
@@ -28,14 +31,14 @@ public sealed record SnapshotNotTaken(string Reason) : RaftFailure(Outcome.NotDo
 }
 
 /// <summary>
-/// InstallSnapshot of figure 5.3 of the dissertation: a piece of the leader's snapshot, for a follower that needs entries which
-/// the leader's log no longer has.
+/// The InstallSnapshot RPC (dissertation, figure 5.3): one chunk of the leader's snapshot, for a follower that needs entries
+/// which the leader has compacted.
 /// </summary>
-/// <param name="Header">The term is the leader's.</param>
-/// <param name="Sequence">Counts the messages of one transfer; the answer repeats it.</param>
-/// <param name="Content">The snapshot's content; the same in each of its messages.</param>
-/// <param name="Offset">Where in the content the piece begins, in bytes.</param>
-/// <param name="Bytes">The piece; empty in a message that only asks how far the follower is.</param>
+/// <param name="Header">The header, with the leader's term.</param>
+/// <param name="Sequence">The sequence number within the transfer, echoed in the response.</param>
+/// <param name="Content">The snapshot's descriptor, which is identical in every message of the transfer.</param>
+/// <param name="Offset">The byte offset of the chunk within the snapshot.</param>
+/// <param name="Bytes">The chunk; empty if the message only queries the follower's progress.</param>
 internal sealed record InstallSnapshot(
     PeerHeader Header, long Sequence, SnapshotDescriptor Content, long Offset, ReadOnlyMemory<byte> Bytes) : IPeerMessage
 {
@@ -43,58 +46,60 @@ internal sealed record InstallSnapshot(
     public IPeerMessage With(PeerHeader header) => this with { Header = header };
 }
 
-/// <summary>How a follower is getting on with a snapshot.</summary>
+/// <summary>A follower's status in a snapshot transfer.</summary>
 public enum InstallStatus : byte
 {
-    /// <summary>It takes the pieces.</summary>
+    /// <summary>The follower is receiving chunks.</summary>
     Receiving = 0,
 
-    /// <summary>It holds the snapshot, or the entries up to its index, durably.</summary>
+    /// <summary>The follower has durably stored the snapshot, or the log entries up to its index.</summary>
     Installed = 1,
 
     /// <summary>
-    /// It does not want it: the leader's term is over, the snapshot makes no sense, or it is older than what the follower
+    /// The follower rejected the snapshot: the leader's term is stale, or the snapshot is invalid or older than the follower
     /// needs.
     /// </summary>
     Refused = 2,
 }
 
-/// <summary>The answer to <see cref="InstallSnapshot"/>.</summary>
-/// <param name="Header">The term is the follower's.</param>
-/// <param name="Sequence">The sequence of the message that is answered.</param>
-/// <param name="Status">How it is getting on.</param>
-/// <param name="Offset">While receiving: up to here it has the content; the next piece begins here.</param>
+/// <summary>The response to <see cref="InstallSnapshot"/>.</summary>
+/// <param name="Header">The header, with the follower's term.</param>
+/// <param name="Sequence">The sequence number of the request.</param>
+/// <param name="Status">The follower's status.</param>
+/// <param name="Offset">
+/// While receiving, the number of bytes that the follower has, which is the offset of the next chunk.
+/// </param>
 internal sealed record InstallSnapshotResponse(PeerHeader Header, long Sequence, InstallStatus Status, long Offset) : IPeerAnswer
 {
     /// <inheritdoc />
     public IPeerMessage With(PeerHeader header) => this with { Header = header };
 }
 
-/// <summary>A snapshot on its way to a follower.</summary>
-/// <param name="Index">The snapshot's index.</param>
-/// <param name="BytesSent">How many of its bytes the follower has acknowledged.</param>
-/// <param name="Bytes">How many it has; 0 for a state on disk, whose length is not known beforehand.</param>
+/// <summary>The progress of a snapshot transfer to a follower.</summary>
+/// <param name="Index">The index of the last entry included in the snapshot.</param>
+/// <param name="BytesSent">The number of bytes that the follower has acknowledged.</param>
+/// <param name="Bytes">The total size in bytes; 0 for on-disk state, whose size is not known in advance.</param>
 public sealed record SnapshotTransfer(long Index, long BytesSent, long Bytes)
 {
-    /// <summary>How much of it the follower has, in percent; 0 if its length is not known.</summary>
+    /// <summary>The percentage that the follower has acknowledged, from 0 to 100; 0 if the total size is unknown.</summary>
     public int Percent => Bytes == 0 ? 0 : (int)(100 * BytesSent / Bytes);
 }
 
-/// <summary>The latest complete snapshot of a node.</summary>
-/// <param name="Index">The last entry that is in it; 0 if there is none.</param>
-/// <param name="Term">That entry's term.</param>
-/// <param name="Size">How large it is, in bytes.</param>
+/// <summary>Describes a node's latest complete snapshot.</summary>
+/// <param name="Index">The index of the last entry included in the snapshot; 0 if there is no snapshot.</param>
+/// <param name="Term">The term of that entry.</param>
+/// <param name="Size">The size of the snapshot in bytes.</param>
 public sealed record SnapshotStatus(long Index, long Term, long Size)
 {
-    /// <summary>There is none.</summary>
+    /// <summary>The status of a node that has no snapshot.</summary>
     public static readonly SnapshotStatus None = new(0, 0, 0);
 }
 
 /// <summary>
-/// A snapshot that is being restored by hand, as far as its pieces are applied. Every server holds them in memory until it is
-/// completed or given up.
+/// The progress of a manual snapshot restore. Every server buffers the applied chunks in memory until the restore completes
+/// or is abandoned.
 /// </summary>
-/// <param name="RestoreId">Its number: the index at which it began.</param>
-/// <param name="BytesTaken">How many bytes have come in.</param>
-/// <param name="Bytes">How many bytes it has in all.</param>
+/// <param name="RestoreId">The ID of the restore, which is the index of its first log entry.</param>
+/// <param name="BytesTaken">The number of bytes received so far.</param>
+/// <param name="Bytes">The total size in bytes.</param>
 public sealed record RestoreStatus(long RestoreId, long BytesTaken, long Bytes);

@@ -1,32 +1,36 @@
 namespace Raft.Actors.Protocol;
 
 /// <summary>
-/// A follower's answer to a checkpoint that its state on disk does not reach: it wants the leader's state first. It sends one for
-/// each piece that it has taken, and repeats it after a silence.
+/// Requests the leader's on-disk state. A follower sends it in response to a checkpoint that is ahead of its own on-disk
+/// state. It also sends one to acknowledge each chunk, and retransmits it after a timeout.
 /// </summary>
-/// <param name="Header">The term is the follower's.</param>
-/// <param name="Stream">The follower's number for this attempt.</param>
-/// <param name="Offset">The follower has taken so many bytes of the stream.</param>
-/// <param name="IsRepeated">Whether the pieces after those bytes seem lost.</param>
+/// <param name="Header">The header, with the follower's term.</param>
+/// <param name="Stream">The follower's ID for this transfer attempt.</param>
+/// <param name="Offset">The number of bytes of the stream that the follower has received.</param>
+/// <param name="IsRepeated">Whether this is a retransmission, because the chunks after the offset appear to be lost.</param>
 /// <param name="Lineage">The lineage of the follower's state.</param>
-/// <param name="Mark">Its state machine's description of that state; empty if it wants the whole state.</param>
+/// <param name="Mark">
+/// The state machine's description of the state that it already has; empty to request the full state.
+/// </param>
 internal sealed record StateWanted(
     PeerHeader Header, long Stream, long Offset, bool IsRepeated, Lineage Lineage, ReadOnlyMemory<byte> Mark) : IPeerAnswer
 {
-    /// <summary>The longest mark.</summary>
+    /// <summary>The maximum length of <see cref="Mark"/> in bytes.</summary>
     public const int MaxMarkBytes = 1024;
 
     /// <inheritdoc />
     public IPeerMessage With(PeerHeader header) => this with { Header = header };
 }
 
-/// <summary>A piece of the leader's state on disk. Nobody knows the length of the stream before its end.</summary>
-/// <param name="Header">The term is the leader's.</param>
-/// <param name="Stream">The number that the follower has given its attempt.</param>
-/// <param name="Offset">The piece's place in the stream, in bytes.</param>
-/// <param name="Bytes">The piece.</param>
-/// <param name="Checksum">The CRC-32C of the stream up to the piece's end. So pieces of two views never mix.</param>
-/// <param name="IsLast">Whether the stream ends here.</param>
+/// <summary>A chunk of the leader's on-disk state. The stream's total length is unknown until it ends.</summary>
+/// <param name="Header">The header, with the leader's term.</param>
+/// <param name="Stream">The follower's ID for this transfer attempt.</param>
+/// <param name="Offset">The byte offset of the chunk within the stream.</param>
+/// <param name="Bytes">The chunk.</param>
+/// <param name="Checksum">
+/// The CRC-32C of the stream up to the end of this chunk. It prevents mixing chunks of two different views of the state.
+/// </param>
+/// <param name="IsLast">Whether this is the last chunk.</param>
 internal sealed record StatePiece(
     PeerHeader Header, long Stream, long Offset, ReadOnlyMemory<byte> Bytes, uint Checksum, bool IsLast) : IPeerMessage
 {
@@ -35,9 +39,9 @@ internal sealed record StatePiece(
 }
 
 /// <summary>
-/// The operators' decisions that a state has seen. Each of them may take applied entries back. So an earlier state leads to a
-/// later one only if both have the same lineage.
+/// Identifies the operator interventions that a state reflects. Each one may roll back applied entries, so an earlier state
+/// is an ancestor of a later one only if both have the same lineage.
 /// </summary>
-/// <param name="Recovery">Rises with each recovery of the group from one server.</param>
-/// <param name="LastSkip">The index of the last entry that skips another; 0 if there is none.</param>
+/// <param name="Recovery">Increases each time the group is recovered from a single server.</param>
+/// <param name="LastSkip">The index of the last skip entry; 0 if there is none.</param>
 internal readonly record struct Lineage(long Recovery, long LastSkip);

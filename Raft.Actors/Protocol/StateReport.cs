@@ -1,7 +1,8 @@
 namespace Raft.Actors.Protocol;
 
-/// <summary>A follower's report to its leader about its state machine.</summary>
-/// <param name="LastApplied">The last entry that it has applied.</param>
-/// <param name="StoppedAt">The entry at which its state machine throws, so that it goes on without a state; 0 if it does
-/// not.</param>
+/// <summary>The progress of a follower's state machine, as reported to the leader.</summary>
+/// <param name="LastApplied">The index of the last applied entry.</param>
+/// <param name="StoppedAt">
+/// The index of the entry on which the state machine throws, leaving the follower running without state; 0 if there is none.
+/// </param>
 internal sealed record StateReport(long LastApplied, long StoppedAt);

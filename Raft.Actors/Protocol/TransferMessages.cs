@@ -1,21 +1,24 @@
 namespace Raft.Actors.Protocol;
 
-/// <summary>
-/// Hands leadership to another voter (dissertation 3.10). The leader takes nothing more, brings that server up to date and
-/// tells it to begin an election at once. If the other server does not lead within an election timeout, the leader goes on.
-/// Answered by the leader: <see cref="LeadershipTransferred"/> or <see cref="LeadershipTransferFailed"/>.
-/// </summary>
-/// <param name="To">The server that will lead; none chooses the voter that is heard and has most of the log.</param>
+/// <summary>Transfers leadership to another voter (dissertation 3.10).</summary>
+/// <param name="To">
+/// The server that should become leader. The default value selects the reachable voter with the most up-to-date log.
+/// </param>
+/// <remarks>
+/// The leader stops accepting commands, brings the target's log up to date and instructs it to start an election immediately.
+/// If the target has not become leader within an election timeout, the leader resumes. The leader responds with
+/// <see cref="LeadershipTransferred"/> or <see cref="LeadershipTransferFailed"/>.
+/// </remarks>
 public sealed record TransferLeadership(ServerId To = default) : IRaftRequest;
 
-/// <summary>Another server leads.</summary>
-/// <param name="LeaderId">The new leader; nearly always the one that was named.</param>
-/// <param name="Term">Its term.</param>
+/// <summary>The response to a successful <see cref="TransferLeadership"/>.</summary>
+/// <param name="LeaderId">The new leader. It is almost always the requested server.</param>
+/// <param name="Term">The new leader's term.</param>
 public sealed record LeadershipTransferred(ServerId LeaderId, long Term) : IRaftReply;
 
-/// <summary>Leadership was not handed over.</summary>
-/// <param name="Reason">Why.</param>
-/// <param name="Outcome">Unknown once the other server was told to call for an election: it may still win.</param>
+/// <summary>The failure returned when a leadership transfer did not complete.</summary>
+/// <param name="Reason">The reason for the failure.</param>
+/// <param name="Outcome">Unknown if the target was already instructed to start an election, because it may still win.</param>
 public sealed record LeadershipTransferFailed(string Reason, Outcome Outcome) : RaftFailure(Outcome)
 {
     /// <inheritdoc />

@@ -1,42 +1,49 @@
 namespace Raft.Actors.Protocol;
 
 /// <summary>
-/// Asks for committed changes of keys, from an index on. Any server answers with what it has applied:
-/// <see cref="ChangesRead"/>, <see cref="ChangesForgotten"/>, or <see cref="InvalidRequest"/> if its state machine tells no
-/// changes. Ask again from <see cref="ChangesRead.Next"/> on, here or at another server, and you miss nothing and get nothing
-/// twice. You get only what you ask for, so a slow reader costs no memory.
+/// Reads committed key changes, starting at a log index. Any server responds from the entries that it has applied.
 /// </summary>
-/// <param name="From">The lowest index that is wanted; 0: what changes from now on. Then the answer has no changes, and its
-/// <see cref="ChangesRead.Next"/> is after everything that was committed before. The server asks the leader for that; without a
-/// leader the answer is <see cref="NotLeader"/>.</param>
-/// <param name="Prefix">The prefix of the wanted keys; empty: all.</param>
+/// <param name="From">
+/// The first index to return, or 0 to watch from now on. With 0, the response holds no changes and its
+/// <see cref="ChangesRead.Next"/> follows every entry committed so far; this requires the leader, and fails with
+/// <see cref="NotLeader"/> if there is none.
+/// </param>
+/// <param name="Prefix">The key prefix to filter by; empty for all keys.</param>
+/// <remarks>
+/// The response is <see cref="ChangesRead"/>, <see cref="ChangesForgotten"/>, or <see cref="InvalidRequest"/> if the state
+/// machine does not publish changes. Continue from <see cref="ChangesRead.Next"/>, on this or another server, to receive
+/// every change exactly once. Changes are pulled, so a slow reader costs the server no memory.
+/// </remarks>
 public sealed record ReadChanges(long From, ReadOnlyMemory<byte> Prefix) : IRaftRequest
 {
-    /// <summary>Longer waits are cut to this (a minute).</summary>
+    /// <summary>The upper limit of <see cref="Wait"/>: one minute. Longer values are capped.</summary>
     public static readonly TimeSpan MaxWait = TimeSpan.FromMinutes(1);
 
     /// <summary>
-    /// How long to wait for a change; after that the response is empty. Zero: do not wait. A server without a leader responds
-    /// with <see cref="Unavailable"/> instead of waiting, because the group may be committing changes that it never sees.
+    /// How long to wait for a change before returning an empty response. The default, zero, returns immediately. A server
+    /// without a leader responds with <see cref="Unavailable"/> instead of waiting, because the group may be committing
+    /// changes that it never sees.
     /// </summary>
     public TimeSpan Wait { get; init; }
 }
 
-/// <summary>The changes.</summary>
-/// <param name="Next">From where to go on: there is nothing more below it.</param>
-/// <param name="Changes">The changes, in the order of their indexes, some at a time; empty if nothing came in time.</param>
+/// <summary>The response to a successful <see cref="ReadChanges"/>.</summary>
+/// <param name="Next">The index to pass in the next request. All matching changes below it have been returned.</param>
+/// <param name="Changes">A batch of changes in index order; empty if none occurred within the wait time.</param>
 public sealed record ChangesRead(long Next, ImmutableArray<KeyChange> Changes) : IRaftReply
 {
-    /// <summary>The identity of the group, as the client knows it. It is not transmitted.</summary>
+    /// <summary>The group's identity as known to the client. It is not serialized.</summary>
     internal string? GroupIdentity { get; init; }
 }
 
 /// <summary>
-/// The server does not know the changes: they were compacted into a snapshot, or are more than it remembers. Another server may
-/// know them.
+/// The failure returned when the requested changes are no longer available, because they were compacted into a snapshot or
+/// exceed the server's change history. Another server may still have them.
 /// </summary>
-/// <param name="Forgotten">Up to this index nothing is remembered there. Read the state, and go on after the index that the
-/// answer names.</param>
+/// <param name="Forgotten">
+/// The highest index whose changes this server no longer has. Read the current state, then resume watching after the index
+/// that the read returns.
+/// </param>
 public sealed record ChangesForgotten(long Forgotten) : RaftFailure(Outcome.NotDone)
 {
     /// <inheritdoc />

@@ -4,27 +4,27 @@ using Raft.Actors.Settings;
 namespace Raft.Actors.Remoting;
 
 /// <summary>
-/// Whether every entry can reach every follower. Akka.Remote drops a message above its maximum-frame-size without an error. So
-/// a command that is accepted and too large to be sent would stop the group forever.
+/// Verifies that every entry fits into an Akka.Remote frame. Akka.Remote silently drops messages above its
+/// maximum-frame-size, so an accepted command that is too large to replicate would stall the group forever.
 /// </summary>
 internal static class FrameSizeCheck
 {
     /// <summary>
-    /// The room that a message needs beside its entries: its own header, actor paths, the envelope of Akka.Remote.
+    /// The bytes that a message needs in addition to its entries: its header, the actor paths and Akka.Remote's envelope.
     /// </summary>
     public const int Overhead = 4 * 1024;
 
-    /// <summary>The bytes of the largest frame that a system sends; no limit if it has no remoting.</summary>
+    /// <summary>Returns the maximum frame size of an actor system in bytes; unlimited if remoting is disabled.</summary>
     public static long LargestOf(ActorSystem system) => ((ExtendedActorSystem)system).Provider.DefaultAddress.HasLocalScope
         ? long.MaxValue
         : system.Settings.Config.GetStringList("akka.remote.enabled-transports", [])
             .Max(transport => system.Settings.Config.GetByteSize($"{transport}.maximum-frame-size", null)) ?? long.MaxValue;
 
-    /// <summary>Compares a node's limits with the frame size of each transport of its actor system.</summary>
-    /// <param name="systemConfig">The actor system's configuration, with the section <c>akka</c> in it.</param>
+    /// <summary>Checks a node's size limits against the frame size of each enabled transport.</summary>
+    /// <param name="systemConfig">The actor system's configuration, including the <c>akka</c> section.</param>
     /// <param name="settings">The node's settings.</param>
     /// <exception cref="RaftConfigurationException">
-    /// They do not fit; the message names both settings and their values.
+    /// A limit exceeds a frame size; the message names both settings and their values.
     /// </exception>
     public static void Validate(Config systemConfig, RaftSettings settings)
     {

@@ -8,29 +8,36 @@ using Raft.Actors.Settings;
 
 namespace Raft.Actors.Remoting;
 
-/// <summary>How Akka.Remote should be set where Raft's servers talk over it.</summary>
+/// <summary>Default settings and startup checks for running Raft over Akka.Remote. All members are thread-safe.</summary>
 public static class RaftRemoting
 {
     private const string Tcp = "akka.remote.dot-netty.tcp";
 
     /// <summary>
-    /// The settings (remoting.conf, which gives the reasons): a broken connection is soon tried again, a silent one is given
-    /// up, and each side writes on a connection of its own. Each incoming frame passes the door (<c>raft.door</c> in
-    /// reference.conf), which lets in what a group needs. Use it as a fallback of the actor system's configuration;
-    /// the builder of the package Raft.Hosting does so.
+    /// The recommended Akka.Remote settings. Use them as a fallback of the actor system's configuration; the Raft.Hosting
+    /// builder does this automatically.
     /// </summary>
     /// <remarks>
-    /// The section <c>akka</c> of reference.conf is in it too. It names the serializer, and messages arrive as soon as the actor
-    /// system listens, which is before any extension starts. The section <c>raft</c> is not: a fallback behind these defaults
-    /// still counts, such as the host's own.
+    /// With these settings, broken connections are retried quickly, unresponsive ones are dropped, and each side writes on
+    /// its own connection (remoting.conf gives the reasons). Every inbound frame passes the inbound filter
+    /// (<c>raft.inbound-filter</c> in reference.conf), which admits only the messages that a group needs.
+    /// <para>The <c>akka</c> section of reference.conf is included, because it registers the serializer and messages can
+    /// arrive as soon as the actor system listens, before any extension starts. The <c>raft</c> section is not included, so a
+    /// later fallback, such as the host's own, still takes effect.</para>
     /// </remarks>
+    /// <example>
+    /// <code>
+    /// var system = ActorSystem.Create("bank", config.WithFallback(RaftRemoting.Defaults));
+    /// </code>
+    /// </example>
     public static Config Defaults { get; } =
         ConfigurationFactory.FromResource("Raft.Actors.remoting.conf", typeof(RaftRemoting).Assembly)
             .WithFallback(GroupSections.Under("akka", RaftSettings.DefaultConfig().GetValue("akka")));
 
     /// <summary>
-    /// With <c>akka.remote.dot-netty.tcp.enable-ssl</c>: reads this server's certificate and its authorities, so that a mistake
-    /// is told before anything starts. Where identities count (<c>raft.tls</c>), the certificate must name this server.
+    /// Loads this server's certificate and the trusted certificate authorities, to report configuration errors before
+    /// startup. Does nothing unless <c>akka.remote.dot-netty.tcp.enable-ssl</c> is on. If identities are enforced
+    /// (<c>raft.tls</c>), the certificate must identify this server.
     /// </summary>
     /// <param name="systemConfig">The actor system's configuration.</param>
     /// <exception cref="RaftConfigurationException">
@@ -55,10 +62,15 @@ public static class RaftRemoting
     }
 
     /// <summary>
-    /// Says where Akka.Remote listens beyond this machine without mutual TLS, so that everyone who reaches the port is heard;
-    /// null if it does not. A name counts by its addresses on this machine. A name without an address gets an error elsewhere.
+    /// Checks whether Akka.Remote listens on a non-loopback address without mutual TLS, in which case anyone who can reach
+    /// the port can send messages.
     /// </summary>
     /// <param name="systemConfig">The actor system's configuration.</param>
+    /// <returns>A description of the exposure, or <see langword="null"/> if there is none.</returns>
+    /// <remarks>
+    /// A host name is resolved on this machine. A name that does not resolve is not reported here, because it causes an error
+    /// elsewhere.
+    /// </remarks>
     public static string? ExposureOf(Config systemConfig)
     {
         ArgumentNullException.ThrowIfNull(systemConfig);

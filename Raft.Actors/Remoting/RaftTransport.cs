@@ -10,9 +10,9 @@ using Raft.Actors.Settings;
 namespace Raft.Actors.Remoting;
 
 /// <summary>
-/// The transport that <see cref="RaftRemoting.Defaults"/> names for <c>akka.remote.dot-netty.tcp</c>: a
-/// <see cref="SocketTransport"/>, or Akka's own by <c>raft.remoting.transport = dot-netty</c>. With either, what comes in passes
-/// the door (<c>raft.door</c>) before Akka.NET reads it.
+/// The transport that <see cref="RaftRemoting.Defaults"/> configures for <c>akka.remote.dot-netty.tcp</c>. It wraps a
+/// <see cref="SocketTransport"/>, or Akka's own transport if <c>raft.remoting.transport = dot-netty</c>. Either way, inbound
+/// frames pass the inbound filter (<c>raft.inbound-filter</c>) before Akka.NET deserializes them.
 /// </summary>
 internal sealed class RaftTransport : Transport
 {
@@ -23,9 +23,9 @@ internal sealed class RaftTransport : Transport
     private readonly Transport _inner;
     private readonly FrontDoor? _door;
 
-    /// <summary>Called by Akka.Remote.</summary>
+    /// <summary>Creates the transport. Called by Akka.Remote.</summary>
     /// <param name="system">The actor system.</param>
-    /// <param name="config">The section <c>akka.remote.dot-netty.tcp</c>.</param>
+    /// <param name="config">The <c>akka.remote.dot-netty.tcp</c> section.</param>
     public RaftTransport(ActorSystem system, Config config)
     {
         ArgumentNullException.ThrowIfNull(system);
@@ -81,7 +81,7 @@ internal sealed class RaftTransport : Transport
     /// <inheritdoc />
     public override Task<bool> ManagementCommand(object message) => _inner.ManagementCommand(message);
 
-    /// <summary>No demand of <c>raft.tls</c> is passed over in silence.</summary>
+    /// <summary>Rejects <c>raft.tls</c> settings that would otherwise be silently ignored.</summary>
     private static void Require(IdentitySettings identity, DoorSettings door, bool isSecure)
     {
         if (!identity.AuthorityFiles.IsEmpty && !isSecure)
@@ -127,8 +127,8 @@ internal sealed class RaftTransport : Transport
         }
     }
 
-    // By its name, as Akka.Remote makes it: the class is not public. Where "reuse address" is on, several processes can listen at
-    // one port. Without it too, .NET lets a server have its port back at once.
+    // The class is not public, so it is instantiated by name, as Akka.Remote does. Address reuse is disabled because it lets
+    // several processes listen on one port; .NET lets a restarted server rebind its port immediately anyway.
     private static Transport MakeAkkas(ActorSystem system, Config config) =>
         (Transport)Activator.CreateInstance(
             Type.GetType(AkkaTransport, throwOnError: true)!,

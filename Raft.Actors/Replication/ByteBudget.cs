@@ -1,15 +1,15 @@
 namespace Raft.Actors.Replication;
 
-/// <summary>Keeps a sender to a rate.</summary>
-/// <param name="bytesPerSecond">The rate; 0: any.</param>
+/// <summary>Limits the rate at which a sender transmits bytes.</summary>
+/// <param name="bytesPerSecond">The rate limit; 0 for unlimited.</param>
 internal sealed class ByteBudget(long bytesPerSecond)
 {
-    // Timers are coarser than the time of one message, so a sender may be this far ahead.
+    // Timer resolution is coarser than the time to send one message, so a sender may run this far ahead of its rate.
     private static readonly TimeSpan Burst = TimeSpan.FromMilliseconds(50);
 
     private TimeSpan _paidUntil;
 
-    /// <summary>The pause before the next message; null: none.</summary>
+    /// <summary>Returns how long to wait before sending the next message, or null if it may be sent now.</summary>
     public TimeSpan? PauseAt(TimeSpan now) => bytesPerSecond > 0 && _paidUntil - now > Burst ? _paidUntil - now - Burst : null;
 
     public void Spend(long bytes, TimeSpan now)

@@ -1,9 +1,10 @@
 namespace Raft.Actors.Replication;
 
 /// <summary>
-/// A leader's count of where each voter's log is durable, and the commit index that follows from it (figure 3.1,
-/// leaders, last rule). An entry commits when a majority of the voters hold it <b>and</b> the majority reaches the first entry
-/// of the leader's own term: entries of older terms commit only along with it (3.6.2; hashicorp/raft's startIndex).
+/// Tracks each voter's match index on the leader and derives the commit index (dissertation, figure 3.1, last rule for
+/// leaders). An entry is committed once it is durable on a majority of voters <b>and</b> that majority has reached the first
+/// entry of the leader's term. Entries from earlier terms commit only together with that entry (3.6.2; hashicorp/raft's
+/// startIndex).
 /// </summary>
 internal sealed class Commitment
 {
@@ -11,10 +12,10 @@ internal sealed class Commitment
     private ImmutableArray<ServerId> _voters = [];
     private long _limit = long.MaxValue;
 
-    /// <summary>Begins the count of a term.</summary>
-    /// <param name="voters">The voters of the configuration in force.</param>
-    /// <param name="startIndex">The first index of the leader's own term.</param>
-    /// <param name="commitIndex">The leader's commit index so far.</param>
+    /// <summary>Starts tracking for a new term.</summary>
+    /// <param name="voters">The voters of the active configuration.</param>
+    /// <param name="startIndex">The first index of the leader's term.</param>
+    /// <param name="commitIndex">The leader's current commit index.</param>
     public Commitment(ImmutableArray<ServerId> voters, long startIndex, long commitIndex)
     {
         StartIndex = startIndex;
@@ -25,15 +26,18 @@ internal sealed class Commitment
     /// <summary>The first index of the leader's own term.</summary>
     public long StartIndex { get; }
 
-    /// <summary>Up to here entries are committed. It never falls.</summary>
+    /// <summary>The highest committed index. It never decreases.</summary>
     public long CommitIndex { get; private set; }
 
-    /// <summary>Whether an entry of the leader's own term is committed: only then does the leader know what is (6.4).</summary>
+    /// <summary>
+    /// Whether an entry of the leader's own term is committed. Only then is its commit index known to be current
+    /// (dissertation 6.4).
+    /// </summary>
     public bool HasCommittedInTerm => CommitIndex >= StartIndex;
 
     /// <summary>
-    /// Counts the voters of another configuration from here on. Those that stay keep what they have; one that leaves may
-    /// come back with an empty disk and begins anew.
+    /// Switches to the voters of a new configuration, and returns whether the commit index advanced. Remaining voters keep
+    /// their match index. A removed voter's is discarded, because it may rejoin with an empty disk.
     /// </summary>
     public bool SetVoters(ImmutableArray<ServerId> voters)
     {
@@ -50,10 +54,10 @@ internal sealed class Commitment
     }
 
     /// <summary>
-    /// Notes up to where a server's log is durable and equal to the leader's. It falls only where a server has lost what it had
-    /// confirmed; the commit index never does.
+    /// Records a server's durable match index. It decreases only if the server has lost acknowledged entries; the commit
+    /// index never does.
     /// </summary>
-    /// <returns>Whether the commit index rose.</returns>
+    /// <returns>Whether the commit index advanced.</returns>
     public bool Match(ServerId server, long matchIndex)
     {
         if (matchIndex == _matchIndexes.GetValueOrDefault(server))
@@ -65,7 +69,7 @@ internal sealed class Commitment
         return Recount();
     }
 
-    /// <summary>From now on no entry beyond an index commits, whoever holds it.</summary>
+    /// <summary>Prevents entries after the given index from committing, even if a majority has them.</summary>
     public void LimitTo(long index)
     {
         _limit = index;

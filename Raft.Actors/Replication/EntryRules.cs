@@ -5,14 +5,17 @@ using Raft.Actors.Serialization;
 namespace Raft.Actors.Replication;
 
 /// <summary>
-/// Which AppendEntries a leader can have sent, whatever its log is (figure 3.1): what a server must not even try to append.
+/// Validates an AppendEntries message independently of the local log (dissertation, figure 3.1). A message that no correct
+/// leader could have sent must not be appended.
 /// </summary>
 internal static class EntryRules
 {
-    /// <summary>The highest index that can be: a million entries a second take a hundred thousand years.</summary>
+    /// <summary>
+    /// The highest valid index. Reaching it at a million entries per second would take a hundred thousand years.
+    /// </summary>
     public const long HighestIndex = TermLimits.Highest;
 
-    /// <summary>Why no leader sends this; null if one may.</summary>
+    /// <summary>Returns the reason why the message is invalid, or null if it is valid.</summary>
     public static string? WhyNot(AppendEntries append)
     {
         var (entries, term) = (append.Entries, append.PrevLogTerm);
@@ -49,7 +52,7 @@ internal static class EntryRules
         return null;
     }
 
-    /// <summary>The part of an entry that the library itself reads.</summary>
+    /// <summary>Decodes an entry whose data the library itself interprets, and returns the error or null.</summary>
     private static string? WhyUnreadable(LogEntry entry)
     {
         if (entry.Kind is not (EntryKind.Configuration or EntryKind.SkipEntry) && !IntegrityFormat.IsCheckEntry(entry))

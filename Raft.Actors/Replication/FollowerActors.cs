@@ -1,6 +1,6 @@
 namespace Raft.Actors.Replication;
 
-/// <summary>A leader's two actors for one follower.</summary>
+/// <summary>The leader's replicator actor, heartbeat actor and bookkeeping for one follower.</summary>
 internal sealed class FollowerActors(Server server, IActorRef replicator, IActorRef heartbeat)
 {
     public Server Server { get; set; } = server;
@@ -9,66 +9,75 @@ internal sealed class FollowerActors(Server server, IActorRef replicator, IActor
 
     public IActorRef Heartbeat { get; } = heartbeat;
 
-    /// <summary>Sends it a snapshot; null while none is on its way.</summary>
+    /// <summary>The snapshot transfer to the follower; null if none is in progress.</summary>
     public Transfer? Transfer { get; set; }
 
     /// <summary>
-    /// After a transfer: the follower has the log up to here and goes on by entries that would otherwise be let go of. Null once
-    /// it has them.
+    /// The index from which the follower catches up after a snapshot transfer, using entries that would otherwise be
+    /// compacted. Null once it has them.
     /// </summary>
     public long? GoesOnFrom { get; set; }
 
-    /// <summary>The follower will need the entries after this index; null where none are held for it.</summary>
+    /// <summary>The index after which entries are retained for this follower; null if none are.</summary>
     public long? NeedsFrom => Transfer?.Snapshot.Index ?? GoesOnFrom;
 
-    /// <summary>The transfer's progress that observers know.</summary>
+    /// <summary>The transfer progress that was last published to observers.</summary>
     public SnapshotTransfer? ToldTransfer { get; set; }
 
-    /// <summary>After a transfer that failed, the next one waits until then.</summary>
+    /// <summary>The earliest time at which a failed transfer may be retried.</summary>
     public TimeSpan NoTransferBefore { get; set; }
 
-    /// <summary>
-    /// The journal that it answered its last heartbeat with; none before it did.
-    /// </summary>
+    /// <summary>The journal identity in the follower's last heartbeat response; none before the first response.</summary>
     public JournalIdentity Journal { get; private set; }
 
-    /// <summary>The journal that it was last heard with, by whichever answer.</summary>
+    /// <summary>The follower's journal identity from heartbeats or, failing that, from replication.</summary>
     public JournalIdentity KnownJournal => Journal.IsNone ? Progress?.Journal ?? default : Journal;
 
-    /// <summary>Its announced abilities; null if it has announced nothing in this term.</summary>
+    /// <summary>The capabilities that the follower announced in this term; null if it has announced none.</summary>
     public Abilities? Abilities { get; private set; }
 
-    /// <summary>Why it serves no client, as it said with its last answer; null if it does, or has not said so.</summary>
+    /// <summary>
+    /// The reason why the follower cannot serve clients, from its last heartbeat response; null if it reported none.
+    /// </summary>
     public string? NotServing { get; private set; }
 
-    /// <summary>When the heartbeat was sent that it answered last: its report is not older.</summary>
+    /// <summary>The send time of the last acknowledged heartbeat. The follower's report is at least this recent.</summary>
     public TimeSpan? AnsweredSentAt { get; private set; }
 
-    /// <summary>How far its state machine is, by its last answer to a heartbeat; null if it did not say.</summary>
+    /// <summary>
+    /// The progress of the follower's state machine, from its last heartbeat response; null if not reported.
+    /// </summary>
     public StateReport? State { get; private set; }
 
-    /// <summary>Its report on its integrity, as of <see cref="State"/>; null if it has sent none.</summary>
+    /// <summary>The follower's integrity report, as of <see cref="State"/>; null if it has sent none.</summary>
     public ReplicaReport? Report { get; private set; }
 
-    /// <summary>When it last answered a heartbeat, with whatever journal; null before it did.</summary>
+    /// <summary>
+    /// The arrival time of the last heartbeat response, regardless of journal identity; null before the first.
+    /// </summary>
     public TimeSpan? HeardAt { get; private set; }
 
-    /// <summary>Whether it would rest, by its last answer to a heartbeat.</summary>
+    /// <summary>Whether the follower is ready to quiesce, according to its last heartbeat response.</summary>
     public bool MayRest { get; private set; }
 
-    /// <summary>The token of its rest; null while it gets heartbeats.</summary>
+    /// <summary>The follower's quiescence token; null while it receives regular heartbeats.</summary>
     public ulong? RestToken { get; set; }
 
-    /// <summary>Until when its process vouched for its last rest; null if it has not rested in this term.</summary>
+    /// <summary>
+    /// The last time that a coalesced heartbeat renewed the follower's most recent quiescence; null if it has not quiesced in
+    /// this term.
+    /// </summary>
     public TimeSpan? RestedUntil { get; set; }
 
-    /// <summary>The replicator's last report.</summary>
+    /// <summary>The replicator's latest progress report.</summary>
     public FollowerProgress? Progress { get; set; }
 
-    /// <summary>Whether it has denied what it had confirmed, and still has its vote for that.</summary>
+    /// <summary>
+    /// Whether the follower has lost entries that it had acknowledged, and has not yet been demoted for that.
+    /// </summary>
     public bool HasLostEntries { get; set; }
 
-    /// <summary>Notes what it said of itself with its answer to a heartbeat.</summary>
+    /// <summary>Records the status that the follower reported in a heartbeat response.</summary>
     public void OnHeartbeatAcknowledged(HeartbeatAcknowledged acknowledged, TimeSpan now)
     {
         (Journal, HeardAt, AnsweredSentAt) = (acknowledged.Header.Journal, now, acknowledged.SentAt);
@@ -76,15 +85,15 @@ internal sealed class FollowerActors(Server server, IActorRef replicator, IActor
         (MayRest, Report) = (acknowledged.MayRest, acknowledged.Report);
     }
 
-    /// <summary>Of a server that was removed: the index of the configuration without it.</summary>
+    /// <summary>For a removed server, the index of the configuration that removed it.</summary>
     public long RemovedAt { get; set; }
 
-    /// <summary>Of a server whose removal is committed: until when it may learn of it.</summary>
+    /// <summary>For a server whose removal is committed, the deadline for informing it of the removal.</summary>
     public TimeSpan? LeavesUntil { get; set; }
 }
 
-/// <summary>A snapshot on its way to a follower.</summary>
-/// <param name="Sender">The actor that sends it.</param>
-/// <param name="Snapshot">The snapshot, which is kept until it is done.</param>
-/// <param name="Progress">How far it is.</param>
+/// <summary>A snapshot transfer to a follower.</summary>
+/// <param name="Sender">The actor that sends the snapshot.</param>
+/// <param name="Snapshot">The snapshot, which is retained until the transfer ends.</param>
+/// <param name="Progress">The transfer's progress.</param>
 internal sealed record Transfer(IActorRef Sender, StoredSnapshot Snapshot, SnapshotTransfer Progress);

@@ -1,20 +1,22 @@
 namespace Raft.Actors.Replication;
 
-/// <summary>One leader's connection to one follower in one term: what its replicator and its heartbeat have in common.</summary>
-/// <param name="Group">The group.</param>
+/// <summary>The link from a leader to one follower in one term, shared by the replicator and heartbeat actors.</summary>
+/// <param name="Group">The name of the group.</param>
 /// <param name="Leader">The leader.</param>
 /// <param name="Follower">The follower.</param>
 /// <param name="Term">The leader's term.</param>
-/// <param name="Peer">The follower's node, or whatever carries messages to it.</param>
+/// <param name="Peer">The follower's node, or an actor that relays messages to it.</param>
 internal sealed record FollowerLink(string Group, ServerId Leader, ServerId Follower, long Term, IActorRef Peer)
 {
     /// <summary>The header of everything the leader sends to the follower in this term.</summary>
     public PeerHeader Header { get; private init; } = new(ProtocolVersion.Current, Group, Leader, Follower, Term);
 
-    /// <summary>How fast the follower gets what it lacks when the link is made; 0: as fast as it takes it.</summary>
+    /// <summary>
+    /// The rate limit for the entries that the follower was missing when the link was created; 0 for unlimited.
+    /// </summary>
     public long CatchUpBytesPerSecond { get; init; }
 
-    /// <summary>Which group and which journals are meant.</summary>
+    /// <summary>The identities of the group and of both servers' journals.</summary>
     public PeerIdentity? Identity
     {
         get => Header.Identity;
@@ -22,8 +24,9 @@ internal sealed record FollowerLink(string Group, ServerId Leader, ServerId Foll
     }
 
     /// <summary>
-    /// Whether a message is an answer of this follower to this leader. A follower that is being filled up may not know its
-    /// group yet. A map's server that version 0.1.0 let into an ordinary group follows, and must not count.
+    /// Returns whether a message is a response from this follower to this leader. A follower that is catching up may not have
+    /// the group's identity yet. A map's server that version 0.1.0 admitted to an ordinary group still replicates, but must
+    /// not be counted.
     /// </summary>
     public bool IsAnswer(PeerHeader header) =>
         ProtocolVersion.IsSupported(header.Version) && header.Group == Group && header.From == Follower && header.To == Leader
@@ -34,7 +37,8 @@ internal sealed record FollowerLink(string Group, ServerId Leader, ServerId Foll
             || own == theirs);
 
     /// <summary>
-    /// Whether an answer is of this leader's term. If it is of a later one, the leader's node is told: it has to step down.
+    /// Returns whether a response is from the leader's term. If its term is higher, notifies the leader's node so that it
+    /// steps down.
     /// </summary>
     public bool IsOfTerm(PeerHeader answer, IActorRef node)
     {

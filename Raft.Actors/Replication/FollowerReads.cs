@@ -1,21 +1,23 @@
 namespace Raft.Actors.Replication;
 
 /// <summary>
-/// Reads on a server that does not lead (dissertation 6.4): they wait for the leader's read index, and then until this server
-/// has committed that much. One question is under way for all reads; a read belongs to the first question that is sent after it
-/// came. Each answer also says how fresh this server is: it has all that was committed before the question was <b>sent</b>.
-/// When the leader answered is not known.
+/// Queues reads on a follower (dissertation 6.4). A read waits for the leader's read index, and then for the local commit
+/// index to reach it. One outstanding request serves all reads; a read is assigned to the first request sent after it
+/// arrived. Each response also bounds this server's staleness, as of the time when the request was <b>sent</b>, because the
+/// time of the leader's response is unknown.
 /// </summary>
-/// <typeparam name="T">A read.</typeparam>
-/// <param name="firstSequence">Where the questions' numbers begin. Each life of a node has another, so that an answer to one
-/// life is not taken for an answer to another.</param>
+/// <typeparam name="T">The type of a read.</typeparam>
+/// <param name="firstSequence">
+/// The initial request sequence number. It differs for each incarnation of a node, so that responses to an earlier
+/// incarnation are ignored.
+/// </param>
 internal sealed class FollowerReads<T>(long firstSequence)
 {
-    // Answers to questions older than this many later ones are of no use.
+    // Only this many recent requests are tracked. Responses to older ones are ignored.
     private const int Remembered = 16;
 
-    // How many answers may wait for their index to be committed here. A later one takes the last one's place, and says less
-    // than it could.
+    // The maximum number of read indexes waiting to be committed locally. Beyond it, a new one replaces the last, which only
+    // overestimates staleness.
     private const int MaxConfirmed = 64;
 
     private readonly Queue<(long Sequence, T Read)> _asking = new();
@@ -27,33 +29,36 @@ internal sealed class FollowerReads<T>(long firstSequence)
     private long _answered = firstSequence;
     private bool _isLost;
 
-    /// <summary>How many reads wait.</summary>
+    /// <summary>The number of pending reads.</summary>
     public int Count => _asking.Count + _committing.Count;
 
-    /// <summary>Whether no question is wanted, and no answer waits for its index.</summary>
+    /// <summary>Whether no request is needed and no read index is waiting to be committed.</summary>
     public bool IsIdle => _wanted <= _answered && _confirmed.Count == 0;
 
-    /// <summary>This server has all that was committed before this time; null if it does not know of any.</summary>
+    /// <summary>The latest time as of which this server has every committed entry; null if unknown.</summary>
     public TimeSpan? FreshAsOf { get; private set; }
 
-    /// <summary>Adds a read, which the next question will be for.</summary>
+    /// <summary>Adds a read and assigns it to the next request.</summary>
     public void Add(T read)
     {
         Want();
         _asking.Enqueue((_asked + 1, read));
     }
 
-    /// <summary>Wants a question to be asked, so that this server knows how fresh it is.</summary>
+    /// <summary>Schedules a read index request, so that this server can determine its staleness.</summary>
     public void Want() => _wanted = _asked + 1;
 
-    /// <summary>Whether a question should be sent now: one is wanted, and none is under way or has been for too long.</summary>
+    /// <summary>
+    /// Returns whether to send a request now: one is needed, and none is outstanding or the outstanding one is lost or has
+    /// timed out.
+    /// </summary>
     public bool IsDue(TimeSpan now, TimeSpan patience) =>
         _wanted > _answered && (_asked == _answered || _isLost || now - _sent[_asked % Remembered].SentAt >= patience);
 
-    /// <summary>The open questions will not be answered: another server leads.</summary>
+    /// <summary>Marks the outstanding requests as lost, because the leader has changed.</summary>
     public void Lose() => _isLost = true;
 
-    /// <summary>A question is sent now; returns its number.</summary>
+    /// <summary>Records that a request is being sent, and returns its sequence number.</summary>
     public long Ask(TimeSpan now)
     {
         _asked++;
@@ -62,7 +67,7 @@ internal sealed class FollowerReads<T>(long firstSequence)
         return _asked;
     }
 
-    /// <summary>The leader answered a question; an answer may be late, or come twice.</summary>
+    /// <summary>Handles the leader's read index response. Late and duplicate responses are tolerated.</summary>
     public void Answer(long sequence, long index)
     {
         if (sequence <= _answered || sequence > _asked || _sent[sequence % Remembered] is var sent && sent.Sequence != sequence)
@@ -73,7 +78,8 @@ internal sealed class FollowerReads<T>(long firstSequence)
         _answered = sequence;
         if (_confirmed.Count > 0)
         {
-            // Another leader may have confirmed more. Waiting for that too keeps the order, and is always safe.
+            // A previous leader may have returned a higher index. Waiting for that one too keeps the queue ordered, and is
+            // always safe.
             index = Math.Max(index, _confirmed[^1].Index);
         }
 
@@ -89,9 +95,7 @@ internal sealed class FollowerReads<T>(long firstSequence)
         }
     }
 
-    /// <summary>
-    /// This server has committed up to an index: takes the reads that it can answer now, in the order in which they came.
-    /// </summary>
+    /// <summary>Removes and returns the reads that can be served at the given commit index, in arrival order.</summary>
     public IReadOnlyList<T> Committed(long commitIndex)
     {
         var reached = _confirmed.Count - 1;
@@ -120,7 +124,7 @@ internal sealed class FollowerReads<T>(long firstSequence)
         return taken;
     }
 
-    /// <summary>Takes the reads that have waited too long.</summary>
+    /// <summary>Removes and returns the reads that match a predicate, such as those that have timed out.</summary>
     public IReadOnlyList<T> TakeWhere(Func<T, bool> isOver)
     {
         var taken = new List<T>();

@@ -3,13 +3,13 @@ using Akka.Event;
 namespace Raft.Actors.Replication;
 
 /// <summary>
-/// Tells one follower that the leader lives, and tells the leader that the follower lives. A child of the leader's node, for
-/// one term, with a timer of its own: its messages never wait for entries or for the leader's disk.
+/// Sends heartbeats to one follower and reports its responses to the leader. It is a child of the leader's node for one term
+/// and has its own timer, so heartbeats never wait for entries or for the leader's disk.
 /// </summary>
 internal sealed class HeartbeatActor(
     FollowerLink link, TimeSpan interval, TimeSpan silence, bool wantsReports, bool isLeaderTrusted) : UntypedActor, IWithTimers
 {
-    // Answers to what was sent longer ago than this many heartbeats say nothing that the later ones do not.
+    // Only this many recent heartbeats are tracked. Responses to older ones add no information.
     private const int Remembered = 64;
 
     private readonly (long Sequence, long Round, TimeSpan SentAt)[] _sent = new (long, long, TimeSpan)[Remembered];
@@ -116,7 +116,8 @@ internal sealed class HeartbeatActor(
     }
 
     /// <summary>
-    /// The latest answer says what the follower reads now: it may have restarted with another version, an older one too.
+    /// Records the follower's status from its newest response. The follower may have restarted with a different version, even
+    /// an older one.
     /// </summary>
     private void Note(HeartbeatResponse response)
     {

@@ -1,8 +1,8 @@
 namespace Raft.Actors.Replication;
 
 /// <summary>
-/// When each voter last answered its leader. A leader that a quorum has not answered within the lease steps down
-/// (dissertation 6.2): it may have been replaced, and its clients should look elsewhere.
+/// Tracks the leader's last contact with each voter. A leader that has had no response from a quorum within the lease timeout
+/// steps down (dissertation 6.2), because it may have been replaced and its clients should try another server.
 /// </summary>
 internal sealed class LeaderLease
 {
@@ -10,14 +10,19 @@ internal sealed class LeaderLease
     private readonly TimeSpan _startedAt;
     private readonly Dictionary<ServerId, TimeSpan> _contacts = [];
 
-    /// <summary>Begins a term: every voter counts as heard now, for a quorum just elected the leader.</summary>
+    /// <summary>
+    /// Starts tracking for a new term. Every voter initially counts as in contact, because a quorum has just elected the
+    /// leader.
+    /// </summary>
     public LeaderLease(ServerId self, TimeSpan now)
     {
         _self = self;
         _startedAt = now;
     }
 
-    /// <summary>A server answered a message that was sent at a time in this term; answers may come out of order.</summary>
+    /// <summary>
+    /// Records that a server responded to a message sent at the given time in this term. Responses may arrive out of order.
+    /// </summary>
     public void Contact(ServerId server, TimeSpan sentAt)
     {
         if (sentAt >= _startedAt && sentAt > _contacts.GetValueOrDefault(server, TimeSpan.MinValue))
@@ -26,29 +31,32 @@ internal sealed class LeaderLease
         }
     }
 
-    /// <summary>When the last message that a server answered was sent; null if it answered none in this term.</summary>
+    /// <summary>
+    /// Returns the send time of the last message to which a server responded; null if it has not responded in this term.
+    /// </summary>
     public TimeSpan? LastContact(ServerId server) => _contacts.TryGetValue(server, out var contact) ? contact : null;
 
     /// <summary>
-    /// Whether a server was heard of late. In the first moments of a term one may have confirmed entries and not answered a
-    /// heartbeat yet.
+    /// Returns whether a server has responded recently. Early in a term, it may have acknowledged entries before responding
+    /// to any heartbeat.
     /// </summary>
     /// <param name="server">The server.</param>
-    /// <param name="hasConfirmed">Whether it has confirmed entries in this term.</param>
-    /// <param name="now">The time.</param>
-    /// <param name="within">The time that counts as recent.</param>
+    /// <param name="hasConfirmed">Whether it has acknowledged entries in this term.</param>
+    /// <param name="now">The current time.</param>
+    /// <param name="within">The maximum age of a recent contact.</param>
     public bool IsHeard(ServerId server, bool hasConfirmed, TimeSpan now, TimeSpan within) =>
         (LastContact(server) ?? (hasConfirmed ? _startedAt : null)) is { } contact && now - contact <= within;
 
     /// <summary>
-    /// The latest time at which a majority of the voters, the leader among them if it votes, certainly followed.
+    /// Returns the latest time at which a majority of voters, including the leader if it is a voter, was known to follow this
+    /// leader.
     /// </summary>
     public TimeSpan QuorumContact(ImmutableArray<ServerId> voters, TimeSpan now) => QuorumContact(voters, now, _startedAt);
 
     /// <summary>
-    /// When the latest messages were sent that a majority of the voters has answered: at that time no other server could have
-    /// been elected. Null while no majority has answered in this term. Reads rest on this; the votes that elected the leader do
-    /// not say which servers follow it now.
+    /// Returns the latest send time of messages that a majority of voters has acknowledged; no other leader could have been
+    /// elected by then. Returns null until a majority has responded in this term. Reads depend on this, because the
+    /// election's votes do not show which servers follow the leader now.
     /// </summary>
     public TimeSpan? ConfirmedAt(ImmutableArray<ServerId> voters, TimeSpan now) =>
         QuorumContact(voters, now, TimeSpan.MinValue) is var contact && contact > TimeSpan.MinValue ? contact : null;

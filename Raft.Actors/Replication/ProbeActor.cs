@@ -1,8 +1,9 @@
 namespace Raft.Actors.Replication;
 
 /// <summary>
-/// Finds out for a leader whether a server answers at an address under an id, before the configuration says so. It asks for a
-/// pre-vote: servers of all versions answer that, and it changes nothing there. A server of another group does not answer.
+/// Checks, on behalf of the leader, that a server with a given ID is reachable at an address before the configuration
+/// includes it. The probe is a pre-vote request, because every version responds to it and it has no side effects. A server of
+/// another group does not respond.
 /// </summary>
 internal sealed class ProbeActor(FollowerLink link, TimeSpan interval, TimeSpan timeout) : UntypedActor, IWithTimers
 {
@@ -34,7 +35,9 @@ internal sealed class ProbeActor(FollowerLink link, TimeSpan interval, TimeSpan 
         }
     }
 
-    /// <summary>Again and again, for messages get lost, and a server that just starts answers nothing yet.</summary>
+    /// <summary>
+    /// Sends a probe. Probes are repeated because messages can be lost and a starting server does not respond yet.
+    /// </summary>
     private void Ask() => link.Peer.Tell(new RequestPreVote(link.Header, 0, 0), Self);
 
     private void Finish(bool hasAnswered)

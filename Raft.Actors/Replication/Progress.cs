@@ -3,9 +3,9 @@ using Raft.Actors.Log;
 namespace Raft.Actors.Replication;
 
 /// <summary>
-/// How far a leader is with one follower: what to send next, what is under way, what is known to match (etcd-raft's progress).
-/// Answers may be late, doubled, out of order or lost. None of that makes it claim too much: only what a follower says of its
-/// own log raises a match index.
+/// The leader's replication progress for one follower: next index, in-flight messages and match index (etcd-raft's Progress).
+/// Responses may be late, duplicated, reordered or lost. The match index is never overstated, because only the follower's own
+/// acknowledgements advance it.
 /// </summary>
 internal sealed class Progress
 {
@@ -15,36 +15,36 @@ internal sealed class Progress
     private long _firstValid;
     private long _lastSent;
 
-    // The first probe at the present index that counted as lost. All messages since then have asked the same.
+    // The first probe at the current index that timed out. All messages sent since then probe the same index.
     private Message? _lostProbe;
 
-    /// <summary>Begins to probe a follower of which nothing is known.</summary>
-    /// <param name="nextIndex">Where to begin; a leader begins after its last entry.</param>
-    /// <param name="maxInFlight">How many messages may be unanswered while the logs agree.</param>
+    /// <summary>Starts probing a follower whose log is unknown.</summary>
+    /// <param name="nextIndex">The first index to try. A new leader starts after its last entry.</param>
+    /// <param name="maxInFlight">The maximum number of unacknowledged messages once the logs match.</param>
     public Progress(long nextIndex, int maxInFlight)
     {
         NextIndex = nextIndex;
         _maxInFlight = maxInFlight;
     }
 
-    /// <summary>How entries are sent.</summary>
+    /// <summary>The current replication mode.</summary>
     public ProgressState State { get; private set; } = ProgressState.Probe;
 
-    /// <summary>The next entry to send.</summary>
+    /// <summary>The index of the next entry to send.</summary>
     public long NextIndex { get; private set; }
 
-    /// <summary>Up to here the follower's log is durable and equal to the leader's.</summary>
+    /// <summary>The highest index at which the follower's log is durable and matches the leader's.</summary>
     public long MatchIndex { get; private set; }
 
-    /// <summary>Whether another message may be sent: while probing, one at a time.</summary>
+    /// <summary>Whether the window has room for another message. While probing, only one may be in flight.</summary>
     public bool CanSend => State != ProgressState.Snapshot && _inFlight.Count < (State == ProgressState.Probe ? 1 : _maxInFlight);
 
-    /// <summary>When the oldest unanswered message was sent; null while none is.</summary>
+    /// <summary>The send time of the oldest in-flight message; null if there is none.</summary>
     public TimeSpan? OldestSentAt => _inFlight.TryPeek(out var oldest) ? oldest.SentAt : null;
 
-    /// <summary>Notes that a message leaves and returns its sequence.</summary>
-    /// <param name="lastIndex">The last index of the message; the previous index if it has no entries.</param>
-    /// <param name="now">The clock.</param>
+    /// <summary>Records that a message is being sent, and returns its sequence number.</summary>
+    /// <param name="lastIndex">The index of the message's last entry, or its previous index if it has no entries.</param>
+    /// <param name="now">The current time.</param>
     public long Sent(long lastIndex, TimeSpan now)
     {
         _sequence++;
@@ -59,18 +59,19 @@ internal sealed class Progress
     }
 
     /// <summary>
-    /// Why an answer cannot be one of the follower's; null if it can. It answers what was sent, and confirms no more.
+    /// Returns the reason why a response is invalid, or null if it is valid. A valid response refers to a message that was
+    /// sent, and acknowledges only entries that were sent.
     /// </summary>
-    /// <param name="sequence">The sequence that it repeats.</param>
-    /// <param name="matchIndex">The index that it confirms; 0 if it confirms nothing.</param>
+    /// <param name="sequence">The echoed sequence number.</param>
+    /// <param name="matchIndex">The acknowledged index; 0 if none.</param>
     public string? WhyNot(long sequence, long matchIndex) =>
         sequence <= 0 || sequence > _sequence ? $"it answers message {sequence}, and {_sequence} were sent"
         : matchIndex < 0 || matchIndex > _lastSent
             ? $"it confirms entries up to {matchIndex}, and those up to {_lastSent} were sent"
         : null;
 
-    /// <summary>The follower holds the leader's log up to an index. Ask <see cref="WhyNot"/> first.</summary>
-    /// <returns>Whether the match index rose.</returns>
+    /// <summary>Handles a successful response. Validate it with <see cref="WhyNot"/> first.</summary>
+    /// <returns>Whether the match index advanced.</returns>
     public bool Succeeded(long sequence, long matchIndex)
     {
         if (sequence < _firstValid)
@@ -96,8 +97,7 @@ internal sealed class Progress
     }
 
     /// <summary>
-    /// The follower's log does not match. Messages that were sent after the rejected one will be rejected too; their
-    /// answers are of no interest any more.
+    /// Handles a log mismatch. Messages sent after the rejected one will also be rejected, so their responses are ignored.
     /// </summary>
     public Rejection Rejected(long sequence, LogView log, long conflictTerm, long conflictIndex)
     {
@@ -106,7 +106,7 @@ internal sealed class Progress
             return Rejection.Stale;
         }
 
-        // Before this message was sent, the follower had confirmed the place at which it now finds no match.
+        // The follower has lost entries if it now rejects an index that it had acknowledged before this message was sent.
         var hasLost = message.PrevLogIndex <= message.MatchIndex;
         if (hasLost)
         {
@@ -119,15 +119,15 @@ internal sealed class Progress
         return hasLost ? Rejection.EntriesLost : Rejection.Conflict;
     }
 
-    /// <summary>No entries any more: the follower needs a snapshot first.</summary>
+    /// <summary>Suspends replication until the follower has installed a snapshot.</summary>
     public void NeedsSnapshot()
     {
         (State, _lostProbe) = (ProgressState.Snapshot, null);
         _inFlight.Clear();
     }
 
-    /// <summary>The follower has installed a snapshot, durably; whether its log goes on from there is not known yet.</summary>
-    /// <returns>Whether the match index rose.</returns>
+    /// <summary>Records that the follower has durably installed a snapshot, and probes for the entries after it.</summary>
+    /// <returns>Whether the match index advanced.</returns>
     public bool SnapshotInstalled(long index)
     {
         var rose = index > MatchIndex;
@@ -140,7 +140,7 @@ internal sealed class Progress
         return rose;
     }
 
-    /// <summary>The follower did not get its snapshot: looks again what it has.</summary>
+    /// <summary>Resumes probing after a failed snapshot transfer.</summary>
     public void SnapshotAborted()
     {
         if (State == ProgressState.Snapshot)
@@ -150,8 +150,9 @@ internal sealed class Progress
     }
 
     /// <summary>
-    /// The messages under way count as lost: probes again from the last index that is known to match. A lost probe is sent again
-    /// as it was. A new leader knows of no match, and would send a snapshot to a follower that has all of the log.
+    /// Treats all in-flight messages as lost, and probes again from the match index. A lost probe is repeated at the same
+    /// index instead: a new leader has no match index yet, and would otherwise send a snapshot to a follower that has the
+    /// whole log.
     /// </summary>
     public void Lost()
     {
@@ -167,10 +168,8 @@ internal sealed class Progress
         }
     }
 
-    /// <summary>
-    /// The follower has another journal than the one that is known. Nothing counts any more, not even answers under way.
-    /// </summary>
-    /// <param name="nextIndex">Where to begin to probe it.</param>
+    /// <summary>Discards all progress, including in-flight responses, because the follower's journal was replaced.</summary>
+    /// <param name="nextIndex">The index at which to start probing.</param>
     public void Forget(long nextIndex)
     {
         MatchIndex = 0;
@@ -178,7 +177,10 @@ internal sealed class Progress
         Probe(nextIndex);
     }
 
-    /// <summary>A lost probe's answer counts too: on a slow link each comes after its time, and the search must go on.</summary>
+    /// <summary>
+    /// Finds a sent message by sequence number. Timed-out probes are included, because on a slow link every response arrives
+    /// late and probing must still make progress.
+    /// </summary>
     private Message? Find(long sequence)
     {
         foreach (var message in _inFlight)
@@ -202,18 +204,18 @@ internal sealed class Progress
     private readonly record struct Message(long Sequence, long PrevLogIndex, long MatchIndex, TimeSpan SentAt);
 }
 
-/// <summary>The meaning of a follower's mismatch.</summary>
+/// <summary>The interpretation of a follower's log mismatch.</summary>
 internal enum Rejection : byte
 {
-    /// <summary>It answers a message that counts no more.</summary>
+    /// <summary>The response refers to a message that is no longer tracked.</summary>
     Stale = 0,
 
-    /// <summary>The logs differ there: the leader probes further back.</summary>
+    /// <summary>The logs conflict at that index, so the leader probes an earlier one.</summary>
     Conflict = 1,
 
     /// <summary>
-    /// The follower had confirmed that place and no longer holds it: its disk was replaced or lied. The leader counts nothing
-    /// of it and fills it up from the beginning.
+    /// The follower no longer has entries that it acknowledged: its disk was replaced or did not honor fsync. The leader
+    /// resets its match index and replicates the log again.
     /// </summary>
     EntriesLost = 2,
 }

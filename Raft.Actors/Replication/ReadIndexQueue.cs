@@ -1,40 +1,41 @@
 namespace Raft.Actors.Replication;
 
 /// <summary>
-/// Requests that wait for the leader to be confirmed (read index, dissertation 6.4). Each belongs to the first round of
-/// heartbeats that begins after it came; when a quorum has answered that round, the leader was still the leader after the
-/// request came, so that its commit index of that moment is fresh enough. All that wait share a round.
+/// Queues requests until leadership is confirmed (read index, dissertation 6.4). Each request is assigned to the first
+/// heartbeat round that starts after it arrived. A quorum's acknowledgement of that round proves that the server was still
+/// leader after the request arrived, so its commit index is recent enough. Waiting requests share a round.
 /// </summary>
-/// <typeparam name="T">A request.</typeparam>
+/// <typeparam name="T">The type of a request.</typeparam>
 internal sealed class ReadIndexQueue<T>(ServerId self)
 {
     private readonly Queue<(long Round, T Request)> _waiting = new();
     private readonly Dictionary<ServerId, long> _answered = [];
     private long _requested;
 
-    // The last count, until an answer, a round or other voters change it. A leader asks after each message.
+    // Caches the confirmed round until an acknowledgement, a new round or new voters invalidate it. The leader queries it
+    // after every message.
     private (ImmutableArray<ServerId> Voters, long Round, long Confirmed)? _counted;
 
-    /// <summary>How many requests wait.</summary>
+    /// <summary>The number of pending requests.</summary>
     public int Count => _waiting.Count;
 
-    /// <summary>The latest round that was begun.</summary>
+    /// <summary>The most recently started round.</summary>
     public long Round { get; private set; }
 
-    /// <summary>Whether a request waits for a round that has not begun.</summary>
+    /// <summary>Whether a request is waiting for a round that has not started.</summary>
     public bool NeedsRound => _requested > Round;
 
-    /// <summary>Adds a request, which the next round to begin will confirm.</summary>
+    /// <summary>Adds a request and assigns it to the next round.</summary>
     public void Add(T request)
     {
         _requested = Round + 1;
         _waiting.Enqueue((_requested, request));
     }
 
-    /// <summary>Begins a round and returns its number, which its heartbeats carry.</summary>
+    /// <summary>Starts a round and returns its number, which is attached to its heartbeats.</summary>
     public long Begin() => ++Round;
 
-    /// <summary>A server answered a round, and with it every round before.</summary>
+    /// <summary>Records that a server acknowledged a round, and therefore all earlier rounds.</summary>
     public void Answer(ServerId server, long round)
     {
         if (round > _answered.GetValueOrDefault(server))
@@ -43,10 +44,12 @@ internal sealed class ReadIndexQueue<T>(ServerId self)
         }
     }
 
-    /// <summary>Whether a majority of the voters has answered the latest round, so that the next may begin.</summary>
+    /// <summary>Returns whether a majority of voters has acknowledged the latest round, so that the next may start.</summary>
     public bool IsConfirmed(ImmutableArray<ServerId> voters) => ConfirmedRound(voters) >= Round;
 
-    /// <summary>Takes the requests that a majority of the voters has confirmed, in the order in which they came.</summary>
+    /// <summary>
+    /// Removes and returns the requests whose round a majority of voters has acknowledged, in arrival order.
+    /// </summary>
     public IReadOnlyList<T> TakeConfirmed(ImmutableArray<ServerId> voters)
     {
         if (!_waiting.TryPeek(out var oldest) || oldest.Round > ConfirmedRound(voters))
@@ -64,7 +67,7 @@ internal sealed class ReadIndexQueue<T>(ServerId self)
         return taken;
     }
 
-    /// <summary>Takes the requests that have waited too long.</summary>
+    /// <summary>Removes and returns the requests that match a predicate, such as those that have timed out.</summary>
     public IReadOnlyList<T> TakeWhere(Func<T, bool> isOver)
     {
         var taken = new List<T>();
@@ -84,7 +87,7 @@ internal sealed class ReadIndexQueue<T>(ServerId self)
         return taken;
     }
 
-    /// <summary>Takes all requests, confirmed or not, as when leadership is lost.</summary>
+    /// <summary>Removes and returns all requests, confirmed or not; used when the leader steps down.</summary>
     public IReadOnlyList<T> TakeAll()
     {
         T[] all = [.. _waiting.Select(static waiting => waiting.Request)];

@@ -3,14 +3,16 @@ using Raft.Actors.LogLines;
 
 namespace Raft.Actors.Replication;
 
-/// <summary>Logs why answers cannot be a follower's, once in half a minute: a sender could send any number of them.</summary>
+/// <summary>
+/// Logs invalid follower responses at most once every 30 seconds, because a sender could flood the log with them.
+/// </summary>
 internal sealed class RefusedAnswers
 {
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(30);
 
     private readonly LinePace _pace = new(Interval);
 
-    /// <summary>An answer was refused.</summary>
+    /// <summary>Logs a rejected response, unless the rate limit suppresses it.</summary>
     public void Say(ILoggingAdapter logger, IPeerAnswer answer, string reason, TimeSpan now)
     {
         if (_pace.IsTold(now, out var inSilence))

@@ -2,20 +2,20 @@ using Raft.Actors.Log;
 
 namespace Raft.Actors.Replication;
 
-/// <summary>From the node to its replicators: the log or the commit index moved on.</summary>
-/// <param name="Log">The log.</param>
-/// <param name="CommitIndex">Up to here it is committed.</param>
-/// <param name="Skips">Which of its entries are not to be applied.</param>
+/// <summary>Notifies the replicators that the leader's log or commit index has advanced.</summary>
+/// <param name="Log">The leader's log.</param>
+/// <param name="CommitIndex">The leader's commit index.</param>
+/// <param name="Skips">The entries that must not be applied.</param>
 internal sealed record LogAdvanced(LogView Log, long CommitIndex, ImmutableArray<SkippedEntry> Skips);
 
-/// <summary>From a replicator to its node: where the follower is.</summary>
+/// <summary>Reports a follower's replication progress from its replicator to the node.</summary>
 /// <param name="Follower">The follower.</param>
 /// <param name="Term">The leader's term.</param>
-/// <param name="State">How entries are sent to it.</param>
-/// <param name="MatchIndex">Up to here its log is known to equal the leader's.</param>
-/// <param name="NextIndex">The next entry to send.</param>
-/// <param name="Journal">The journal that this is known of.</param>
-/// <param name="HasLostEntries">Whether it has just denied what it had confirmed.</param>
+/// <param name="State">The replication mode.</param>
+/// <param name="MatchIndex">The highest index at which the follower's log is known to match the leader's.</param>
+/// <param name="NextIndex">The index of the next entry to send.</param>
+/// <param name="Journal">The identity of the follower's journal to which this progress applies.</param>
+/// <param name="HasLostEntries">Whether the follower has just rejected entries that it had acknowledged.</param>
 internal sealed record FollowerProgress(
     ServerId Follower,
     long Term,
@@ -25,71 +25,77 @@ internal sealed record FollowerProgress(
     JournalIdentity Journal,
     bool HasLostEntries) : IFollowerReport;
 
-/// <summary>From the node to its heartbeats: a round of confirmation begins.</summary>
+/// <summary>Instructs the heartbeat actors to start a round that confirms leadership.</summary>
 internal sealed record BeginRound(long Round);
 
-/// <summary>From the node to its heartbeats: whether the leader's own state can repair others.</summary>
+/// <summary>Notifies the heartbeat actors whether the leader's own state can be trusted to repair other replicas.</summary>
 internal sealed record LeaderTrust(bool IsTrusted);
 
-/// <summary>From the node to its heartbeats: the settings have changed.</summary>
-/// <param name="Interval">How often heartbeats are sent.</param>
-/// <param name="Silence">After how long without an answer a follower counts as one that returns.</param>
+/// <summary>Notifies the heartbeat actors of reloaded timing settings.</summary>
+/// <param name="Interval">The heartbeat interval.</param>
+/// <param name="Silence">
+/// The time without a response after which a follower's next response is reported as a reconnection.
+/// </param>
 internal sealed record HeartbeatPace(TimeSpan Interval, TimeSpan Silence);
 
 /// <summary>
-/// From the node to a follower's two actors: the group rests. The heartbeat says so, and both send nothing more by themselves.
+/// Notifies a follower's replicator and heartbeat actor that the group is quiescing. The heartbeat actor informs the
+/// follower, and both stop their periodic messages.
 /// </summary>
 internal sealed record Pause(ulong Token);
 
-/// <summary>From the node to a follower's two actors: the rest is over.</summary>
+/// <summary>Notifies a follower's replicator and heartbeat actor that the group has woken.</summary>
 internal sealed record Resume
 {
     public static readonly Resume Instance = new();
 }
 
-/// <summary>
-/// From a heartbeat to its node: the follower answered a heartbeat that was sent at that time, in that round.
-/// </summary>
-/// <param name="Header">The answer's header, which says with which journal it answers.</param>
+/// <summary>Reports a follower's heartbeat response from the heartbeat actor to the node.</summary>
+/// <param name="Header">The response's header, which includes the follower's journal identity.</param>
 /// <param name="Term">The leader's term.</param>
-/// <param name="Round">The round.</param>
-/// <param name="SentAt">When the heartbeat was sent.</param>
-/// <param name="Abilities">The follower's announced abilities; null if it has announced nothing.</param>
-/// <param name="NotServing">Why the follower serves no client; null if it does.</param>
-/// <param name="State">How far its state machine is; null if it does not say.</param>
+/// <param name="Round">The heartbeat's confirmation round.</param>
+/// <param name="SentAt">The heartbeat's send time.</param>
+/// <param name="Abilities">The follower's capabilities; null if it has announced none.</param>
+/// <param name="NotServing">The reason why the follower cannot serve clients; null if it can.</param>
+/// <param name="State">The progress of the follower's state machine; null if not reported.</param>
 internal sealed record HeartbeatAcknowledged(
     PeerHeader Header, long Term, long Round, TimeSpan SentAt, Abilities? Abilities, string? NotServing, StateReport? State)
     : IFollowerReport
 {
-    /// <summary>Whether the follower would rest.</summary>
+    /// <summary>Whether the follower is ready to quiesce.</summary>
     public bool MayRest { get; init; }
 
-    /// <summary>The follower's report on its integrity; null if it has sent none.</summary>
+    /// <summary>The follower's integrity report; null if it has sent none.</summary>
     public ReplicaReport? Report { get; init; }
 }
 
-/// <summary>From a heartbeat to its node, and on to the replicator: a follower that was silent answers again.</summary>
+/// <summary>
+/// Reports that an unresponsive follower is responding again. The heartbeat actor sends it to the node, which forwards it to
+/// the replicator.
+/// </summary>
 internal sealed record FollowerReturned(ServerId Follower, long Term, TimeSpan SilentFor) : IFollowerReport;
 
-/// <summary>From a replicator or a heartbeat to its node: a follower's answer carries a later term.</summary>
+/// <summary>Reports to the node that a follower's response carries a higher term.</summary>
 internal sealed record LaterTermSeen(ServerId Follower, long Term);
 
 /// <summary>
-/// From the node to a replicator: the follower was removed by an entry, and is done with when it knows that entry to be
-/// committed.
+/// Instructs a replicator to finish once its follower has learned that the entry which removed it is committed.
 /// </summary>
 internal sealed record FinishAt(long Index);
 
-/// <summary>From a replicator to its node: the removed follower knows of its removal.</summary>
+/// <summary>Reports to the node that a removed follower has learned of its removal.</summary>
 internal sealed record FollowerFinished(ServerId Follower, long Term) : IFollowerReport;
 
-/// <summary>From a probe to its node: whether a server answers at the address at which it will be a member.</summary>
+/// <summary>Reports to the node whether a prospective member responded at its address.</summary>
 internal sealed record ServerProbed(long Term, bool HasAnswered) : IFollowerReport;
 
-/// <summary>From a checkpoint's sender to its node, and on to the state machine: the follower wants the state on disk.</summary>
-/// <param name="Link">The way to the follower.</param>
-/// <param name="Wanted">Its wish.</param>
-/// <param name="Transfer">The checkpoint's sender. The stream ends with it.</param>
+/// <summary>
+/// Requests that the on-disk state be streamed to a follower. A checkpoint's sender sends it to the node, which forwards it
+/// to the state machine.
+/// </summary>
+/// <param name="Link">The link to the follower.</param>
+/// <param name="Wanted">The follower's request.</param>
+/// <param name="Transfer">The actor that sends the checkpoint. The stream ends when it stops.</param>
 internal sealed record SendState(FollowerLink Link, StateWanted Wanted, IActorRef Transfer) : IFollowerReport
 {
     /// <inheritdoc />

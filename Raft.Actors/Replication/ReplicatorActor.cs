@@ -7,8 +7,9 @@ using Raft.Actors.Telemetry;
 namespace Raft.Actors.Replication;
 
 /// <summary>
-/// Brings one follower's log in line with the leader's and keeps it there (figure 3.1, leaders, third rule): finds
-/// where the logs agree, then sends entries ahead of their answers. A child of the leader's node, for one term.
+/// Replicates the leader's log to one follower (dissertation, figure 3.1, third rule for leaders). It probes for the index at
+/// which the logs match, then pipelines entries without waiting for responses. It is a child of the leader's node for one
+/// term.
 /// </summary>
 internal sealed class ReplicatorActor : UntypedActor, IWithTimers
 {
@@ -21,7 +22,7 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
     private readonly Progress _progress;
     private readonly ByteBudget _budget;
 
-    // Later entries cost no budget, or a follower of a busy leader would never catch up.
+    // Entries after this index are not rate-limited; otherwise a follower of a busy leader would never catch up.
     private readonly long _budgetUpTo;
     private LogView _log;
     private long _commitIndex;
@@ -91,7 +92,7 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
                 Timers.Cancel(Tick.Idle);
                 break;
             case Resume:
-                // Soon, because the rest may have ended by the follower's restart.
+                // Fire the first tick early, because the group may have woken due to the follower's restart.
                 Timers.StartPeriodicTimer(Tick.Idle, Tick.Idle, _commitTimeout, _settings.ResponseTimeout);
                 break;
             case Tick.ResponseDeadline:
@@ -113,7 +114,7 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
 
                 break;
             case Tick.Idle:
-                // A follower that restarted meanwhile has its log and has forgotten the commit index.
+                // Resend the commit index: a follower that has restarted keeps its log but loses its commit index.
                 if (_progress.OldestSentAt is null && Now - _lastSentAt >= _settings.ResponseTimeout)
                 {
                     SendWithoutEntries();
@@ -161,15 +162,17 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
 
         if (response.NeedsSnapshot)
         {
-            // Its log is whole, but it has no state. Entries go on beside the snapshot, because the group may need it for its
-            // majority.
+            // The follower's log is intact, but it has no state. Replication continues alongside the snapshot, because the
+            // group may need this follower for a majority.
             Context.Parent.Tell(new Snapshots.SnapshotNeeded(_link.Follower, _link.Term));
         }
 
         SendWhatIsDue();
     }
 
-    /// <summary>The progress so far belongs to the journal that was lost; nothing is known of the other one.</summary>
+    /// <summary>
+    /// Resets the progress if the follower's journal identity has changed, because it described the lost journal.
+    /// </summary>
     private void NoteJournal(JournalIdentity journal)
     {
         if (_journal is { } known && known != journal)
@@ -194,7 +197,7 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
         SendWhatIsDue();
     }
 
-    /// <summary>The log no longer has the entries that the follower needs next.</summary>
+    /// <summary>Requests a snapshot for the follower, because the entries that it needs next have been compacted.</summary>
     private void AskForSnapshot()
     {
         _progress.NeedsSnapshot();
@@ -213,7 +216,7 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
                 _probeIsDue = true;
                 break;
             case Rejection.EntriesLost:
-                // In its own time: a follower that denied everything would be asked as fast as the network is.
+                // Back off, or a follower that rejects everything would be probed in a tight loop.
                 _logger.Error(
                     "{0} has lost entries that it had confirmed as durable: its disk lost them, or was set back. "
                     + "It gets them again, and does not count for any majority until it has all of the log; "
@@ -237,7 +240,7 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
             hasLostEntries));
 
     /// <summary>
-    /// Sends as far as the window reaches; and, with nothing else to send, the commit index when its time comes.
+    /// Sends entries until the in-flight window is full, and schedules a commit index update if one is still unsent.
     /// </summary>
     private void SendWhatIsDue()
     {
@@ -298,7 +301,7 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
         _commitIndexSent = _commitIndex;
         _lastSentAt = Now;
 
-        // A follower that does not have a skip yet must not apply what it skips.
+        // Cap the commit index, so that a follower cannot apply a skipped entry before it has received the skip.
         var commitIndex = SkippedEntries.Limit(_skips, previous + entries.Length, _commitIndex);
         var message = new AppendEntries(_link.Header, sequence, previous, previousTerm, entries, commitIndex);
         _link.Peer.Tell(Traces.CauseOf(entries) is { } cause ? message with { TraceParent = cause } : message, Self);
@@ -309,7 +312,8 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
     }
 
     /// <summary>
-    /// The timer is set for the oldest message of its time; by now that one may be answered and another the oldest.
+    /// Handles the response timer. The message for which it was set may have been acknowledged since, so the deadline is
+    /// recomputed from the oldest in-flight message.
     /// </summary>
     private void OnResponseDeadline()
     {

@@ -7,8 +7,9 @@ using Raft.Actors.Snapshots;
 namespace Raft.Actors.Replication;
 
 /// <summary>
-/// Sends one stored snapshot to one follower, beside its replicator and heartbeat, and ends. It holds one chunk in memory and
-/// reads the next when the follower has room for it. A silent follower is asked at growing intervals, and goes on where it was.
+/// Sends one stored snapshot to one follower, alongside its replicator and heartbeat actor, and then stops. It keeps one
+/// chunk in memory and loads the next when the send window has room. If the follower does not respond, it retries with
+/// backoff and resumes at the acknowledged offset.
 /// </summary>
 internal sealed class SnapshotSender : UntypedActor, IWithTimers
 {
@@ -26,7 +27,7 @@ internal sealed class SnapshotSender : UntypedActor, IWithTimers
     private readonly ByteBudget _budget;
     private readonly string _name;
 
-    // The chunk that is at hand, by its number, which begins with 1; and the number of the one that the store is asked for.
+    // The loaded chunk with its 1-based number, and the number of the chunk that is being loaded from the store.
     private (int Number, ReadOnlyMemory<byte> Bytes) _chunk;
     private int? _loading;
     private int _loadFailures;
@@ -133,7 +134,9 @@ internal sealed class SnapshotSender : UntypedActor, IWithTimers
         }
     }
 
-    /// <summary>The follower has a checkpoint, and installs it only with a state that reaches it.</summary>
+    /// <summary>
+    /// Handles a follower's request for the on-disk state, which it needs before it can install a checkpoint.
+    /// </summary>
     private void OnStateWanted(StateWanted wanted)
     {
         if (Checkpoint.Is(_snapshot.Content) && _link.IsOfTerm(wanted.Header, Context.Parent))
@@ -173,7 +176,9 @@ internal sealed class SnapshotSender : UntypedActor, IWithTimers
         WatchForAnswer();
     }
 
-    /// <summary>The bytes that are at hand for the next piece; asks the store for them if there are none.</summary>
+    /// <summary>
+    /// Gets the next bytes to send from the loaded chunk. Otherwise starts loading the required chunk and returns false.
+    /// </summary>
     private bool TryGetBytes(out ReadOnlyMemory<byte> bytes)
     {
         var number = (int)(_window.Next / _snapshot.ChunkBytes) + 1;
@@ -229,7 +234,9 @@ internal sealed class SnapshotSender : UntypedActor, IWithTimers
             Tick.Load, Tick.Load, Backoff.Exponential(_settings.MinBackoff, _settings.MaxBackoff, ++_loadFailures, _random));
     }
 
-    /// <summary>One timer for the latest message: pieces and answers alternate, so silence concerns all of them.</summary>
+    /// <summary>
+    /// Restarts the single response timer. Chunks and responses alternate, so a timeout applies to all in-flight messages.
+    /// </summary>
     private void WatchForAnswer() => Timers.StartSingleTimer(
         Tick.ResponseDeadline, Tick.ResponseDeadline, _silences == 0
             ? _settings.ResponseTimeout
@@ -242,7 +249,9 @@ internal sealed class SnapshotSender : UntypedActor, IWithTimers
         Resume();
     }
 
-    /// <summary>Goes on where the follower was. If it has everything, asks whether it is done.</summary>
+    /// <summary>
+    /// Resumes sending at the acknowledged offset. If the follower has all bytes, polls whether it has finished installing.
+    /// </summary>
     private void Resume()
     {
         _window.Lost();

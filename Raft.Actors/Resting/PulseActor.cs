@@ -3,19 +3,19 @@ using Raft.Actors.Dispatch;
 namespace Raft.Actors.Resting;
 
 /// <summary>
-/// One for all groups of a process. It takes the place of the heartbeats of groups that rest: one message for each other process,
-/// however many groups the two share (docs/architecture.md, Quiet groups). No read, vote or commit depends on it.
+/// Sends coalesced heartbeats for all quiescent groups of a process: one message per remote process, however many groups the
+/// two share (docs/architecture.md, Quiet groups). No read, vote or commit depends on it.
 /// </summary>
-/// <param name="resolve">Finds the pulse of another process.</param>
+/// <param name="resolve">Resolves the corresponding actor of a remote process.</param>
 internal sealed class PulseActor(Func<Address, IActorRef> resolve) : UntypedActor, IWithTimers
 {
-    /// <summary>Its name below <c>/system</c>.</summary>
+    /// <summary>The actor's name under <c>/system</c>.</summary>
     public const string Name = "raft-pulse";
 
     private readonly SortedDictionary<Address, (SharedRests Rests, IActorRef Pulse)> _processes = new(Address.Comparer);
     private readonly Dictionary<IActorRef, List<BeginRest>> _byNode = [];
 
-    // The shortest that a rest has asked for; null while the timer is off.
+    // The shortest interval that any registration has requested; null while the timer is stopped.
     private TimeSpan? _interval;
     private TimeSpan _lastTick;
 
@@ -26,7 +26,9 @@ internal sealed class PulseActor(Func<Address, IActorRef> resolve) : UntypedActo
     public static Props Props(Func<Address, IActorRef> resolve, string dispatcher) =>
         Akka.Actor.Props.Create(() => new PulseActor(resolve)).On(dispatcher);
 
-    /// <summary>Its successor would know no rest, and never wake these nodes.</summary>
+    /// <summary>
+    /// Wakes all quiescent nodes, because a restarted actor would have no registrations and would never wake them.
+    /// </summary>
     protected override void PostStop() => WakeOverdue(Now, ownSilence: TimeSpan.MaxValue);
 
     protected override void OnReceive(object message)
@@ -43,7 +45,7 @@ internal sealed class PulseActor(Func<Address, IActorRef> resolve) : UntypedActo
                 EndRestsOf(terminated.ActorRef);
                 break;
             case Pulse when Sender.Equals(Self):
-                // An outdated address leads here, and no process vouches for itself.
+                // A stale peer address resolved to this process. A process must not renew its own tokens.
                 break;
             case Pulse pulse:
                 foreach (var (rests, _) in _processes.Values)

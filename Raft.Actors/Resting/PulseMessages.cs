@@ -1,20 +1,23 @@
 namespace Raft.Actors.Resting;
 
-/// <summary>From a node to its process's pulse: vouch for this rest, and say when the other side no longer does.</summary>
-/// <param name="Token">The rest.</param>
-/// <param name="Process">The other server's process.</param>
-/// <param name="Header">The header of a message to that server.</param>
-/// <param name="Interval">How often the other process must get a pulse.</param>
-/// <param name="Patience">The rest ends when the other process has not vouched for it for so long.</param>
+/// <summary>
+/// Registers a quiescence token with the process's coalesced heartbeat actor, which renews it and notifies the node when the
+/// remote process stops doing so.
+/// </summary>
+/// <param name="Token">The token that identifies this quiescent period.</param>
+/// <param name="Process">The address of the peer's process.</param>
+/// <param name="Header">The header for messages to that peer.</param>
+/// <param name="Interval">The interval at which to send coalesced heartbeats.</param>
+/// <param name="Patience">The time after which the token expires if the remote process has not renewed it.</param>
 internal sealed record BeginRest(ulong Token, Address Process, PeerHeader Header, TimeSpan Interval, TimeSpan Patience);
 
-/// <summary>From a node to its process's pulse: it is awake, and all its rests are over.</summary>
+/// <summary>Unregisters all quiescence tokens of the sending node, because it has woken.</summary>
 internal sealed record EndRests
 {
     public static readonly EndRests Instance = new();
 }
 
-/// <summary>From the pulse to a node: the other process no longer vouches for a rest.</summary>
-/// <param name="Token">The rest.</param>
-/// <param name="VouchedAt">When it last did, or when the rest began.</param>
+/// <summary>Notifies a node that the remote process no longer renews one of its quiescence tokens.</summary>
+/// <param name="Token">The expired token.</param>
+/// <param name="VouchedAt">The time of the last renewal, or of the registration if there was none.</param>
 internal sealed record RestEnded(ulong Token, TimeSpan VouchedAt);

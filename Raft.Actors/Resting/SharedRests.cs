@@ -1,21 +1,22 @@
 namespace Raft.Actors.Resting;
 
 /// <summary>
-/// The rests between this process and one other. Each pulse states all of them anew, so no lost, late or doubled message leaves
-/// one side resting alone: a rest that the other side lacks is no longer vouched for, and ends.
+/// The quiescence tokens that this process shares with one remote process. Every coalesced heartbeat restates the full set,
+/// so lost, late or duplicate messages cannot leave only one side quiescent: a token that the other side lacks is not
+/// renewed, and expires.
 /// </summary>
 internal sealed class SharedRests
 {
     private readonly SortedDictionary<ulong, Entry> _rests = [];
     private ulong _digest;
 
-    // Whether the other process's last pulse had the same digest.
+    // Whether the remote process's last coalesced heartbeat had the same digest.
     private bool _isAgreed;
 
-    /// <summary>How many there are.</summary>
+    /// <summary>The number of tokens.</summary>
     public int Count => _rests.Count;
 
-    /// <summary>Adds a rest of a node. False if there are too many, or its token is taken.</summary>
+    /// <summary>Adds a node's token. Returns false if the limit is reached or the token is already registered.</summary>
     public bool TryAdd(BeginRest rest, IActorRef node, TimeSpan now)
     {
         if (Count >= Pulse.MaxTokens || !_rests.TryAdd(rest.Token, new Entry(rest, node) { VouchedAt = now }))
@@ -27,17 +28,20 @@ internal sealed class SharedRests
         return true;
     }
 
-    /// <summary>Removes a rest that was added.</summary>
+    /// <summary>Removes a registered token.</summary>
     public void Remove(ulong token)
     {
         _rests.Remove(token);
         (_digest, _isAgreed) = (_digest - token, false);
     }
 
-    /// <summary>The next pulse for the other process. There must be a rest.</summary>
+    /// <summary>Creates the next coalesced heartbeat for the remote process. The set must not be empty.</summary>
     public Pulse NextPulse() => new(_rests.Values.First().Rest.Header, _digest, _isAgreed ? [] : [.. _rests.Keys]);
 
-    /// <summary>A pulse of any process. Only the other one knows these tokens, so that the pulse need not name it.</summary>
+    /// <summary>
+    /// Renews the tokens that a coalesced heartbeat covers. Only the remote process knows these tokens, so the sender need
+    /// not be identified.
+    /// </summary>
     public void Hear(Pulse pulse, TimeSpan now)
     {
         if (pulse.Digest == _digest)
@@ -60,11 +64,11 @@ internal sealed class SharedRests
         }
     }
 
-    /// <summary>The rests that either process has not vouched for in time. Their nodes must wake.</summary>
-    /// <param name="now">The time.</param>
+    /// <summary>Returns the tokens that either process has failed to renew in time. Their nodes must wake.</summary>
+    /// <param name="now">The current time.</param>
     /// <param name="ownSilence">
-    /// The time since this process sent its last pulse. After a pause the other's pulses in the mailbox are old, and it may have
-    /// given up meanwhile.
+    /// The time since this process last sent a coalesced heartbeat. After a pause, the heartbeats in the mailbox are stale,
+    /// and the remote process may already have timed out.
     /// </param>
     public List<(IActorRef Node, RestEnded Ended)> Overdue(TimeSpan now, TimeSpan ownSilence) =>
     [

@@ -1,6 +1,8 @@
 namespace Raft.Actors.Serialization;
 
-/// <summary>The servers' announcements, after the identities of heartbeats and their answers.</summary>
+/// <summary>
+/// Serializes the optional capability and status fields that follow the identities in heartbeats and their responses.
+/// </summary>
 internal static class AbilitiesFormat
 {
     public static void Write(ref WireWriter writer, Heartbeat message)
@@ -40,7 +42,7 @@ internal static class AbilitiesFormat
             writer.Hashes(abilities.Types);
         }
 
-        // The message ends where there is no more to say.
+        // Trailing fields are omitted when they all have their default values.
         if (message.Abilities is { StateMachineVersion: > 0 } || message.NotServing is not null || message.State is not null)
         {
             writer.Index(message.Abilities?.StateMachineVersion ?? 0);

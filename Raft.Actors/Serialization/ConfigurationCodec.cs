@@ -3,13 +3,13 @@ using System.Runtime.InteropServices;
 namespace Raft.Actors.Serialization;
 
 /// <summary>
-/// The data of an entry of <see cref="Model.EntryKind.Configuration"/>: a format version, then the servers. Nothing may follow
-/// them, because a server that ignored a part of the configuration would count the wrong quorum.
+/// Encodes the data of a <see cref="Model.EntryKind.Configuration"/> entry: a format version, then the servers. Trailing
+/// bytes are rejected, because a server that ignored part of a configuration would compute the wrong quorum.
 /// </summary>
 /// <remarks>
-/// A configuration takes the shortest of three forms. Form 1 has no identities, like one that is only planned. Form 2 has them,
-/// and form 3 has a version of the state machine too. Forms 2 and 3 each begin with an impossible number of servers, which tells
-/// them apart within another message.
+/// The shortest of three formats is used. Format 1 has no identities, as in a configuration that is only planned. Format 2
+/// adds identities, and format 3 also adds the state machine version. Formats 2 and 3 each start with an impossible server
+/// count, which distinguishes them when embedded in another message.
 /// </remarks>
 internal static class ConfigurationCodec
 {
@@ -19,11 +19,11 @@ internal static class ConfigurationCodec
 
     private const byte RegainsVote = 0x80;
 
-    // Where the number of servers would stand.
+    // Sentinel values, written in the position of the server count.
     private const long Identified = long.MaxValue;
     private const long Versioned = long.MaxValue - 1;
 
-    // An id of one character, an address without any and the suffrage.
+    // A one-character ID, an empty address and the suffrage.
     private const int MinimumServerSize = 4;
 
     /// <summary>Writes a configuration as the data of a log entry.</summary>
@@ -37,8 +37,8 @@ internal static class ConfigurationCodec
         return new EncodedPayload(PayloadFormat.Bytes, writer.ToArray());
     }
 
-    /// <summary>Reads the data of a configuration entry.</summary>
-    /// <exception cref="MalformedMessageException">The bytes make no sense or are of a later version.</exception>
+    /// <summary>Decodes the data of a configuration entry.</summary>
+    /// <exception cref="MalformedMessageException">The data is malformed or was written by a later version.</exception>
     public static Configuration Decode(EncodedPayload data)
     {
         if (data.Format != PayloadFormat.Bytes)
@@ -58,7 +58,7 @@ internal static class ConfigurationCodec
         return configuration;
     }
 
-    /// <summary>Writes the servers alone, as a part of another message.</summary>
+    /// <summary>Writes a configuration without the format version, for embedding in another message.</summary>
     public static void Write(ref WireWriter writer, Configuration configuration)
     {
         var isVersioned = configuration.StateMachineVersion > 0;
@@ -92,7 +92,7 @@ internal static class ConfigurationCodec
         }
     }
 
-    /// <summary>Reads what <see cref="Write"/> wrote.</summary>
+    /// <summary>Reads a configuration written by <see cref="Write"/>.</summary>
     public static Configuration Read(ref WireReader reader)
     {
         var isVersioned = reader.Takes(Versioned);

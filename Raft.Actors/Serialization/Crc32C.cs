@@ -4,14 +4,14 @@ using System.Numerics;
 namespace Raft.Actors.Serialization;
 
 /// <summary>
-/// CRC-32C (Castagnoli), as iSCSI, ext4 and LevelDB have it. Every processor of today has an instruction for it: some 10 GB/s,
-/// which is nothing beside the write that follows.
+/// CRC-32C (Castagnoli), as used by iSCSI, ext4 and LevelDB. Modern CPUs compute it in hardware at about 10 GB/s, which is
+/// negligible compared with the write that follows.
 /// </summary>
 internal static class Crc32C
 {
     public static uint Of(ReadOnlySpan<byte> bytes) => Continue(0, bytes);
 
-    /// <summary>The checksum of what has this one followed by more bytes; 0 is that of no bytes.</summary>
+    /// <summary>Extends a checksum with more bytes. The checksum of empty input is 0.</summary>
     public static uint Continue(uint checksum, ReadOnlySpan<byte> bytes)
     {
         checksum = ~checksum;

@@ -3,18 +3,18 @@ using System.Runtime.InteropServices;
 namespace Raft.Actors.Serialization;
 
 /// <summary>
-/// A run of log entries, in AppendEntries and in the journal: how many, the first one's index, then each entry's term, kind,
-/// timestamp, data and extensions, and its session where the kind's highest bit says that there is one. The further indexes are
-/// not written, so that no bytes can say a run with gaps. The data is carried as it is and not looked into.
+/// Serializes consecutive log entries for AppendEntries and the journal. The layout is the count and the first index, then
+/// each entry's term, kind, timestamp, data and extensions, and its session if the kind's high bit is set. Later indexes are
+/// implicit, so the format cannot express gaps. Entry data is opaque.
 /// </summary>
 internal static class EntryFormat
 {
     private const byte WithSession = 0x80;
 
-    // Term, kind, timestamp, data (format and length) and extensions (length), a byte each.
+    // One byte each for the term, kind, timestamp, data format, data length and extensions length.
     private const int MinimumEntrySize = 6;
 
-    /// <summary>Roughly how many bytes the entries take, to make the first buffer the right one.</summary>
+    /// <summary>Estimates the serialized size of the entries, for sizing the initial buffer.</summary>
     public static int SizeHint(ImmutableArray<LogEntry> entries)
     {
         var size = 64L;
@@ -30,7 +30,7 @@ internal static class EntryFormat
     }
 
     /// <summary>Writes the entries.</summary>
-    /// <exception cref="ArgumentException">Their indexes have a gap.</exception>
+    /// <exception cref="ArgumentException">The indexes are not consecutive.</exception>
     public static void Write(ref WireWriter writer, ImmutableArray<LogEntry> entries)
     {
         if (entries.IsDefaultOrEmpty)
@@ -62,7 +62,9 @@ internal static class EntryFormat
         }
     }
 
-    /// <summary>Reads what <see cref="Write"/> wrote; data and extensions are slices of the received array.</summary>
+    /// <summary>
+    /// Reads entries written by <see cref="Write"/>. Their data and extensions are slices of the input buffer.
+    /// </summary>
     public static ImmutableArray<LogEntry> Read(ref WireReader reader)
     {
         var count = reader.Count(MinimumEntrySize);

@@ -1,17 +1,18 @@
 namespace Raft.Actors.Serialization;
 
 /// <summary>
-/// Names the fields of a message once, in the order of their bytes: <c>new(f.Index(m?.Index), f.Text(m?.Reason))</c>.
+/// Declares a message's fields once, in wire order, for both reading and writing: <c>new(f.Index(m?.Index),
+/// f.Text(m?.Reason))</c>.
 /// </summary>
 /// <param name="fields">Writes or reads each field.</param>
-/// <param name="message">The message to write; null while one is read.</param>
-/// <returns>The message that was read. After writing it is a copy that nobody needs.</returns>
+/// <param name="message">The message to write; null when reading.</param>
+/// <returns>The message that was read. When writing, an unused copy.</returns>
 internal delegate T Layout<T>(ref Fields fields, T? message)
     where T : class;
 
 /// <summary>
-/// Runs a <see cref="Layout{T}"/> in either direction. Each method reads a field, or writes the value that it is given and hands
-/// it back. So the reader and the writer of a message cannot disagree.
+/// Executes a <see cref="Layout{T}"/> for reading or writing. Each method either reads a field, or writes the given value and
+/// returns it, so a message's reader and writer cannot diverge.
 /// </summary>
 internal ref struct Fields
 {
@@ -46,7 +47,7 @@ internal ref struct Fields
             return message;
         };
 
-    /// <summary>A number that is never negative.</summary>
+    /// <summary>Reads or writes a non-negative integer.</summary>
     public long Index(long? value) => Field(value ?? 0, (ref w, v) => w.Index(v), (ref r) => r.Index());
 
     /// <inheritdoc cref="Index" />
@@ -60,7 +61,10 @@ internal ref struct Fields
 
     public bool Bool(bool? value) => Field(value ?? false, (ref w, v) => w.Bool(v), (ref r) => r.Bool());
 
-    /// <summary>A flag as the last field, which takes no byte unless it is set. Make it a Bool before you append more.</summary>
+    /// <summary>
+    /// Reads or writes a trailing flag, which is omitted when false. Change it to <see cref="Bool"/> before appending further
+    /// fields.
+    /// </summary>
     public bool LastFlag(bool? value) => (_isReading ? _reader.Remaining > 0 : value is true) && Bool(value);
 
     public TimeSpan Time(TimeSpan? value) => TimeSpan.FromTicks(Signed(value?.Ticks));

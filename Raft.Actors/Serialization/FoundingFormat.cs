@@ -1,6 +1,6 @@
 namespace Raft.Actors.Serialization;
 
-/// <summary>The messages between servers before there is a group; see <see cref="PeerFormat"/>.</summary>
+/// <summary>Serializes the peer messages that bootstrap a group; see <see cref="PeerFormat"/>.</summary>
 internal static class FoundingFormat
 {
     public static void Write(ref WireWriter writer, RequestFounding message) =>

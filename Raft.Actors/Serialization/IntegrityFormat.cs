@@ -4,7 +4,7 @@ namespace Raft.Actors.Serialization;
 
 /// <summary>
 /// Encodes consistency checks for the log, the status and heartbeats. In the log they are the data of barrier entries, which
-/// release 0.1.0 stores and ignores: so they need no new kind of entry, and an upgrade can be rolled back.
+/// release 0.1.0 stores and ignores, so they need no new entry kind and an upgrade can be rolled back.
 /// </summary>
 internal static class IntegrityFormat
 {
@@ -34,7 +34,9 @@ internal static class IntegrityFormat
     public static bool IsCheckEntry(LogEntry entry) =>
         entry.Kind == EntryKind.Barrier && entry.Data.Bytes.Span is [StartEntry or ResultEntry, ..];
 
-    /// <summary>Decodes such an entry into a <see cref="VerifyReplicas"/> or a <see cref="ConsistencyCheck"/>.</summary>
+    /// <summary>
+    /// Decodes a consistency check entry into a <see cref="VerifyReplicas"/> or a <see cref="ConsistencyCheck"/>.
+    /// </summary>
     /// <exception cref="MalformedMessageException">The data is malformed.</exception>
     public static object Decode(LogEntry entry)
     {
@@ -79,7 +81,7 @@ internal static class IntegrityFormat
         };
     }
 
-    /// <summary>Returns whether a status differs from what a reader assumes if these fields are missing.</summary>
+    /// <summary>Returns whether a status has non-default integrity fields, which must therefore be written.</summary>
     public static bool HasFields(RaftStatus status) => status.Build is not null || status.Integrity != IntegrityStatus.Unchecked;
 
     public static void Write(ref WireWriter writer, RaftStatus status)

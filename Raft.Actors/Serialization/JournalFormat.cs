@@ -1,18 +1,18 @@
 namespace Raft.Actors.Serialization;
 
 /// <summary>
-/// The journal's events: a format version, then the fields, then a checksum of it all. Without it, a disk that changes a byte
-/// of a command would silently make this server's state another than the others': SQLite checks no pages, and no format here
-/// notices a changed byte inside a command. A version that reads the journal of a later one must not ignore what it does not
-/// know. So a new field is a new version, which older code refuses.
+/// Serializes journal events: a format version, the fields, and a checksum of both. Without the checksum, one corrupt byte in
+/// a command would silently make this server's state diverge: SQLite does not checksum its pages, and commands are opaque to
+/// these formats. An older release must not ignore unknown fields in a newer journal, so every new field requires a new
+/// format version, which older code rejects.
 /// </summary>
 internal static class JournalFormat
 {
     /// <summary>The version that this library writes.</summary>
     public const byte Version = 1;
 
-    /// <summary>Refuses other versions with an error that says what to do.</summary>
-    /// <exception cref="MalformedMessageException">The version is not the known one.</exception>
+    /// <summary>Rejects an unsupported format version with an error that names the remedy.</summary>
+    /// <exception cref="MalformedMessageException">The version is not the supported one.</exception>
     public static void CheckVersion(byte version, byte known, string what)
     {
         if (version > known)
@@ -112,7 +112,7 @@ internal static class JournalFormat
         return new SafetyRestored();
     }
 
-    /// <summary>An event's fields, after its version and without its checksum; both are checked.</summary>
+    /// <summary>Verifies an event's version and checksum, and returns a reader for the fields between them.</summary>
     private static WireReader Body(ref WireReader reader)
     {
         CheckVersion(reader.Byte(), Version, "a journal event");

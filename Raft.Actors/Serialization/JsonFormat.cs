@@ -7,8 +7,9 @@ using Raft.Actors.Json;
 namespace Raft.Actors.Serialization;
 
 /// <summary>
-/// Objects as JSON behind the name of their type: <c>Bank.Deposit {"Account":"ann","Amount":5}</c>. Old and new releases read one
-/// another's (<see cref="JsonContract"/>). The name only chooses among the listed types; no other is looked for.
+/// Serializes an object as its type name followed by JSON: <c>Bank.Deposit {"Account":"ann","Amount":5}</c>. Old and new
+/// releases can read each other's payloads (<see cref="JsonContract"/>). The name only selects among the listed types; no
+/// other type is ever loaded.
 /// </summary>
 internal sealed class JsonFormat : IObjectFormat
 {
@@ -18,8 +19,11 @@ internal sealed class JsonFormat : IObjectFormat
     private readonly FrozenDictionary<Type, JsonType> _byType;
     private readonly FrozenDictionary<string, JsonType>.AlternateLookup<ReadOnlySpan<char>> _byName;
 
-    /// <param name="listed">The listed types. One that has derived types (<c>JsonDerivedType</c>) lists these too.</param>
-    /// <exception cref="NotSupportedException">A type cannot be carried; the message says why.</exception>
+    /// <summary>Creates the format.</summary>
+    /// <param name="listed">
+    /// The listed types. Their derived types (<c>JsonDerivedType</c>) are included automatically.
+    /// </param>
+    /// <exception cref="NotSupportedException">A type cannot be serialized; the message gives the reason.</exception>
     public JsonFormat(ImmutableArray<Type> listed)
     {
         var contract = new JsonContract();
@@ -109,7 +113,7 @@ internal sealed class JsonFormat : IObjectFormat
             : type.JustElement;
     }
 
-    /// <summary>The name of a type: without its assembly, so that it may move to another.</summary>
+    /// <summary>Returns a type's payload name. It omits the assembly, so that the type can move to another one.</summary>
     private static string NameOf(Type type)
     {
         if (type.IsSZArray)
@@ -141,7 +145,7 @@ internal sealed class JsonFormat : IObjectFormat
 
     private static string Text(ReadOnlySpan<byte> name) => Encoding.UTF8.GetString(name);
 
-    // JSON itself was checked where the object came in.
+    // The JSON was already validated when the object was received.
     private static HashSet<string> DiscriminatorsIn(ReadOnlySpan<byte> json)
     {
         var found = new HashSet<string>(StringComparer.Ordinal);
@@ -164,10 +168,11 @@ internal sealed class JsonFormat : IObjectFormat
         return _byName.TryGetValue(characters[..Encoding.UTF8.GetChars(name, characters)], out var type) ? type : null;
     }
 
+    /// <summary>The serialization metadata of one type.</summary>
     /// <param name="Name">The type's name in payloads.</param>
-    /// <param name="Element">The announced type: the type itself, or the one that a list or an array has.</param>
-    /// <param name="Info">How it is written and read.</param>
-    /// <param name="HasDerived">Whether objects in it may name a derived type.</param>
+    /// <param name="Element">The type announced to peers: the type itself, or the element type of a list or array.</param>
+    /// <param name="Info">The JSON serialization contract.</param>
+    /// <param name="HasDerived">Whether instances may contain a type discriminator.</param>
     private sealed record JsonType(string Name, CarriedType Element, JsonTypeInfo Info, bool HasDerived)
     {
         public byte[] Prefix { get; } = [.. Encoding.UTF8.GetBytes(Name), AfterName];

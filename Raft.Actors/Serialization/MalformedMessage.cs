@@ -3,26 +3,26 @@ using Raft.Actors.LogLines;
 
 namespace Raft.Actors.Serialization;
 
-/// <summary>Stands for bytes that came as a message of ours and make no sense. No actor takes it.</summary>
+/// <summary>A placeholder for a received message that could not be deserialized. No actor handles it.</summary>
 internal sealed record MalformedMessage;
 
 /// <summary>
-/// Says in the log that malformed messages come: of each kind one line a minute, with the number of those since, whoever sends
-/// them to whom.
+/// Logs malformed messages at most once per minute for each message type, regardless of sender and recipient, with the number
+/// of suppressed warnings.
 /// </summary>
-/// <param name="system">Whose log; null in tests, which have none.</param>
+/// <param name="system">The actor system to log to; null in tests that have none.</param>
 internal sealed class MalformedMessages(ActorSystem? system)
 {
     private static readonly MalformedMessage Instance = new();
 
     private readonly LineLimit<string> _limit = new(TimeProvider.System);
 
-    /// <summary>The message. The line is logged if it is time for one.</summary>
-    /// <param name="manifest">The kind of message that it claims to be.</param>
-    /// <param name="reason">The problem.</param>
+    /// <summary>Logs a malformed message, subject to the rate limit, and returns the placeholder.</summary>
+    /// <param name="manifest">The manifest that the message claims.</param>
+    /// <param name="reason">The deserialization error.</param>
     public MalformedMessage Of(string manifest, string reason)
     {
-        // A kind that is not known could be any: all of them are one.
+        // A sender can invent any number of unknown manifests, so they all share one rate limit key.
         var kind = MessageTable.ByManifest.ContainsKey(manifest) ? manifest : string.Empty;
         if (system is not null && _limit.IsTold(kind, out var inSilence))
         {

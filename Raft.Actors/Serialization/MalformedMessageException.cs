@@ -3,19 +3,19 @@ using System.Runtime.Serialization;
 namespace Raft.Actors.Serialization;
 
 /// <summary>
-/// Bytes that are not what the manifest says: truncated, damaged, hostile, or in a format that this version does not
-/// know. A <see cref="SerializationException"/>, because Akka.Remote keeps the association up for that type and
-/// tears it down for most others.
+/// Thrown when bytes do not match their manifest: they are truncated, corrupt, malicious or in an unknown format. It derives
+/// from <see cref="SerializationException"/> because Akka.Remote keeps the association up for that type and tears it down for
+/// most others.
 /// </summary>
 internal sealed class MalformedMessageException : SerializationException
 {
-    /// <summary>Makes one with its message.</summary>
+    /// <summary>Creates the exception with a message.</summary>
     public MalformedMessageException(string message)
         : base(message)
     {
     }
 
-    /// <summary>Makes one with its message and cause.</summary>
+    /// <summary>Creates the exception with a message and an inner exception.</summary>
     public MalformedMessageException(string message, Exception cause)
         : base(message, cause)
     {

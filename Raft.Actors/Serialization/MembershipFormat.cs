@@ -2,10 +2,12 @@ using System.Runtime.InteropServices;
 
 namespace Raft.Actors.Serialization;
 
-/// <summary>The messages about members that are too long for a row of <see cref="MessageTable"/>.</summary>
+/// <summary>
+/// Serializes the membership messages whose layouts are too long to define inline in <see cref="MessageTable"/>.
+/// </summary>
 internal static class MembershipFormat
 {
-    // An id, no texts, a kind, a version and two counts.
+    // An ID, two absent strings, an entry kind, a version and two counts.
     private const int MinimumMemberSize = 8;
 
     public static AddVoter AddVoter(ref Fields f, AddVoter? m)

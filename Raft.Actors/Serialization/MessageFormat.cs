@@ -10,7 +10,7 @@ internal delegate object ReadMessageWithPayload(ref WireReader reader, PayloadCo
 
 internal delegate IPeerMessage ReadPeerMessage(ref WireReader reader, PeerHeader header);
 
-/// <summary>How one type of message is written and read.</summary>
+/// <summary>The manifest, writer and reader of one message type.</summary>
 internal sealed class MessageFormat
 {
     private MessageFormat(
@@ -27,7 +27,9 @@ internal sealed class MessageFormat
         SizeHint = sizeHint ?? (static _ => 0);
     }
 
-    /// <summary>The name that stands for the type on the wire and in the journal. Never given to another type.</summary>
+    /// <summary>
+    /// The name that identifies the type on the wire and in the journal. It is never reused for another type.
+    /// </summary>
     public string Manifest { get; }
 
     public Type Type { get; }
@@ -36,7 +38,7 @@ internal sealed class MessageFormat
 
     public ReadMessageWithPayload Read { get; }
 
-    /// <summary>Roughly how many bytes a message will take.</summary>
+    /// <summary>Estimates a message's serialized size in bytes.</summary>
     public Func<object, int> SizeHint { get; }
 
     public static MessageFormat Peer<T>(
@@ -48,7 +50,9 @@ internal sealed class MessageFormat
             (ref reader, header, _) => read(ref reader, header),
             sizeHint);
 
-    /// <summary>A message with optional fields after the identities. They take no bytes if they are not set.</summary>
+    /// <summary>
+    /// Creates the format of a peer message with optional fields after the identities. Unset fields take no space.
+    /// </summary>
     public static MessageFormat PeerWithOptionalFields<T>(
         string manifest,
         WriteMessage<T> write,
@@ -121,12 +125,12 @@ internal sealed class MessageFormat
         where T : IRaftRequest =>
         Request<T>(manifest, (ref writer, message, _) => write(ref writer, message), (ref reader, _) => read(ref reader));
 
-    /// <summary>A request of plain fields.</summary>
+    /// <summary>Creates the format of a request from its field layout.</summary>
     public static MessageFormat Request<T>(string manifest, Layout<T> layout)
         where T : class, IRaftRequest =>
         Request(manifest, Fields.WriterOf(layout), Fields.ReaderOf(layout));
 
-    /// <summary>A request without fields.</summary>
+    /// <summary>Creates the format of a request without fields.</summary>
     public static MessageFormat Request<T>(string manifest)
         where T : IRaftRequest, new() =>
         Request<T>(manifest, static (ref _, _) => { }, static (ref _) => new T());
@@ -139,22 +143,22 @@ internal sealed class MessageFormat
         where T : notnull =>
         Reply<T>(manifest, (ref writer, message, _) => write(ref writer, message), (ref reader, _) => read(ref reader));
 
-    /// <summary>An answer of plain fields.</summary>
+    /// <summary>Creates the format of a reply from its field layout.</summary>
     public static MessageFormat Reply<T>(string manifest, Layout<T> layout)
         where T : class =>
         Reply(manifest, Fields.WriterOf(layout), Fields.ReaderOf(layout));
 
-    /// <summary>An answer without fields.</summary>
+    /// <summary>Creates the format of a reply without fields.</summary>
     public static MessageFormat Reply<T>(string manifest)
         where T : notnull, new() =>
         Reply<T>(manifest, static (ref _, _) => { }, static (ref _) => new T());
 
-    /// <summary>A journal event; it writes and checks its version itself.</summary>
+    /// <summary>Creates the format of a journal event, which writes and checks its own version.</summary>
     public static MessageFormat JournalEvent<T>(string manifest, WriteMessage<T> write, ReadMessage read, Func<T, int> sizeHint)
         where T : IJournalEvent =>
         Stored(manifest, write, read, sizeHint);
 
-    /// <summary>A row of the snapshot store, which is as a journal event.</summary>
+    /// <summary>Creates the format of a snapshot store row, which writes and checks its own version.</summary>
     public static MessageFormat SnapshotRecord<T>(string manifest, WriteMessage<T> write, ReadMessage read, Func<T, int> sizeHint)
         where T : Model.ISnapshotRecord =>
         Stored(manifest, write, read, sizeHint);
@@ -188,7 +192,9 @@ internal sealed class MessageFormat
             });
 }
 
-/// <summary>Reads what stands after a message's identities, and gives the message with it.</summary>
+/// <summary>
+/// Reads the optional fields that follow a message's identities, and returns the message with those fields set.
+/// </summary>
 internal delegate IPeerMessage ReadOptionalFields(ref WireReader reader, IPeerMessage message);
 
 internal delegate IPeerMessage ReadPeerMessageWithPayload(ref WireReader reader, PeerHeader header, PayloadCodec codec);

@@ -7,25 +7,26 @@ using ApplyBarrier = Raft.Actors.Protocol.ApplyBarrier;
 namespace Raft.Actors.Serialization;
 
 /// <summary>
-/// Every message and journal event with its manifest. A manifest is forever: it stands in journals and is sent by older
-/// versions. Its first letter says what kind of message it is, so that one that a later version added can still be refused in
-/// the right way: p between servers, q a request, r an answer, f a failure, j a journal event, s a row of the snapshot store.
+/// Maps every message and journal event to its manifest and format. A manifest must never change, because it is stored in
+/// journals and sent by older versions. Its first letter gives the category, so that a type added by a later version can
+/// still be rejected appropriately: p for peer messages, q for requests, r for replies, f for failures, j for journal events
+/// and s for snapshot store rows.
 /// </summary>
 /// <remarks>
-/// A plain request or answer names its fields in its row (<see cref="Layout{T}"/>). The others are written by hand: messages
-/// between servers, those with payloads or lists, and all that is stored.
+/// Simple requests and replies declare their fields inline (<see cref="Layout{T}"/>). Peer messages, messages with payloads
+/// or lists, and all persisted types have hand-written formats.
 /// </remarks>
 internal static class MessageTable
 {
-    /// <summary>The prefix of the manifests of messages between servers.</summary>
+    /// <summary>The manifest prefix of peer messages.</summary>
     public const string PeerPrefix = "p.";
 
-    /// <summary>The prefix of the manifests of requests.</summary>
+    /// <summary>The manifest prefix of requests.</summary>
     public const string RequestPrefix = "q.";
 
     /// <summary>
-    /// Whether a manifest is one of a message that is sent, of whatever version. Events of the journal and rows of the snapshot
-    /// store are written by the same serializer and have no business on the wire.
+    /// Returns whether a manifest, of any version, denotes a network message. Journal events and snapshot store rows use the
+    /// same serializer, but must never be accepted from the network.
     /// </summary>
     public static bool IsSent(ReadOnlySpan<char> manifest) => manifest is ['p' or 'q' or 'r' or 'f', '.', ..];
 
@@ -33,7 +34,7 @@ internal static class MessageTable
     public static bool IsSent(ReadOnlySpan<byte> manifest) =>
         manifest is [(byte)'p' or (byte)'q' or (byte)'r' or (byte)'f', (byte)'.', ..];
 
-    /// <summary>Whether a manifest is one of a message between servers, of whatever version.</summary>
+    /// <summary>Returns whether a manifest, of any version, denotes a peer message.</summary>
     public static bool IsOfPeers(ReadOnlySpan<byte> manifest) => manifest is [(byte)'p', (byte)'.', ..];
 
     public static readonly IReadOnlyList<MessageFormat> All =
@@ -178,7 +179,7 @@ internal static class MessageTable
     private static readonly Dictionary<string, MessageFormat>.AlternateLookup<ReadOnlySpan<char>> ByText =
         new Dictionary<string, MessageFormat>(ByManifest, StringComparer.Ordinal).GetAlternateLookup<ReadOnlySpan<char>>();
 
-    /// <summary>A manifest that came in ASCII, as a text; one of this version's without making another.</summary>
+    /// <summary>Converts an ASCII manifest to a string, without allocating if the manifest is known.</summary>
     public static string TextOf(ReadOnlySpan<byte> manifest)
     {
         Span<char> text = stackalloc char[8];
@@ -188,7 +189,9 @@ internal static class MessageTable
                 : Encoding.UTF8.GetString(manifest);
     }
 
-    /// <summary>Reads a request; whatever is wrong with it, the node gets something that it can answer.</summary>
+    /// <summary>
+    /// Deserializes a request. An invalid one becomes an <see cref="UnreadableRequest"/>, so that the node can still respond.
+    /// </summary>
     public static IRaftRequest ReadRequest(string manifest, ReadOnlyMemory<byte> bytes, PayloadCodec codec)
     {
         if (!ByManifest.TryGetValue(manifest, out var format) || !typeof(IRaftRequest).IsAssignableFrom(format.Type))

@@ -4,12 +4,12 @@ using Raft.Actors.Settings;
 namespace Raft.Actors.Serialization;
 
 /// <summary>
-/// Turns commands, queries and results into bytes and back. Bytes are carried as they are, and objects if their types are listed.
-/// Safe for use by several threads at once.
+/// Serializes and deserializes commands, queries and results. Byte payloads pass through unchanged; objects must be of a
+/// listed type. Thread-safe.
 /// </summary>
 /// <remarks>
-/// <see cref="PlainValues"/> are always allowed. Objects become JSON, or what the package Raft.Hyperion makes of them. References
-/// are not kept: an object that is met twice arrives twice, and one that refers to itself cannot be carried.
+/// <see cref="PlainValues"/> are always allowed. Objects are serialized as JSON or by the Raft.Hyperion package. References
+/// are not preserved: an object that is referenced twice is duplicated, and cycles are not supported.
 /// </remarks>
 internal sealed class PayloadCodec
 {
@@ -17,12 +17,15 @@ internal sealed class PayloadCodec
 
     private readonly ImmutableArray<(PayloadFormat Name, IObjectFormat Format)> _formats;
 
-    /// <summary>Makes a codec.</summary>
-    /// <param name="types">The listed types; their order does not matter.</param>
-    /// <param name="maxBytes">How large an encoded object may be when it is written, in bytes; above zero. Bytes are not
-    /// limited here.</param>
-    /// <param name="formats">How objects are written: in the first of these formats. All of them are read. None: JSON.</param>
-    /// <exception cref="RaftConfigurationException">A listed type cannot be carried; the message says why.</exception>
+    /// <summary>Creates a codec.</summary>
+    /// <param name="types">The allowed types, in any order.</param>
+    /// <param name="maxBytes">
+    /// The maximum size of an encoded object in bytes; must be positive. It does not apply to byte payloads.
+    /// </param>
+    /// <param name="formats">The object formats to read. The first is used for writing. The default is JSON.</param>
+    /// <exception cref="RaftConfigurationException">
+    /// A listed type cannot be serialized; the message gives the reason.
+    /// </exception>
     public PayloadCodec(IEnumerable<Type> types, int maxBytes = 16 * 1024 * 1024, params ReadOnlySpan<PayloadFormat> formats)
     {
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(maxBytes);
@@ -47,33 +50,36 @@ internal sealed class PayloadCodec
         }
     }
 
-    /// <summary>How large an encoded object may be when it is written, in bytes.</summary>
+    /// <summary>The maximum size of an encoded object in bytes, enforced when writing.</summary>
     public int MaxBytes { get; }
 
-    /// <summary>The types that can be read.</summary>
+    /// <summary>The types that this codec can deserialize.</summary>
     internal ImmutableArray<CarriedType> Types { get; }
 
-    /// <summary>The codec that an actor system's configuration asks for.</summary>
-    /// <exception cref="RaftConfigurationException">It names what does not exist or cannot be carried.</exception>
+    /// <summary>Creates the codec specified by an actor system's configuration.</summary>
+    /// <exception cref="RaftConfigurationException">
+    /// A configured type or format does not exist or is not supported.
+    /// </exception>
     public static PayloadCodec Of(Config config) => new(
         ResolveTypes(config.GetStringList("raft.types", [])),
         formats: [.. config.GetStringList("raft.object-formats", []).Select(FormatOf)]);
 
-    /// <summary>The abilities of this process with this codec, as that version of the library.</summary>
+    /// <summary>Returns the capabilities of a process that uses this codec and the given library version.</summary>
     internal Abilities AbilitiesOf(string software) => new(
         software, (byte)Enum.GetValues<EntryKind>().Max(), [.. Types.Select(static type => type.Hash).Distinct().Order()]);
 
     /// <summary>
-    /// The types that a reader of an encoded object must have, also where they are not listed here; none where it is no object.
+    /// Returns the types needed to deserialize a payload, including those not listed here; empty if the payload is not an
+    /// object.
     /// </summary>
     internal IReadOnlyList<CarriedType> TypesIn(EncodedPayload payload) =>
         !payload.IsObject ? []
         : Find(payload.Format) is { } format ? format.TypesIn(payload.Bytes.Span)
         : [AnyIn(payload.Format)];
 
-    /// <summary>Finds the types that <c>raft.types</c> lists.</summary>
-    /// <param name="assemblyQualifiedNames">Their names with their assemblies', such as <c>Bank.Deposit, Bank</c>.</param>
-    /// <exception cref="RaftConfigurationException">There is no such type; the message names it.</exception>
+    /// <summary>Resolves the types listed in <c>raft.types</c>.</summary>
+    /// <param name="assemblyQualifiedNames">The assembly-qualified type names, such as <c>Bank.Deposit, Bank</c>.</param>
+    /// <exception cref="RaftConfigurationException">A type was not found; the message names it.</exception>
     public static ImmutableArray<Type> ResolveTypes(IEnumerable<string> assemblyQualifiedNames)
     {
         var types = ImmutableArray.CreateBuilder<Type>();
@@ -95,10 +101,12 @@ internal sealed class PayloadCodec
 
     /// <summary>Encodes a command, a query or a result.</summary>
     /// <param name="value">
-    /// Null, bytes (<c>byte[]</c> or <c>ReadOnlyMemory&lt;byte&gt;</c>: not copied, so not to be changed afterwards), an
-    /// <see cref="EncodedPayload"/> (returned as it is), or an object of an allowed type.
+    /// Null, bytes (<c>byte[]</c> or <c>ReadOnlyMemory&lt;byte&gt;</c>, which are not copied and must not be modified
+    /// afterwards), an <see cref="EncodedPayload"/> (returned unchanged), or an object of an allowed type.
     /// </param>
-    /// <exception cref="PayloadException">The object cannot be carried: an unlisted type, too large, too deep.</exception>
+    /// <exception cref="PayloadException">
+    /// The object's type is not listed, or the object is too large or too deeply nested.
+    /// </exception>
     public EncodedPayload Encode(object? value) => value switch
     {
         null => new EncodedPayload(PayloadFormat.Null, ReadOnlyMemory<byte>.Empty),
@@ -112,11 +120,11 @@ internal sealed class PayloadCodec
     };
 
     /// <summary>
-    /// Encodes a command or a query of this process, and makes sure that it can be read again, as is done with one that comes
-    /// over the wire: a constructor may refuse what <c>with</c> has made, and every server would stop at such a command.
+    /// Encodes a local command or query and verifies that it can be decoded, as is done for remote ones. A constructor may
+    /// reject values that were set by a <c>with</c> expression, and such a command would halt every server. <inheritdoc
+    /// cref="Encode" path="/param" />
     /// </summary>
-    /// <inheritdoc cref="Encode" path="/param" />
-    /// <exception cref="PayloadException">It cannot be carried, or not be read.</exception>
+    /// <exception cref="PayloadException">The value cannot be encoded or decoded.</exception>
     public EncodedPayload EncodeReadable(object? value)
     {
         var payload = Encode(value);
@@ -128,8 +136,10 @@ internal sealed class PayloadCodec
         return payload;
     }
 
-    /// <summary>Decodes what <see cref="Encode"/> made: null, a <c>ReadOnlyMemory&lt;byte&gt;</c> or an object.</summary>
-    /// <exception cref="PayloadException">The bytes make no sense or contain a type that is not listed.</exception>
+    /// <summary>
+    /// Decodes the output of <see cref="Encode"/> into null, a <c>ReadOnlyMemory&lt;byte&gt;</c> or an object.
+    /// </summary>
+    /// <exception cref="PayloadException">The data is malformed or contains a type that is not listed.</exception>
     public object? Decode(EncodedPayload payload) => payload.Format switch
     {
         PayloadFormat.Null => null,
@@ -151,7 +161,7 @@ internal sealed class PayloadCodec
         ? new JsonFormat(types)
         : OptionalPackage.Require<IObjectFormats>(Package, "HyperionFormats", "raft.object-formats = 'hyperion'").Of(types);
 
-    /// <summary>Stands for all types in a format, where nobody can tell which it is.</summary>
+    /// <summary>Returns a placeholder for all types of a format, used when the actual type cannot be determined.</summary>
     private static CarriedType AnyIn(PayloadFormat format) => new($"any type as {format}");
 
     private IObjectFormat? Find(PayloadFormat name)

@@ -1,14 +1,19 @@
 namespace Raft.Actors.Serialization;
 
 /// <summary>
-/// The name by which objects of a type stand in the log, instead of the type's own. Give a type that you rename or move its old
-/// name: <c>[PayloadName("Bank.Deposit")] record Payment(…)</c>. Then it reads the entries that are there, and servers of the
-/// release before read what it writes.
+/// Overrides the name under which a type is serialized in the log. When you rename or move a type, specify its old name, so
+/// that existing entries remain readable and servers on the previous release can read new ones.
 /// </summary>
-/// <param name="name">The name, such as <c>Bank.Deposit</c>: the namespace and the name of the type, without spaces.</param>
+/// <param name="name">The serialized name, such as <c>Bank.Deposit</c>: the namespace and type name, without spaces.</param>
+/// <example>
+/// <code>
+/// [PayloadName("Bank.Deposit")]
+/// public sealed record Payment(string Account, long Amount);
+/// </code>
+/// </example>
 [AttributeUsage(AttributeTargets.Class | AttributeTargets.Struct | AttributeTargets.Enum, Inherited = false)]
 public sealed class PayloadNameAttribute(string name) : Attribute
 {
-    /// <summary>The name.</summary>
+    /// <summary>The name under which the type is serialized.</summary>
     public string Name { get; } = name;
 }

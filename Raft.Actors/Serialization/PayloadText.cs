@@ -3,16 +3,16 @@ using System.Text;
 
 namespace Raft.Actors.Serialization;
 
-/// <summary>A payload as people can read it, also where its type is unknown.</summary>
+/// <summary>Renders a payload as human-readable text, even if its type is unknown.</summary>
 internal static class PayloadText
 {
-    /// <summary>The beginning of a text, a number, or an object as JSON; null for others.</summary>
+    /// <summary>Returns a preview of a string, number or JSON payload; null for other formats.</summary>
     /// <param name="payload">The payload.</param>
-    /// <param name="maxCharacters">Where it is cut off, with an ellipsis.</param>
-    /// <exception cref="PayloadException">It was a text or a number, and makes no sense.</exception>
+    /// <param name="maxCharacters">The length at which the preview is truncated with an ellipsis.</param>
+    /// <exception cref="PayloadException">A string or number payload is malformed.</exception>
     public static string? Of(EncodedPayload payload, int maxCharacters)
     {
-        // No character has more than four bytes.
+        // A UTF-8 character has at most four bytes.
         var bytes = payload.Bytes.Span;
         var text = payload.Format switch
         {

@@ -1,10 +1,9 @@
 namespace Raft.Actors.Serialization;
 
 /// <summary>
-/// The messages between servers. Each begins with the header, whose layout never changes: version (a byte), group, from, to
-/// (texts) and term (a varint). Then come the fields of the version, and then the identities. Within a version further fields
-/// may be appended, if a reader that does not know them may ignore them: readers leave what follows the last field that they
-/// know.
+/// Serializes peer messages. Each starts with a header whose layout never changes: version (a byte), group, sender and
+/// receiver (strings), and term (a varint). The version-specific fields follow, and then the identities. Readers ignore
+/// trailing bytes, so a field may be appended within a version if older readers can safely ignore it.
 /// </summary>
 internal static class PeerFormat
 {
@@ -23,8 +22,8 @@ internal static class PeerFormat
         new(reader.Byte(), reader.Name(), reader.Server(), reader.Server(), reader.Index());
 
     /// <summary>
-    /// The identities, after the fields of a message: their length, then group, sender's and receiver's journal, and
-    /// then the group's kind and the state machine as far as they differ from the defaults.
+    /// Writes the identities that follow a message's fields: their length, the group, the sender's and receiver's journals,
+    /// and then the group kind and state machine hash unless they have default values.
     /// </summary>
     public static void Write(ref WireWriter writer, PeerIdentity? identity)
     {
@@ -48,7 +47,7 @@ internal static class PeerFormat
         }
     }
 
-    /// <summary>Reads the identities; null where a version wrote the message that knows none.</summary>
+    /// <summary>Reads the identities; returns null if the message was written by a version without them.</summary>
     public static PeerIdentity? ReadIdentity(ref WireReader reader)
     {
         if (reader.Remaining == 0)

@@ -3,7 +3,9 @@ using System.Text;
 
 namespace Raft.Actors.Serialization;
 
-/// <summary>Numbers, texts and truth values as commands, queries and results: a byte for the kind, and the value.</summary>
+/// <summary>
+/// Serializes numbers, strings and booleans used as commands, queries and results: a type tag byte followed by the value.
+/// </summary>
 internal static class PlainValues
 {
     private const byte Long = 2;
@@ -12,13 +14,14 @@ internal static class PlainValues
     private const byte Int = 8;
     private const byte Double = 13;
 
-    // A short text has its length and one in a byte, a longer one this byte and its length in four. Zero stands for null.
+    // A short string stores its length plus one in a single byte. A longer one stores this marker and a four-byte length.
+    // Zero is reserved for null.
     private const byte IsLongText = 255;
 
-    /// <summary>The bytes of a value; null if it is none of these.</summary>
+    /// <summary>Serializes a value; returns null if its type is not supported.</summary>
     /// <param name="value">The value.</param>
-    /// <param name="maxBytes">The most that it may have.</param>
-    /// <exception cref="PayloadException">It is too large.</exception>
+    /// <param name="maxBytes">The maximum serialized size in bytes.</param>
+    /// <exception cref="PayloadException">The value is too large.</exception>
     public static byte[]? Write(object value, int maxBytes)
     {
         var bytes = value switch
@@ -33,8 +36,8 @@ internal static class PlainValues
         return bytes is null || bytes.Length <= maxBytes ? bytes : throw new PayloadException(bytes.Length, maxBytes);
     }
 
-    /// <summary>Reads a value.</summary>
-    /// <exception cref="PayloadException">The bytes are no such value.</exception>
+    /// <summary>Deserializes a value.</summary>
+    /// <exception cref="PayloadException">The data is malformed.</exception>
     public static object Read(ReadOnlySpan<byte> bytes)
     {
         var kind = bytes.IsEmpty ? default : bytes[0];

@@ -2,14 +2,14 @@ using System.Buffers;
 
 namespace Raft.Actors.Serialization;
 
-/// <summary>Bytes in an array of the pool.</summary>
-/// <param name="Array">The array, which may be longer; null: there are none.</param>
-/// <param name="Length">How many of its bytes count.</param>
+/// <summary>Bytes held in an array rented from the shared pool.</summary>
+/// <param name="Array">The rented array, which may be longer than the data; null if there is no data.</param>
+/// <param name="Length">The number of valid bytes.</param>
 internal readonly record struct PooledBytes(byte[]? Array, int Length)
 {
     public ReadOnlyMemory<byte> Memory => Array.AsMemory(0, Length);
 
-    /// <summary>Gives the array back. Nobody may use the bytes any more; call it once.</summary>
+    /// <summary>Returns the array to the pool. Call it only once, and do not use the bytes afterwards.</summary>
     public void Return()
     {
         if (Array is not null)

@@ -3,24 +3,26 @@ using Akka.Serialization;
 namespace Raft.Actors.Serialization;
 
 /// <summary>
-/// Writes and reads everything that RaftAkka sends and stores. A request that makes no sense becomes an
-/// <see cref="UnreadableRequest"/>, so that the node can answer it. Any other sent message that makes no sense becomes a
-/// <see cref="MalformedMessage"/>, which is dropped: after an exception Akka.Remote would log a line for each, as many as a
-/// sender likes. If stored bytes make no sense, there is a <see cref="MalformedMessageException"/>.
+/// The Akka serializer for everything that RaftAkka sends and stores. A malformed request becomes an
+/// <see cref="UnreadableRequest"/>, so that the node can respond to it. Any other malformed network message becomes a
+/// <see cref="MalformedMessage"/> and is dropped, because Akka.Remote would log every exception and let a sender flood the
+/// log. Malformed stored data throws <see cref="MalformedMessageException"/>.
 /// </summary>
 internal sealed class RaftMessageSerializer : SerializerWithStringManifest
 {
     private readonly MalformedMessages _malformed;
 
     /// <summary>
-    /// The serializer's number in Akka. It stands beside every message and in every journal row and never changes.
-    /// (0 to 40 are Akka's own; the number is the ASCII text "RA".)
+    /// The serializer's Akka ID, which accompanies every message and journal row and must never change. The value is "RA" in
+    /// ASCII; Akka reserves 0 to 40.
     /// </summary>
     public const int FixedIdentifier = 0x5241;
 
-    /// <summary>Akka makes one from reference.conf, and another whenever an extension adds to the configuration.</summary>
+    /// <summary>
+    /// Creates the serializer. Akka calls this for reference.conf, and again whenever an extension adds configuration.
+    /// </summary>
     /// <exception cref="Settings.RaftConfigurationException">
-    /// <c>raft.types</c> names a type that does not exist or cannot be carried.
+    /// <c>raft.types</c> lists a type that does not exist or cannot be serialized.
     /// </exception>
     public RaftMessageSerializer(ExtendedActorSystem system)
         : this(system, PayloadCodec.Of(system.Settings.Config))
@@ -33,7 +35,7 @@ internal sealed class RaftMessageSerializer : SerializerWithStringManifest
     /// <inheritdoc />
     public override int Identifier => FixedIdentifier;
 
-    /// <summary>The codec of the users' objects.</summary>
+    /// <summary>The codec for application objects.</summary>
     public PayloadCodec Codec { get; }
 
     /// <inheritdoc />
@@ -42,11 +44,15 @@ internal sealed class RaftMessageSerializer : SerializerWithStringManifest
     /// <inheritdoc />
     public override byte[] ToBinary(object obj) => Write(obj).ToArray();
 
-    /// <summary>As <see cref="ToBinary"/>, for a caller that gives the bytes back.</summary>
+    /// <summary>
+    /// Serializes a message like <see cref="ToBinary"/>, but into a pooled buffer that the caller must return.
+    /// </summary>
     public PooledBytes ToPooled(object obj) => Write(obj).ToPooled();
 
-    /// <summary>Reads a message. The bytes belong to the message from now on and must not be changed.</summary>
-    /// <exception cref="MalformedMessageException">The stored bytes make no sense, or a later version wrote them.</exception>
+    /// <summary>
+    /// Deserializes a message. The message takes ownership of the bytes, which must not be modified afterwards.
+    /// </summary>
+    /// <exception cref="MalformedMessageException">Stored data is malformed or was written by a later version.</exception>
     public override object FromBinary(byte[] bytes, string manifest) => FromBinary(bytes.AsMemory(), manifest);
 
     /// <inheritdoc cref="FromBinary(byte[], string)" />
@@ -63,9 +69,12 @@ internal sealed class RaftMessageSerializer : SerializerWithStringManifest
         }
     }
 
-    /// <summary>As <see cref="FromBinary(byte[], string)"/>, where somebody waits for the reason.</summary>
-    /// <exception cref="MalformedMessageException">The bytes make no sense, or a later version wrote them.</exception>
-    /// <exception cref="PayloadException">An object in it may not be read.</exception>
+    /// <summary>
+    /// Deserializes a message like <see cref="FromBinary(byte[], string)"/>, but throws on a malformed network message, for
+    /// callers that need the error.
+    /// </summary>
+    /// <exception cref="MalformedMessageException">The data is malformed or was written by a later version.</exception>
+    /// <exception cref="PayloadException">An embedded object cannot be deserialized.</exception>
     internal object Read(ReadOnlyMemory<byte> bytes, string manifest)
     {
         if (manifest.StartsWith(MessageTable.RequestPrefix, StringComparison.Ordinal))
@@ -79,7 +88,8 @@ internal sealed class RaftMessageSerializer : SerializerWithStringManifest
             return format.Read(ref reader, Codec);
         }
 
-        // A kind of message that a later version added: its header tells the node whom to refuse.
+        // A peer message type from a later version: the header is still readable, so the node can report which sender it
+        // rejected.
         return manifest.StartsWith(MessageTable.PeerPrefix, StringComparison.Ordinal)
             ? new UnknownVersionMessage(PeerFormat.ReadHeader(ref reader), manifest)
             : throw new MalformedMessageException(

@@ -3,21 +3,20 @@ using Raft.Actors.Settings;
 namespace Raft.Actors.Serialization;
 
 /// <summary>
-/// Where an actor system keeps RaftAkka's serializer: reference.conf names it and binds it to the interfaces of our
-/// messages and events. It must come by configuration: Akka makes its serializers anew whenever an
-/// extension adds to the configuration, as Akka.Persistence does, and forgets what was added at run time.
+/// Locates and validates RaftAkka's serializer in an actor system. reference.conf registers it and binds it to the library's
+/// message and event interfaces. It must be registered by configuration, because Akka recreates its serializers whenever an
+/// extension such as Akka.Persistence adds configuration, and drops those added at run time.
 /// </summary>
 internal static class RaftSerialization
 {
-    /// <summary>The codec of the users' objects in an actor system that has the library's configuration.</summary>
+    /// <summary>
+    /// Returns the codec for application objects. The actor system must include the library's configuration.
+    /// </summary>
     public static PayloadCodec CodecOf(ActorSystem system) =>
         ((RaftMessageSerializer)system.Serialization.FindSerializerForType(typeof(IJournalEvent))).Codec;
 
-    /// <summary>
-    /// Checks that no other serializer takes the place of the library's, and that messages between actors of one process are
-    /// not serialized.
-    /// </summary>
-    /// <exception cref="RaftConfigurationException">A setting does not fit; the message names it.</exception>
+    /// <summary>Checks that no other serializer replaces the library's, and that local messages are not serialized.</summary>
+    /// <exception cref="RaftConfigurationException">A setting conflicts with the library; the message names it.</exception>
     public static void Require(ActorSystem system)
     {
         if (system.Settings.SerializeAllMessages)
@@ -37,8 +36,8 @@ internal static class RaftSerialization
         RequireNumber(system, own);
     }
 
-    // Akka.NET does not say which serializer has a number; only reading shows it. A foreign serializer may throw anything at
-    // our bytes.
+    // Akka.NET has no API to look up a serializer by ID, so test with a round trip. Another serializer may throw any
+    // exception on these bytes.
     private static void RequireNumber(ActorSystem system, RaftMessageSerializer own)
     {
         var taken =

@@ -1,6 +1,6 @@
 namespace Raft.Actors.Serialization;
 
-/// <summary>The messages by which a follower gets a read index from its leader.</summary>
+/// <summary>Serializes the read index request and its response.</summary>
 internal static class ReadFormat
 {
     public static void Write(ref WireWriter writer, RequestReadIndex message) => writer.Index(message.Sequence);

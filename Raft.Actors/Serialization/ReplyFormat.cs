@@ -3,12 +3,12 @@ using System.Runtime.InteropServices;
 namespace Raft.Actors.Serialization;
 
 /// <summary>
-/// The answers to clients: a format version, then the fields. Within a version a field may be appended, as in
+/// Serializes replies to clients: a format version, then the fields. Fields may be appended within a version, as in
 /// <see cref="RequestFormat"/>.
 /// </summary>
 /// <remarks>
-/// A result that cannot be encoded where it was made, or cannot be decoded where it arrives (its type is not listed
-/// there), becomes a <see cref="StateMachineFailed"/> that says so: the client must learn that its command was applied.
+/// A result that the server cannot encode, or that the client cannot decode because its type is not listed there, becomes a
+/// <see cref="StateMachineFailed"/> with the reason: the client must still learn that its command was applied.
 /// </remarks>
 internal static class ReplyFormat
 {
@@ -18,7 +18,7 @@ internal static class ReplyFormat
     private const byte WithPayload = 0;
     private const byte WithoutPayload = 1;
 
-    // An id, a state, two indexes, no last contact and no transfer.
+    // An ID, a state, two indexes, and the flags for an absent last contact and transfer.
     private const int MinimumFollowerSize = 6;
 
     public static void Write(ref WireWriter writer, Applied message, PayloadCodec codec)
@@ -99,7 +99,7 @@ internal static class ReplyFormat
             writer.Index(restore.Bytes);
         }
 
-        // A block, because it ends where there is no more to say, and other fields follow it.
+        // A length-prefixed block, because its trailing fields are optional and other fields follow it.
         var details = writer.BeginBlock();
         writer.Group(message.Identity);
         writer.Journal(message.Journal);
@@ -236,7 +236,7 @@ internal static class ReplyFormat
         writer.Payload(payload);
     }
 
-    /// <summary>Returns what was wrong with the result, or null if it is all right.</summary>
+    /// <summary>Reads a result. Returns the error if it could not be encoded or decoded, otherwise null.</summary>
     private static string? ReadResult(ref WireReader reader, PayloadCodec codec, out object? result)
     {
         result = null;

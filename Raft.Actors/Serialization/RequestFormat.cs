@@ -1,13 +1,12 @@
 namespace Raft.Actors.Serialization;
 
 /// <summary>
-/// The clients' requests: a format version, then the fields. Within a version a field may be appended, if a reader that does
-/// not know it may ignore it: readers leave what follows the last field that they know.
+/// Serializes client requests: a format version, then the fields. Readers ignore trailing bytes, so a field may be appended
+/// within a version if older readers can safely ignore it.
 /// </summary>
 /// <remarks>
-/// A command or query that cannot be encoded (its type is not listed with the sender) still goes out, as a statement of what
-/// was wrong with it, so that its sender gets an answer instead of a timeout: the receiver reads an
-/// <see cref="UnreadableRequest"/>.
+/// If a command or query cannot be encoded because the sender does not list its type, the error is sent in its place. The
+/// receiver reads it as an <see cref="UnreadableRequest"/>, so the sender gets a response instead of a timeout.
 /// </remarks>
 internal static class RequestFormat
 {
@@ -17,7 +16,8 @@ internal static class RequestFormat
     private const byte WithPayload = 0;
     private const byte WithoutPayload = 1;
 
-    // Before one of these two. A version that does not know it refuses the request, so that no command slips past the condition.
+    // Precedes one of the two markers above. Older versions reject the unknown marker, so a command cannot bypass its minimum
+    // version.
     private const byte WithMinimumVersion = 2;
 
     public static void Write(ref WireWriter writer, Apply message, PayloadCodec codec)
@@ -38,8 +38,8 @@ internal static class RequestFormat
     }
 
     /// <summary>
-    /// Reads a command. An object is decoded, which checks it, and then carried on in its encoded form, so that the node
-    /// need not encode it again: <see cref="Apply.Command"/> is then an <see cref="EncodedPayload"/>.
+    /// Reads a command. An object is decoded to validate it, but kept in encoded form so that the node need not encode it
+    /// again; <see cref="Apply.Command"/> is then an <see cref="EncodedPayload"/>.
     /// </summary>
     public static IRaftRequest ReadApply(ref WireReader reader, PayloadCodec codec)
     {

@@ -1,6 +1,6 @@
 namespace Raft.Actors.Serialization;
 
-/// <summary>The steps of a restore by hand: as requests, as the data of log entries, and their answers.</summary>
+/// <summary>Serializes the steps of a manual snapshot restore: requests, log entry data and replies.</summary>
 internal static class RestoreFormat
 {
     private const byte EntryVersion = 1;
@@ -35,7 +35,7 @@ internal static class RestoreFormat
 
     public static SnapshotRestored ReadRestored(ref WireReader reader) => new(reader.Index(), reader.Index(), reader.Index());
 
-    /// <summary>A step as the data of its log entry, whose kind says which step it is.</summary>
+    /// <summary>Encodes a restore step as log entry data. The entry's kind identifies the step.</summary>
     public static EncodedPayload Encode(RestoreRequest step)
     {
         var writer = new WireWriter(step is RestoreBlock { Bytes.Length: var length } ? length + 32 : 32);
@@ -59,8 +59,8 @@ internal static class RestoreFormat
         return new EncodedPayload(PayloadFormat.Bytes, writer.ToArray());
     }
 
-    /// <summary>Reads what <see cref="Encode"/> wrote; a piece is a slice of the data.</summary>
-    /// <exception cref="MalformedMessageException">The bytes make no sense or are of a later version.</exception>
+    /// <summary>Decodes the output of <see cref="Encode"/>. A chunk is a slice of the input data.</summary>
+    /// <exception cref="MalformedMessageException">The data is malformed or was written by a later version.</exception>
     public static RestoreRequest Decode(Model.EntryKind kind, EncodedPayload data)
     {
         var reader = new WireReader(data.Bytes);

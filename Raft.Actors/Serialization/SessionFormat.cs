@@ -1,10 +1,11 @@
 namespace Raft.Actors.Serialization;
 
-/// <summary>A command's session, in its request and in its entry.</summary>
+/// <summary>Serializes a command's session information, in requests and log entries.</summary>
 internal static class SessionFormat
 {
     /// <summary>
-    /// A command's session; three numbers. The lowest unanswered sequence is written as its distance, which is short.
+    /// Writes the session ID, the sequence number and the lowest pending sequence number. The last is written as a delta,
+    /// which is shorter.
     /// </summary>
     public static void Write(ref WireWriter writer, CommandSession session)
     {

@@ -1,6 +1,6 @@
 namespace Raft.Actors.Serialization;
 
-/// <summary>The settings that change at run time, in the request and in its answer.</summary>
+/// <summary>Serializes the reloadable settings, for both the request and its reply.</summary>
 internal static class SettingsFormat
 {
     public static ReloadSettings Reload(ref Fields f, ReloadSettings? m) => new()

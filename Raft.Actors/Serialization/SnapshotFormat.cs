@@ -3,17 +3,20 @@ using System.Runtime.InteropServices;
 namespace Raft.Actors.Serialization;
 
 /// <summary>
-/// The formats of snapshots: rows of the snapshot store and journal events (each with a version and a checksum), and messages.
+/// Serializes snapshot messages, snapshot store rows and snapshot journal events. Rows and events each have a version and a
+/// checksum.
 /// </summary>
 internal static class SnapshotFormat
 {
     private const byte Version = 1;
 
-    // The event of a completed snapshot. Its format says whether a configuration in it has a version of the state machine.
+    // The format versions of the snapshot completion event. The later one is used if a configuration in it has a state
+    // machine version.
     private const byte CompletedVersion = 2;
     private const byte CompletedWithStateMachineVersion = 3;
 
-    // Index, term, configuration's index, bytes, checksum, number of servers, number, chunks, length of a chunk.
+    // One byte each for the index, term, configuration index, size, checksum, server count, snapshot number, chunk count and
+    // chunk size.
     private const int MinimumSnapshotSize = 9;
 
     public static void Write(ref WireWriter writer, SnapshotChunk message)

@@ -1,31 +1,35 @@
 namespace Raft.Actors.Serialization;
 
-/// <summary>Who may send a message.</summary>
+/// <summary>The peers that are authorized to send a message type.</summary>
 internal enum Speaker
 {
-    /// <summary>Only the server that the message's header names.</summary>
+    /// <summary>Only the server named in the message's header.</summary>
     HeadersServer,
 
-    /// <summary>The server whose id the message begins with: what servers say to one another before there is a group.</summary>
+    /// <summary>
+    /// Only the server whose ID is the message's first field. Used for messages between servers before bootstrap.
+    /// </summary>
     FirstFieldsServer,
 
-    /// <summary>Any server: clients ask, and servers answer.</summary>
+    /// <summary>Any server, but no client. Used for responses.</summary>
     AnyServer,
 
-    /// <summary>Everyone who may speak to the group, its clients too.</summary>
+    /// <summary>Any peer that may connect to the group, including clients.</summary>
     Anyone,
 }
 
-/// <summary>The one place that knows who may send which message. Certificates enforce it (<c>raft.tls</c>).</summary>
+/// <summary>
+/// The single definition of which peers may send each message type. It is enforced through certificates (<c>raft.tls</c>).
+/// </summary>
 internal static class Speakers
 {
     /// <summary>
-    /// Who may send the message of a manifest (<see cref="MessageTable"/>). A manifest that a later version added counts by its
-    /// first letter.
+    /// Returns the authorized sender for a manifest (<see cref="MessageTable"/>). Manifests added by later versions are
+    /// classified by their first letter.
     /// </summary>
     public static Speaker Of(ReadOnlySpan<byte> manifest) => manifest switch
     {
-        // The pledge that begins a group by discovery, and who a discovered server is.
+        // The bootstrap vote request and response used by discovery, and a discovered server's description.
         _ when manifest.SequenceEqual("q.pb"u8) || manifest.SequenceEqual("r.pb"u8) || manifest.SequenceEqual("r.ds"u8)
             => Speaker.FirstFieldsServer,
         [(byte)'p', ..] => Speaker.HeadersServer,
@@ -34,9 +38,10 @@ internal static class Speakers
     };
 
     /// <summary>
-    /// Reads the sender of a message of <see cref="Speaker.HeadersServer"/>, by the part of the header that never changes.
+    /// Reads the group and sender of a <see cref="Speaker.HeadersServer"/> message from the version-independent part of its
+    /// header.
     /// </summary>
-    /// <exception cref="MalformedMessageException">There is no header.</exception>
+    /// <exception cref="MalformedMessageException">The header is malformed.</exception>
     public static void ReadHeader(ReadOnlySpan<byte> message, out ReadOnlySpan<byte> group, out ReadOnlySpan<byte> from)
     {
         var reader = WireReader.OfNames(message);
@@ -46,9 +51,9 @@ internal static class Speakers
     }
 
     /// <summary>
-    /// Reads the sender of a message of <see cref="Speaker.FirstFieldsServer"/>: it stands after the format's version.
+    /// Reads the sender of a <see cref="Speaker.FirstFieldsServer"/> message, which follows the format version.
     /// </summary>
-    /// <exception cref="MalformedMessageException">It names no server.</exception>
+    /// <exception cref="MalformedMessageException">The sender's ID is malformed.</exception>
     public static ReadOnlySpan<byte> ReadFirstField(ReadOnlySpan<byte> message)
     {
         var reader = WireReader.OfNames(message);

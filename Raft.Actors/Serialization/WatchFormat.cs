@@ -1,6 +1,6 @@
 namespace Raft.Actors.Serialization;
 
-/// <summary>The changes that a watcher of keys is told.</summary>
+/// <summary>Serializes the key changes that are returned to a watcher.</summary>
 internal static class WatchFormat
 {
     public static void Write(ref WireWriter writer, ChangesRead message)

@@ -6,9 +6,9 @@ using Raft.Actors.Telemetry;
 namespace Raft.Actors.Serialization;
 
 /// <summary>
-/// Reads what <see cref="WireWriter"/> wrote. For any bytes, a method either returns a value or throws
-/// <see cref="MalformedMessageException"/>, and no length or count that they claim makes it allocate more than a small multiple
-/// of the bytes that are there. Slices refer to the array that was given: it must not be changed afterwards.
+/// Reads the output of <see cref="WireWriter"/>. On any input, a method either returns a value or throws
+/// <see cref="MalformedMessageException"/>, and never allocates more than a small multiple of the input size, whatever
+/// lengths or counts the input claims. Returned slices reference the input buffer, which must not be modified afterwards.
 /// </summary>
 internal ref struct WireReader
 {
@@ -26,10 +26,10 @@ internal ref struct WireReader
 
     private WireReader(ReadOnlySpan<byte> bytes) => _bytes = bytes;
 
-    /// <summary>How many bytes are still to be read.</summary>
+    /// <summary>The number of unread bytes.</summary>
     public readonly int Remaining => _bytes.Length - _position;
 
-    /// <summary>The unread bytes before the checksum at the end, if the checksum is right.</summary>
+    /// <summary>Verifies the trailing checksum, and returns a reader for the unread bytes before it.</summary>
     public readonly WireReader CheckedBody()
     {
         var end = _bytes.Length - sizeof(uint);
@@ -43,7 +43,9 @@ internal ref struct WireReader
             : throw new MalformedMessageException("the checksum is wrong: the bytes are not those that were written");
     }
 
-    /// <summary>Reads bytes in memory that belongs to others: numbers and names, of which nothing is kept.</summary>
+    /// <summary>
+    /// Creates a reader over borrowed memory. It supports only numbers and names, which keep no reference to the buffer.
+    /// </summary>
     public static WireReader OfNames(ReadOnlySpan<byte> bytes) => new(bytes);
 
     public byte Byte()
@@ -63,14 +65,16 @@ internal ref struct WireReader
         var other => throw new MalformedMessageException($"{other} stands where 0 or 1 should"),
     };
 
-    /// <summary>A byte that is one of an enumeration's numbers, which count up from 0 without gaps.</summary>
+    /// <summary>Reads a one-byte enum value. The enum's values must be contiguous from 0.</summary>
     public byte Choice(byte highest, string what)
     {
         var value = Byte();
         return value <= highest ? value : throw new MalformedMessageException($"{value} is no {what}");
     }
 
-    /// <summary>As <see cref="Choice(byte, string)"/>, beside a flag in a bit of the same byte.</summary>
+    /// <summary>
+    /// Reads an enum value like <see cref="Choice(byte, string)"/>, together with a flag bit in the same byte.
+    /// </summary>
     public byte Choice(byte highest, byte flag, string what, out bool isSet)
     {
         var value = Byte();
@@ -99,7 +103,7 @@ internal ref struct WireReader
             : throw new MalformedMessageException("a number is out of range");
     }
 
-    /// <summary>A number that is never negative and fits into 32 bits.</summary>
+    /// <summary>Reads a non-negative 32-bit integer.</summary>
     public int Int()
     {
         var value = Varint();
@@ -108,8 +112,8 @@ internal ref struct WireReader
 
     public TimeSpan? Duration() => Bool() ? TimeSpan.FromTicks(Signed()) : null;
 
-    /// <summary>How many elements follow. A number that cannot fit into the bytes that are left is refused.</summary>
-    /// <param name="minimumSize">The least bytes that one element takes.</param>
+    /// <summary>Reads an element count, and rejects one that cannot fit into the remaining bytes.</summary>
+    /// <param name="minimumSize">The minimum size of one element in bytes.</param>
     public int Count(int minimumSize)
     {
         var count = Varint();
@@ -141,7 +145,7 @@ internal ref struct WireReader
         }
     }
 
-    /// <summary>The beginning of a text that only a person reads, without what harms a terminal, however long it is.</summary>
+    /// <summary>Reads a string of any length for display only: it is truncated and stripped of control characters.</summary>
     public string Excerpt()
     {
         var text = Bytes().Span;
@@ -152,27 +156,30 @@ internal ref struct WireReader
     public string? OptionalText() => Bool() ? Text() : null;
 
     /// <summary>
-    /// W3C's <c>traceparent</c>, as the last field. A text of another length is none: nobody counts its memory.
+    /// Reads an optional trailing W3C <c>traceparent</c>. A string of the wrong length is discarded, because its memory does
+    /// not count toward any size limit.
     /// </summary>
     public string? TraceParent() => Remaining > 0 && OptionalText() is { Length: Traces.CauseLength } cause ? cause : null;
 
-    /// <summary>A server's id or none.</summary>
+    /// <summary>Reads a server ID, which may be none.</summary>
     public ServerId Server()
     {
         var text = Name();
         return text.Length == 0 ? default : new ServerId(text);
     }
 
-    /// <summary>The identity of a group or none; 16 bytes.</summary>
+    /// <summary>Reads a 16-byte group identity, which may be none.</summary>
     public GroupIdentity Group() => new(new UInt128(Fixed(), Fixed()));
 
-    /// <summary>The identity of a journal or none; 8 bytes.</summary>
+    /// <summary>Reads an 8-byte journal identity, which may be none.</summary>
     public JournalIdentity Journal() => new(Fixed());
 
-    /// <summary>A hash; 8 bytes.</summary>
+    /// <summary>Reads an 8-byte hash.</summary>
     public ulong Hash() => Fixed();
 
-    /// <summary>A list of at most so many hashes. An error calls them by their name.</summary>
+    /// <summary>
+    /// Reads a list of at most <paramref name="most"/> hashes. <paramref name="name"/> describes them in the error message.
+    /// </summary>
     public ImmutableArray<ulong> Hashes(int most, string name)
     {
         var count = Count(sizeof(ulong));
@@ -187,7 +194,7 @@ internal ref struct WireReader
         return hashes.MoveToImmutable();
     }
 
-    /// <summary>Reads a number if it is the given one, and otherwise leaves it unread.</summary>
+    /// <summary>Consumes the next varint if it equals the given value, and otherwise leaves it unread.</summary>
     public bool Takes(long number)
     {
         var start = _position;
@@ -200,7 +207,7 @@ internal ref struct WireReader
         return false;
     }
 
-    /// <summary>A group's name or a server's id; empty if the id is none.</summary>
+    /// <summary>Reads a group name or server ID; empty if the ID is none.</summary>
     public string Name()
     {
         var text = Encoding.Latin1.GetString(NameBytes());
@@ -209,7 +216,7 @@ internal ref struct WireReader
             : throw new MalformedMessageException("a name has characters that no name may have");
     }
 
-    /// <summary>The bytes of a <see cref="Name"/>, to be compared: that they are those of a name is not checked.</summary>
+    /// <summary>Reads the raw bytes of a <see cref="Name"/> for comparison, without validating its characters.</summary>
     public ReadOnlySpan<byte> NameBytes()
     {
         var length = Length();
@@ -229,7 +236,7 @@ internal ref struct WireReader
         return new EncodedPayload(format, Bytes());
     }
 
-    /// <summary>The bytes of a block; see <see cref="WireWriter.BeginBlock"/>.</summary>
+    /// <summary>Reads a length-prefixed block; see <see cref="WireWriter.BeginBlock"/>.</summary>
     public ReadOnlyMemory<byte> Block()
     {
         if (Remaining < sizeof(int))
@@ -249,7 +256,7 @@ internal ref struct WireReader
         return _source.Slice(start, length);
     }
 
-    /// <summary>Refuses bytes after the last known field.</summary>
+    /// <summary>Throws if any bytes remain after the last known field.</summary>
     public readonly void End()
     {
         if (Remaining > 0)

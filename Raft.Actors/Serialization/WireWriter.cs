@@ -6,13 +6,13 @@ using System.Text;
 namespace Raft.Actors.Serialization;
 
 /// <summary>
-/// Writes the primitives of the wire and journal formats into a pooled buffer; <see cref="ToArray"/> copies them once
-/// into an array of the exact size. (Computing the size first would save that copy and cost every format a second
-/// method that must agree with the first; copying 16 KiB takes less than a microsecond.)
+/// Writes the primitives of the wire and journal formats into a pooled buffer; <see cref="ToArray"/> copies them once into an
+/// array of the exact size. (Precomputing the size would avoid that copy, but every format would need a second method that
+/// agrees with the first. Copying 16 KiB takes less than a microsecond.)
 /// </summary>
 /// <remarks>
-/// Whole numbers are base-128 varints, the low seven bits first, a set high bit meaning that more follow. Those that
-/// may be negative are zigzag-coded first. Bytes and texts (UTF-8) carry their length in bytes before them.
+/// Integers are base-128 varints: the low seven bits come first, and a set high bit means that more follow. Signed integers
+/// are zigzag-encoded first. Byte arrays and UTF-8 strings are prefixed with their length in bytes.
 /// </remarks>
 internal ref struct WireWriter
 {
@@ -21,17 +21,17 @@ internal ref struct WireWriter
     private byte[] _buffer;
     private int _length;
 
-    /// <summary>Makes a writer.</summary>
-    /// <param name="sizeHint">How many bytes will come, roughly; a wrong hint costs a copy.</param>
+    /// <summary>Creates a writer.</summary>
+    /// <param name="sizeHint">The estimated size in bytes. An underestimate costs a copy.</param>
     public WireWriter(int sizeHint)
     {
         _buffer = ArrayPool<byte>.Shared.Rent(Math.Max(sizeHint, 128));
     }
 
-    /// <summary>How many bytes were written.</summary>
+    /// <summary>The number of bytes written.</summary>
     public readonly int Length => _length;
 
-    /// <summary>Everything that was written; the writer must not be used after it.</summary>
+    /// <summary>Returns the written bytes as a new array. The writer must not be used afterwards.</summary>
     public byte[] ToArray()
     {
         var result = GC.AllocateUninitializedArray<byte>(_length);
@@ -42,8 +42,8 @@ internal ref struct WireWriter
     }
 
     /// <summary>
-    /// Everything that was written, in an array of the pool that is the caller's now. A long message in an array of its own would
-    /// be for the oldest generation of the garbage collector. The writer must not be used after it.
+    /// Returns the written bytes and transfers ownership of the pooled buffer to the caller, which keeps large messages off
+    /// the large object heap. The writer must not be used afterwards.
     /// </summary>
     public PooledBytes ToPooled()
     {
@@ -52,7 +52,7 @@ internal ref struct WireWriter
         return result;
     }
 
-    /// <summary>A checksum of everything before it; see <see cref="WireReader.CheckedBody"/>.</summary>
+    /// <summary>Writes a checksum of all preceding bytes; see <see cref="WireReader.CheckedBody"/>.</summary>
     public void Checksum()
     {
         var checksum = Crc32C.Of(_buffer.AsSpan(0, _length));
@@ -69,18 +69,18 @@ internal ref struct WireWriter
 
     public void Bool(bool value) => Byte(value ? (byte)1 : (byte)0);
 
-    /// <summary>A number that is never negative, such as an index or a term.</summary>
-    /// <exception cref="ArgumentOutOfRangeException">It is negative.</exception>
+    /// <summary>Writes a non-negative integer, such as an index or a term.</summary>
+    /// <exception cref="ArgumentOutOfRangeException">The value is negative.</exception>
     public void Index(long value)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(value);
         Varint((ulong)value);
     }
 
-    /// <summary>A number that may be negative.</summary>
+    /// <summary>Writes a signed integer.</summary>
     public void Signed(long value) => Varint((ulong)((value << 1) ^ (value >> 63)));
 
-    /// <summary>A length of time or nothing, in ticks.</summary>
+    /// <summary>Writes an optional duration in ticks.</summary>
     public void Duration(TimeSpan? value)
     {
         Bool(value.HasValue);
@@ -106,7 +106,7 @@ internal ref struct WireWriter
         _length += Encoding.UTF8.GetBytes(value, _buffer.AsSpan(_length));
     }
 
-    /// <summary>W3C's <c>traceparent</c>, as the last field; null takes no bytes.</summary>
+    /// <summary>Writes a W3C <c>traceparent</c>, which must be the last field. Writes nothing for null.</summary>
     public void TraceParent(string? value)
     {
         if (value is not null)
@@ -115,7 +115,7 @@ internal ref struct WireWriter
         }
     }
 
-    /// <summary>A text or null: a byte that says which, then the text.</summary>
+    /// <summary>Writes a presence flag, followed by the string if it is not null.</summary>
     public void OptionalText(string? value)
     {
         Bool(value is not null);
@@ -125,17 +125,17 @@ internal ref struct WireWriter
         }
     }
 
-    /// <summary>The identity of a group or none; 16 bytes.</summary>
+    /// <summary>Writes a 16-byte group identity, which may be none.</summary>
     public void Group(GroupIdentity identity)
     {
         Fixed((ulong)(identity.Value >> 64));
         Fixed((ulong)identity.Value);
     }
 
-    /// <summary>The identity of a journal or none; 8 bytes.</summary>
+    /// <summary>Writes an 8-byte journal identity, which may be none.</summary>
     public void Journal(JournalIdentity identity) => Fixed(identity.Value);
 
-    /// <summary>A hash; 8 bytes.</summary>
+    /// <summary>Writes an 8-byte hash.</summary>
     public void Hash(ulong value) => Fixed(value);
 
     public void Hashes(ImmutableArray<ulong> hashes)
@@ -147,7 +147,7 @@ internal ref struct WireWriter
         }
     }
 
-    /// <summary>A server's id; none is the empty text.</summary>
+    /// <summary>Writes a server ID; none is written as the empty string.</summary>
     public void Server(ServerId id) => Text(id.Value);
 
     public void Payload(EncodedPayload payload)
@@ -156,7 +156,7 @@ internal ref struct WireWriter
         Bytes(payload.Bytes.Span);
     }
 
-    /// <summary>Four bytes to be filled in later by <see cref="EndBlock"/>: the length of what is written between.</summary>
+    /// <summary>Starts a length-prefixed block by reserving four bytes, which <see cref="EndBlock"/> fills in.</summary>
     public int BeginBlock()
     {
         Reserve(sizeof(int));
@@ -164,7 +164,7 @@ internal ref struct WireWriter
         return _length;
     }
 
-    /// <summary>Ends the block that <see cref="BeginBlock"/> began.</summary>
+    /// <summary>Ends the block started by <see cref="BeginBlock"/> and writes its length.</summary>
     public readonly void EndBlock(int start) =>
         BinaryPrimitives.WriteInt32LittleEndian(_buffer.AsSpan(start - sizeof(int)), _length - start);
 

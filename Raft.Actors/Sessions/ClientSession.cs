@@ -2,36 +2,36 @@ using Raft.Actors.Serialization;
 
 namespace Raft.Actors.Sessions;
 
-/// <summary>One session of a <see cref="SessionTable"/>.</summary>
+/// <summary>The state of one client session in a <see cref="SessionTable"/>.</summary>
 internal sealed class ClientSession(long id, long timeout)
 {
-    // A sequence and the marker that its command is not applied yet, or the answer's four fields.
+    // One byte each for the sequence number and the result's index, term and payload flag.
     private const int MinimumAnswerSize = 4;
 
-    /// <summary>By sequence; null while the command is being applied.</summary>
+    /// <summary>The retained results by sequence number. A value is null while its command is being applied.</summary>
     private readonly Dictionary<long, KeptAnswer?> _answers = [];
 
-    /// <summary>The sequences of the answers, the lowest first.</summary>
+    /// <summary>The sequence numbers of the retained results, lowest first.</summary>
     private readonly PriorityQueue<long, long> _sequences = new();
 
     public long Id => id;
 
-    /// <summary>How long it lives without being used, in milliseconds of the log's time.</summary>
+    /// <summary>The idle timeout in milliseconds, measured by log timestamps.</summary>
     public long Timeout => timeout;
 
-    /// <summary>The time of the log at which it ends, if it is not used before.</summary>
+    /// <summary>The log timestamp at which the session expires unless it is used.</summary>
     public long ExpiresAt { get; set; }
 
-    /// <summary>The client waits for no command below it.</summary>
+    /// <summary>The lowest sequence number whose result the client may still request.</summary>
     public long LowestUnanswered { get; private set; } = 1;
 
-    /// <summary>Commands whose answers are kept, or will be.</summary>
+    /// <summary>The number of commands whose results are retained or pending.</summary>
     public int Count => _answers.Count;
 
-    /// <summary>The bytes of the answers that are kept.</summary>
+    /// <summary>The total size of the retained results in bytes.</summary>
     public long Bytes { get; private set; }
 
-    /// <summary>The client waits for nothing below a sequence.</summary>
+    /// <summary>Discards the results below the client's lowest pending sequence number.</summary>
     public void Forget(long lowestUnanswered)
     {
         if (lowestUnanswered <= LowestUnanswered)
@@ -49,14 +49,14 @@ internal sealed class ClientSession(long id, long timeout)
 
     public bool TryGet(long sequence, out KeptAnswer? answer) => _answers.TryGetValue(sequence, out answer);
 
-    /// <summary>A command is about to be applied.</summary>
+    /// <summary>Records that a command is about to be applied.</summary>
     public void Begin(long sequence)
     {
         _answers.Add(sequence, null);
         _sequences.Enqueue(sequence, sequence);
     }
 
-    /// <summary>The command was applied; unless the client no longer waits for it, its answer is kept.</summary>
+    /// <summary>Retains an applied command's result, unless the client has already released its sequence number.</summary>
     public void Complete(long sequence, KeptAnswer answer)
     {
         if (_answers.TryGetValue(sequence, out var known) && known is null)

@@ -2,13 +2,15 @@ using Raft.Actors.Serialization;
 
 namespace Raft.Actors.Sessions;
 
-/// <summary>The answer to a command of a session, as it is kept for its retries.</summary>
-/// <param name="Index">The entry by which the command was applied.</param>
-/// <param name="Term">That entry's term.</param>
-/// <param name="Result">The state machine's result; null if that was too large to be kept, or could not be encoded.</param>
+/// <summary>The result of a session command, retained so that retries receive it.</summary>
+/// <param name="Index">The index of the entry at which the command was applied.</param>
+/// <param name="Term">The term of that entry.</param>
+/// <param name="Result">The state machine's result; null if it was too large to retain or could not be encoded.</param>
 internal sealed record KeptAnswer(long Index, long Term, EncodedPayload? Result)
 {
-    /// <summary>Whether the command was skipped, and so never applied. No entry is of term 0.</summary>
+    /// <summary>
+    /// Whether the command was skipped and never applied. Term 0 marks this, because no entry has that term.
+    /// </summary>
     public bool IsSkipped => Term == 0;
 
     public int Size => Result?.Length ?? 0;

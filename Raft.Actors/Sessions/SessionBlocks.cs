@@ -5,14 +5,14 @@ using Raft.Actors.StateMachine;
 namespace Raft.Actors.Sessions;
 
 /// <summary>
-/// The sessions as the library's part of a snapshot: the table is written at the moment of the user's view and restored
-/// together with it. A command that was applied before the snapshot must not be applied again after it.
+/// Stores the session table as the library's part of a snapshot. The table is captured at the same index as the application's
+/// state and restored with it, so a command applied before the snapshot is not applied again after it.
 /// </summary>
 internal static class SessionBlocks
 {
     private const int BlockBytes = 1024 * 1024;
 
-    /// <summary>The table as blocks that later commands do not change.</summary>
+    /// <summary>Serializes the table into blocks that later commands do not affect.</summary>
     public static ImmutableArray<ReadOnlyMemory<byte>> Write(SessionTable table)
     {
         var writer = new WireWriter(1024);
@@ -27,9 +27,9 @@ internal static class SessionBlocks
         return blocks.ToImmutable();
     }
 
-    /// <summary>Reads a table; it counts when it is complete.</summary>
-    /// <param name="codec">Carries the answers.</param>
-    /// <param name="complete">Takes the table.</param>
+    /// <summary>Starts restoring a table, which takes effect only on completion.</summary>
+    /// <param name="codec">The codec for the retained results.</param>
+    /// <param name="complete">Receives the restored table.</param>
     public static IStateMachineRestore BeginRestore(PayloadCodec codec, Action<SessionTable> complete) =>
         new Restore(codec, complete);
 
@@ -43,7 +43,7 @@ internal static class SessionBlocks
 
         public void Dispose()
         {
-            // The bytes belong to the garbage collector.
+            // Nothing to release: the buffer is managed memory.
         }
     }
 }

@@ -4,14 +4,16 @@ using Raft.Actors.Settings;
 namespace Raft.Actors.Sessions;
 
 /// <summary>
-/// The limits of sessions. Every replica must decide by the same numbers, so they are not each server's own: the entry that
-/// registers a session carries those of the leader that appended it, and they count from there on.
+/// The session limits. All replicas must enforce the same values, so they are replicated rather than read from local
+/// settings: each registration entry carries the limits of the leader that appended it, which apply from that index on.
 /// </summary>
-/// <param name="Timeout">A session that is not used for this long, in milliseconds of the log's time, expires.</param>
-/// <param name="MaxSessions">How many sessions there may be.</param>
-/// <param name="MaxAnswers">How many answers of one session are kept, and so how many of its commands may be in flight.</param>
-/// <param name="MaxAnswerBytes">An answer with more bytes is not kept.</param>
-/// <param name="MaxKeptBytes">How many bytes the answers of all sessions may have together.</param>
+/// <param name="Timeout">The idle time after which a session expires, in milliseconds measured by log timestamps.</param>
+/// <param name="MaxSessions">The maximum number of sessions.</param>
+/// <param name="MaxAnswers">
+/// The maximum number of retained results per session, which also bounds its in-flight commands.
+/// </param>
+/// <param name="MaxAnswerBytes">The maximum size of a retained result in bytes. Larger results are not retained.</param>
+/// <param name="MaxKeptBytes">The maximum total size of the retained results of all sessions in bytes.</param>
 internal readonly record struct SessionLimits(
     long Timeout, int MaxSessions, int MaxAnswers, int MaxAnswerBytes, long MaxKeptBytes)
 {
@@ -24,7 +26,7 @@ internal readonly record struct SessionLimits(
         settings.MaxAnswerBytes,
         settings.MaxKeptBytes);
 
-    /// <summary>As the data of the entry that registers a session.</summary>
+    /// <summary>Encodes the limits as the data of a session registration entry.</summary>
     public EncodedPayload Encode()
     {
         var writer = new WireWriter(32);
@@ -33,8 +35,8 @@ internal readonly record struct SessionLimits(
         return new EncodedPayload(PayloadFormat.Bytes, writer.ToArray());
     }
 
-    /// <summary>Reads what <see cref="Encode"/> wrote.</summary>
-    /// <exception cref="MalformedMessageException">The bytes make no sense or are of another version.</exception>
+    /// <summary>Decodes the output of <see cref="Encode"/>.</summary>
+    /// <exception cref="MalformedMessageException">The data is malformed or has an unsupported version.</exception>
     public static SessionLimits Decode(EncodedPayload data)
     {
         var reader = new WireReader(data.Bytes);

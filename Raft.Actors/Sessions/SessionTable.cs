@@ -2,10 +2,11 @@ using Raft.Actors.Serialization;
 
 namespace Raft.Actors.Sessions;
 
-/// <summary>The verdict on an entry that belongs to a session.</summary>
+/// <summary>The session table's decision on a log entry that belongs to a client session.</summary>
 /// <param name="Kind">The action to take.</param>
-/// <param name="Answer">For <see cref="SessionVerdictKind.Answer"/>: the answer to the client that waits for the entry; a kept
-/// result is in its encoded form.</param>
+/// <param name="Answer">
+/// For <see cref="SessionVerdictKind.Answer"/>, the response to the waiting client. A retained result is in its encoded form.
+/// </param>
 internal readonly record struct SessionVerdict(SessionVerdictKind Kind, IRaftReply? Answer = null)
 {
     public static readonly SessionVerdict Apply = new(SessionVerdictKind.Apply);
@@ -17,34 +18,36 @@ internal readonly record struct SessionVerdict(SessionVerdictKind Kind, IRaftRep
 
 internal enum SessionVerdictKind
 {
-    /// <summary>The command must be applied, and its result given to <see cref="SessionTable.Complete"/>.</summary>
+    /// <summary>Apply the command and pass its result to <see cref="SessionTable.Complete"/>.</summary>
     Apply,
 
-    /// <summary>It is not to be applied: here is its answer.</summary>
+    /// <summary>Do not apply the entry; send the verdict's response to the client.</summary>
     Answer,
 
-    /// <summary>Nothing was changed: ask again once the commands that were let through before have been completed.</summary>
+    /// <summary>
+    /// The table is unchanged. Call <see cref="SessionTable.Decide"/> again after the pending commands have completed.
+    /// </summary>
     Wait,
 }
 
 /// <summary>
-/// The client sessions of a group (dissertation 6.3): which commands were applied, and what the answers to them were, as far as a
-/// client may still ask for them. A part of the replicated state: it is changed by entries of the log alone, in their
-/// order, and is the same on every replica however they cut the log into batches.
+/// Tracks a group's client sessions to deduplicate commands (dissertation 6.3): records which commands were applied, and
+/// retains their results while a client may still retry. The table is replicated state. Only log entries change it, in log
+/// order, and it is identical on every replica regardless of batch boundaries.
 /// </summary>
 /// <remarks>
-/// Time is the log's: it goes on by the difference between the timestamps of entries that one leader appended in one term,
-/// and stands still from one leader to the next. So no two clocks are ever compared, and a clock that goes back stops
-/// time for a while instead of counting an hour twice.
+/// Sessions expire by log time, which advances by the difference between the timestamps of entries of the same term and does
+/// not advance across a leader change. Clocks of different servers are therefore never compared, and a clock that jumps
+/// backwards pauses log time instead of counting an interval twice.
 /// </remarks>
 internal sealed class SessionTable(PayloadCodec codec)
 {
-    // A program in JavaScript reads the numbers exactly until the year 2039.
+    // Keeps session ids below 2^53, the largest exact integer in JavaScript, until the year 2039.
     private const long IdsPerMillisecond = 4096;
 
     private const byte Version = 1;
 
-    // Id, timeout, end, lowest sequence and number of answers.
+    // One byte each for the id, timeout, expiry time, lowest pending sequence number and result count.
     private const int MinimumSessionSize = 5;
 
     private readonly Dictionary<long, ClientSession> _sessions = [];
@@ -55,16 +58,18 @@ internal sealed class SessionTable(PayloadCodec codec)
     private long _time;
     private int _pending;
 
-    /// <summary>How many sessions there are.</summary>
+    /// <summary>The number of open sessions.</summary>
     public int Count => _sessions.Count;
 
-    /// <summary>The bytes of all kept answers.</summary>
+    /// <summary>The total size of all retained results, in bytes.</summary>
     public long KeptBytes { get; private set; }
 
-    /// <summary>The log's time, in milliseconds.</summary>
+    /// <summary>The current log time, in milliseconds.</summary>
     public long Time => _time;
 
-    /// <summary>Moves time on to an entry; to be called for every entry, once or more, in their order.</summary>
+    /// <summary>
+    /// Advances log time to an entry and removes expired sessions. Call it for every entry, in log order. Idempotent.
+    /// </summary>
     public void Advance(LogEntry entry)
     {
         if (entry.Term != _term)
@@ -82,7 +87,9 @@ internal sealed class SessionTable(PayloadCodec codec)
         }
     }
 
-    /// <summary>Decides about a command of a session, or about a session itself.</summary>
+    /// <summary>
+    /// Decides whether to apply a session's command, or handles an entry that registers, renews or closes a session.
+    /// </summary>
     public SessionVerdict Decide(LogEntry entry) => entry.Kind switch
     {
         EntryKind.RegisterSession => Register(entry),
@@ -91,7 +98,9 @@ internal sealed class SessionTable(PayloadCodec codec)
         _ => Begin(entry.Session!),
     };
 
-    /// <summary>A command that <see cref="Decide"/> let through was applied. Its copies get this answer.</summary>
+    /// <summary>
+    /// Records the result of a command that <see cref="Decide"/> admitted. Duplicates of the command receive this result.
+    /// </summary>
     public void Complete(LogEntry entry, object? result)
     {
         _pending--;
@@ -103,7 +112,10 @@ internal sealed class SessionTable(PayloadCodec codec)
         }
     }
 
-    /// <summary>A command that <see cref="Decide"/> let through was skipped. Its copies are told so.</summary>
+    /// <summary>
+    /// Records that a command that <see cref="Decide"/> admitted was skipped. Duplicates of the command receive
+    /// <see cref="CommandSkipped"/>.
+    /// </summary>
     public void CompleteSkipped(LogEntry entry)
     {
         _pending--;
@@ -113,7 +125,7 @@ internal sealed class SessionTable(PayloadCodec codec)
         }
     }
 
-    /// <summary>Writes the table as a part of a snapshot; no command may be under way.</summary>
+    /// <summary>Serializes the table for a snapshot. No command may be pending.</summary>
     public void Write(ref WireWriter writer)
     {
         writer.Byte(Version);
@@ -129,8 +141,8 @@ internal sealed class SessionTable(PayloadCodec codec)
     }
 
     /// <summary>
-    /// Returns the table for a consistency check. The kept results are left out: two releases may encode an equal result
-    /// differently, and so may two replicas if it holds a dictionary.
+    /// Serializes the table for a consistency check. Retained results are omitted: two releases may encode an equal result
+    /// differently, and so may two replicas if the result contains a dictionary.
     /// </summary>
     public byte[] CanonicalBytes()
     {
@@ -145,18 +157,18 @@ internal sealed class SessionTable(PayloadCodec codec)
         return writer.ToArray();
     }
 
-    /// <summary>Reads bytes that hold a table and nothing else.</summary>
+    /// <summary>Deserializes a table from a buffer that contains nothing else.</summary>
     public static SessionTable Read(ReadOnlySpan<byte> bytes, PayloadCodec codec)
     {
-        // A copy, because the table keeps slices of it.
+        // Copy the bytes, because the table keeps slices of the buffer.
         var reader = new WireReader(bytes.ToArray());
         var table = Read(ref reader, codec);
         reader.End();
         return table;
     }
 
-    /// <summary>Reads what <see cref="Write"/> wrote.</summary>
-    /// <exception cref="MalformedMessageException">The bytes make no sense or are of a later version.</exception>
+    /// <summary>Deserializes a table written by <see cref="Write"/>.</summary>
+    /// <exception cref="MalformedMessageException">The data is malformed or has a newer format version.</exception>
     public static SessionTable Read(ref WireReader reader, PayloadCodec codec)
     {
         JournalFormat.CheckVersion(reader.Byte(), Version, "the table of sessions");
@@ -183,8 +195,9 @@ internal sealed class SessionTable(PayloadCodec codec)
     }
 
     /// <summary>
-    /// A number that no session had before, in no group: where a group was lost and begins anew, with its name and its addresses,
-    /// clients go on with the sessions that they had. So the time is in it, and what tells apart the entries of a millisecond.
+    /// Generates a session id from the entry's timestamp and, to distinguish entries of the same millisecond, its index. The
+    /// index alone would not be unique: if a group is lost and bootstrapped again with the same name and addresses, clients
+    /// continue to use their old session ids.
     /// </summary>
     private long NewId(LogEntry entry)
     {
@@ -269,7 +282,7 @@ internal sealed class SessionTable(PayloadCodec codec)
             return SessionVerdict.Reply(new AnswerNotKept(asked.SessionId, asked.Sequence, Outcome.Unknown));
         }
 
-        // The lowest always comes in: only its answer lets the client wait for less.
+        // Always admit the lowest pending command: only its result lets the client advance and release retained results.
         if (session.Count >= _limits.MaxAnswers && asked.Sequence > session.LowestUnanswered)
         {
             return SessionVerdict.Reply(new SessionLimitReached(
@@ -289,8 +302,8 @@ internal sealed class SessionTable(PayloadCodec codec)
     }
 
     /// <summary>
-    /// Whether the answers that are not there yet may fill what room there is. The decision must then wait for them, or it
-    /// would depend on where a replica cuts its batches.
+    /// Whether the results of pending commands could reach the limit on retained bytes. If so, the decision must wait for
+    /// those results; otherwise it would depend on the replica's batch boundaries.
     /// </summary>
     private bool IsNearItsBytes => _pending > 0 && KeptBytes + ((long)_pending * _limits.MaxAnswerBytes) >= _limits.MaxKeptBytes;
 
@@ -300,7 +313,7 @@ internal sealed class SessionTable(PayloadCodec codec)
         session.Forget(lowestUnanswered);
         KeptBytes += session.Bytes;
 
-        // A busy session has many commands in a millisecond.
+        // A busy session sends many commands per millisecond, so the expiry time is often unchanged.
         if (session.ExpiresAt != _time + session.Timeout)
         {
             _expiry.Remove((session.ExpiresAt, session.Id));
@@ -317,7 +330,8 @@ internal sealed class SessionTable(PayloadCodec codec)
     }
 
     /// <summary>
-    /// A result in the form in which it is kept: a copy, because the state machine may go on using the array.
+    /// Encodes a result for retention, or returns null if it is too large or cannot be encoded. Raw bytes are copied, because
+    /// the state machine may reuse the array.
     /// </summary>
     private EncodedPayload? Keep(object? result)
     {
@@ -330,7 +344,7 @@ internal sealed class SessionTable(PayloadCodec codec)
         }
         catch (PayloadException)
         {
-            // The first answer says why it cannot be sent; its retries learn that it was applied.
+            // The first response reports the encoding error. Retries learn only that the command was applied.
             return null;
         }
     }

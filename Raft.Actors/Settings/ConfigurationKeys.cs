@@ -3,9 +3,11 @@ using Akka.Configuration.Hocon;
 
 namespace Raft.Actors.Settings;
 
-/// <summary>A key of a configuration that no setting has.</summary>
-/// <param name="Key">The key, as in <c>raft.hartbeat-timeout</c>.</param>
-/// <param name="Nearest">The known key that is most like it; the same key, if it is a section and was given a value.</param>
+/// <summary>A configuration key that matches no known setting.</summary>
+/// <param name="Key">The unknown key, such as <c>raft.hartbeat-timeout</c>.</param>
+/// <param name="Nearest">
+/// The most similar known key. Equal to <paramref name="Key"/> if a section was assigned a plain value.
+/// </param>
 internal sealed record UnknownKey(string Key, string Nearest)
 {
     /// <inheritdoc />
@@ -17,12 +19,12 @@ internal sealed record UnknownKey(string Key, string Nearest)
 /// <summary>Marks an actor system whose keys below <c>raft</c> were validated before it was created.</summary>
 internal sealed class ValidatedKeys : Akka.Actor.Setup.Setup;
 
-/// <summary>Finds misspelt settings: keys that the reference does not have.</summary>
+/// <summary>Finds misspelled settings: keys that reference.conf does not define.</summary>
 internal static class ConfigurationKeys
 {
     /// <summary>
-    /// Sections of <c>raft</c> with more keys than reference.conf shows: dispatchers and mailboxes, which are Akka's, and the
-    /// servers' certificates.
+    /// Sections of <c>raft</c> that may contain keys beyond those in reference.conf: Akka dispatchers and mailboxes, server
+    /// certificates, and groups (which are checked separately).
     /// </summary>
     private static readonly ImmutableArray<string> Free =
     [
@@ -30,22 +32,24 @@ internal static class ConfigurationKeys
         "raft.tls.servers", GroupSections.Path,
     ];
 
-    /// <summary>The keys that all groups of an actor system share, so that a group's own section has no such key.</summary>
+    /// <summary>The keys that all groups of an actor system share. A group's section cannot override them.</summary>
     private static readonly ImmutableArray<string> Shared =
     [
         "group", "groups", "types", "object-formats", "remoting", "door", "tls", "client-only", "persistence",
         "node-dispatcher", "chained-dispatcher", "state-machine-dispatcher", "intake-mailbox",
     ];
 
-    /// <summary>The keys of an element of <c>raft.servers</c>. The reference's list is empty, and shows none.</summary>
+    /// <summary>
+    /// The valid keys of an element of <c>raft.servers</c>. They are listed here because the list in reference.conf is empty.
+    /// </summary>
     private static readonly ImmutableArray<string> OfServer = ["id", "address", "suffrage"];
 
     /// <summary>
-    /// Finds the keys below <c>raft</c> that reference.conf does not have. A section with a <c>type</c>, <c>executor</c> or
-    /// <c>mailbox-type</c> counts as a dispatcher or mailbox of the application, and may have any key.
+    /// Finds the keys under <c>raft</c> that reference.conf does not define. A section with a <c>type</c>, <c>executor</c> or
+    /// <c>mailbox-type</c> key is treated as an application's dispatcher or mailbox, and may contain any key.
     /// </summary>
     /// <param name="config">The configuration to check.</param>
-    /// <param name="extensions">The defaults of other packages, whose keys are known too.</param>
+    /// <param name="extensions">The default configuration of other packages, whose keys are also valid.</param>
     public static ImmutableArray<UnknownKey> UnknownIn(Config config, Config? extensions = null)
     {
         var reference = (extensions ?? Config.Empty).WithFallback(RaftSettings.DefaultConfig());
@@ -74,7 +78,7 @@ internal static class ConfigurationKeys
             .Concat(given.Items.TryGetValue("servers", out var servers) ? UnknownInServers(servers, $"{path}.servers") : []);
     }
 
-    /// <summary>Whether all groups of an actor system share a key, which is given without <c>raft.</c></summary>
+    /// <summary>Returns whether all groups of an actor system share a key, given without the <c>raft.</c> prefix.</summary>
     public static bool IsShared(string key) => Shared.Contains(key.Split('.')[0]);
 
     private static IEnumerable<UnknownKey> UnknownInServers(HoconValue servers, string path)
@@ -93,11 +97,11 @@ internal static class ConfigurationKeys
                     $"{element.Path}.{OfServer.MinBy(candidate => Edits(key, candidate))}")));
     }
 
-    /// <summary>Finds the keys of a section that its reference does not have.</summary>
+    /// <summary>Finds the keys of a section that the reference configuration does not define.</summary>
     /// <param name="config">The configuration to check.</param>
-    /// <param name="reference">All keys that there are.</param>
-    /// <param name="section">The section's name, at the top.</param>
-    /// <param name="free">Sections that may hold any key.</param>
+    /// <param name="reference">The configuration that defines all valid keys.</param>
+    /// <param name="section">The name of the top-level section.</param>
+    /// <param name="free">The paths of subsections that may contain any key.</param>
     public static ImmutableArray<UnknownKey> Unknown(Config config, Config reference, string section, ImmutableArray<string> free)
     {
         ArgumentNullException.ThrowIfNull(config);
@@ -115,7 +119,7 @@ internal static class ConfigurationKeys
             return [];
         }
 
-        // A section that was given a value is its own nearest.
+        // The candidates include sections, so a section that was assigned a plain value is its own closest match.
         var all = Paths(known, section, free).ToArray();
         return [.. unknown.Select(key => new UnknownKey(key, Nearest(key, all)))];
     }
@@ -164,7 +168,9 @@ internal static class ConfigurationKeys
                 : [path];
         });
 
-    /// <summary>How many letters differ. A key that stands in the wrong section counts as near.</summary>
+    /// <summary>
+    /// Returns the edit distance between two keys. A correct name in the wrong section counts as a close match.
+    /// </summary>
     private static int Distance(string key, string candidate)
     {
         var whole = Edits(key, candidate);
@@ -172,7 +178,7 @@ internal static class ConfigurationKeys
         return Math.Min(whole, last + 2);
     }
 
-    /// <summary>How many letters must be added, removed or replaced to make one text of the other.</summary>
+    /// <summary>Returns the Levenshtein distance between two strings.</summary>
     public static int Edits(string from, string to)
     {
         var row = Enumerable.Range(0, to.Length + 1).ToArray();

@@ -1,68 +1,82 @@
 namespace Raft.Actors.Settings;
 
-/// <summary>The role that the leader gives an empty server that discovery finds.</summary>
+/// <summary>Specifies how the leader adds an empty server that discovery finds.</summary>
 public enum JoinPolicy : byte
 {
-    /// <summary>A voter, once it has caught up as a nonvoter.</summary>
+    /// <summary>Add the server as a nonvoter, and promote it to voter once it has caught up.</summary>
     Voter = 0,
 
-    /// <summary>A nonvoter, and it stays one.</summary>
+    /// <summary>Add the server as a permanent nonvoter.</summary>
     Nonvoter = 1,
 
-    /// <summary>Nothing: an operator adds it.</summary>
+    /// <summary>Do not add the server automatically. An operator must add it.</summary>
     None = 2,
 }
 
 /// <summary>
-/// The section <c>raft.discovery</c>: servers find one another through Akka.Cluster, begin the group, and join it. The cluster
-/// only gives hints: the configuration in the log alone says who belongs to the group.
+/// Discovery settings (<c>raft.discovery</c>): servers find each other through Akka.Cluster, then bootstrap or join the
+/// group.
 /// </summary>
+/// <remarks>
+/// Cluster membership is only a hint. The configuration in the Raft log alone determines the group's members. Instances are
+/// immutable.
+/// </remarks>
 public sealed record DiscoverySettings
 {
     /// <summary>
-    /// <c>enabled</c>: whether discovery runs. False by default. It needs <c>akka.actor.provider = cluster</c>.
+    /// Whether discovery is enabled (<c>enabled</c>). Requires <c>akka.actor.provider = cluster</c>. The default is
+    /// <see langword="false"/>.
     /// </summary>
     public bool Enabled { get; init; }
 
     /// <summary>
-    /// <c>role</c>: only members of the cluster with this role can be servers of the group. Empty, the default: all members.
+    /// The Akka.Cluster role that a member needs to become a server of the group (<c>role</c>). The default, an empty string,
+    /// admits all members.
     /// </summary>
     public string Role { get; init; } = string.Empty;
 
     /// <summary>
-    /// <c>bootstrap-expect</c>: the group begins when exactly this many empty servers, which all expect this number, see each
-    /// other and have pledged themselves. Zero or more, the same on each of them. Zero, the default: this server never begins a
-    /// group and waits to be added. Start fewer than twice as many before the group stands: in a cluster that is cut in two,
-    /// each half could begin one.
+    /// The number of servers that bootstrap the group (<c>bootstrap-expect</c>). Must not be negative, and must be the same
+    /// on each of these servers. With the default, zero, this server never bootstraps a group and waits to be added.
     /// </summary>
+    /// <remarks>
+    /// The group is bootstrapped when exactly this many empty servers have discovered each other and cast their bootstrap
+    /// votes. Until then, start fewer than twice this number: otherwise each side of a network partition could bootstrap its
+    /// own group.
+    /// </remarks>
     public int BootstrapExpect { get; init; }
 
     /// <summary>
-    /// <c>join-as</c>: what the leader makes of an empty server that it finds. A voter by default, once it has caught up.
+    /// How the leader adds a discovered empty server (<c>join-as</c>). The default is <see cref="JoinPolicy.Voter"/>.
     /// </summary>
     public JoinPolicy JoinAs { get; init; }
 
     /// <summary>
-    /// <c>interval</c>: how often the servers ask one another who they are. From 50 ms to one hour; 1 s by default.
+    /// The interval at which servers probe each other for their identity (<c>interval</c>). Must be between 50 ms and 1 hour.
+    /// The default is 1 second.
     /// </summary>
     public TimeSpan Interval { get; init; } = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// <c>stable-for</c>: how long a server must be seen without a break before it is added or its new address is taken up, and
-    /// how long the same servers must be seen before the group begins. Zero or more; 5 s by default. Too short: servers that
-    /// come and go change the configuration again and again.
+    /// How long a server must be continuously visible before it is added or its address is updated, and how long the set of
+    /// servers must be unchanged before bootstrap (<c>stable-for</c>). Must not be negative. The default is 5 seconds.
     /// </summary>
+    /// <remarks>If the value is too low, flapping servers cause repeated configuration changes.</remarks>
     public TimeSpan StableFor { get; init; } = TimeSpan.FromSeconds(5);
 
     /// <summary>
-    /// <c>remove-after</c>: the leader removes a server that has neither answered nor been seen for this long, one at a time,
-    /// while the healthy voters are a quorum. Zero or more. Zero, the default, removes no server. Too short: a server that
-    /// restarts is removed.
+    /// How long a server must be both unresponsive and absent from the cluster before the leader removes it
+    /// (<c>remove-after</c>). Must not be negative. The default, zero, disables automatic removal.
     /// </summary>
+    /// <remarks>
+    /// The leader removes one server at a time, and only while the healthy voters form a quorum. If the value is too low, a
+    /// server is removed while it restarts.
+    /// </remarks>
     public TimeSpan RemoveAfter { get; init; } = TimeSpan.Zero;
 
     /// <summary>
-    /// <c>min-voters</c>: a voter is not removed if fewer voters than this would be left. Above zero; 3 by default.
+    /// The minimum number of voters that automatic removal leaves in the group (<c>min-voters</c>). Must be positive. The
+    /// default is 3.
     /// </summary>
     public int MinVoters { get; init; } = 3;
 

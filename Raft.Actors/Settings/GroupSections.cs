@@ -6,22 +6,22 @@ using Akka.Configuration.Hocon;
 namespace Raft.Actors.Settings;
 
 /// <summary>
-/// The section <c>raft.groups</c>, for a process with several groups: a section for each, named as the group, with the settings
-/// in which it differs from <c>raft</c>.
+/// Reads <c>raft.groups</c>, which configures a process that hosts several groups. Each subsection is named after a group and
+/// overrides settings of <c>raft</c> for that group.
 /// </summary>
 internal static partial class GroupSections
 {
-    /// <summary>The section's path.</summary>
+    /// <summary>The configuration path of the section.</summary>
     public const string Path = "raft.groups";
 
-    // Each of a thousand groups asks the same configuration, several times.
+    // Cached because each group reads the same configuration several times, and a process may host a thousand groups.
     private static readonly ConditionalWeakTable<Config, ImmutableDictionary<string, HoconValue>> Known = [];
 
     /// <summary>
-    /// The names of a process's groups: those of the sections, <c>raft.group</c> first if it is among them; or that one alone if
-    /// there are no sections.
+    /// Returns the names of the configured groups, with <c>raft.group</c> first if it has a section. If there are no
+    /// sections, returns only <c>raft.group</c>.
     /// </summary>
-    /// <exception cref="RaftConfigurationException">The section is malformed; the message names the place.</exception>
+    /// <exception cref="RaftConfigurationException"><c>raft.groups</c> is malformed. The message names the path.</exception>
     public static ImmutableArray<string> Names(Config config)
     {
         var main = MainOf(config);
@@ -29,8 +29,10 @@ internal static partial class GroupSections
         return sections.IsEmpty ? [main] : [.. sections.Keys.OrderBy(name => name != main).ThenBy(static name => name)];
     }
 
-    /// <summary>The group that is meant where none is named: <c>raft.group</c>.</summary>
-    /// <exception cref="RaftConfigurationException">There are sections, and none of them is this group's.</exception>
+    /// <summary>Returns the name of the default group, <c>raft.group</c>.</summary>
+    /// <exception cref="RaftConfigurationException">
+    /// <c>raft.groups</c> has sections, but none for the default group.
+    /// </exception>
     public static string Main(Config config)
     {
         var main = MainOf(config);
@@ -40,8 +42,8 @@ internal static partial class GroupSections
             + "set it to the one that is meant where no group is named");
     }
 
-    /// <summary>A configuration whose section <c>raft</c> is that of one group.</summary>
-    /// <exception cref="RaftConfigurationException">There are sections, and none of them is this group's.</exception>
+    /// <summary>Returns a configuration whose <c>raft</c> section includes a group's overrides.</summary>
+    /// <exception cref="RaftConfigurationException"><c>raft.groups</c> has sections, but none for this group.</exception>
     public static Config Of(Config config, string group)
     {
         RaftSettings.Check(
@@ -55,7 +57,7 @@ internal static partial class GroupSections
                 + $"correct the name, or add {Path}.{Quoted(group)} {{}}");
     }
 
-    /// <summary>Reads a group's settings. An error names the place where the wrong value is.</summary>
+    /// <summary>Reads a group's settings, and rewrites errors to name the path at which the invalid value was set.</summary>
     public static T Read<T>(Config config, string group, Func<Config, T> read)
     {
         var own = Of(config, group);
@@ -70,7 +72,7 @@ internal static partial class GroupSections
         }
     }
 
-    /// <summary>The sections by the names of their groups.</summary>
+    /// <summary>Returns the group sections, keyed by group name.</summary>
     public static ImmutableDictionary<string, HoconValue> Sections(Config config) => Known.GetValue(config, ReadSections);
 
     private static ImmutableDictionary<string, HoconValue> ReadSections(Config config)
@@ -100,10 +102,10 @@ internal static partial class GroupSections
         return groups.GetObject().Items.ToImmutableDictionary(StringComparer.Ordinal);
     }
 
-    /// <summary>A name as it stands in a path.</summary>
+    /// <summary>Quotes a name for use in a HOCON path if it contains a dot.</summary>
     public static string Quoted(string name) => name.Contains('.', StringComparison.Ordinal) ? HoconText.Quote(name) : name;
 
-    /// <summary>A configuration that has one section.</summary>
+    /// <summary>Creates a configuration that consists of one named section.</summary>
     public static Config Under(string name, HoconValue section)
     {
         var (root, top) = (new HoconValue(), new HoconObject());
@@ -115,7 +117,10 @@ internal static partial class GroupSections
     private static string MainOf(Config config) =>
         config.WithFallback(RaftSettings.DefaultConfig()).GetString("raft.group") ?? string.Empty;
 
-    /// <summary>A message begins with the setting's path, below <c>raft</c>.</summary>
+    /// <summary>
+    /// Rewrites an error message that starts with a <c>raft.</c> path: uses the path in the group's section if the value was
+    /// set there, and otherwise appends the group's name.
+    /// </summary>
     private static string Locate(string message, string group, HoconValue section)
     {
         var path = SettingPath().Match(message);

@@ -7,7 +7,9 @@ namespace Raft.Actors.Settings;
 internal static class HoconText
 {
     /// <summary>Returns a quoted HOCON string that parses to the given value, such as a Windows path.</summary>
-    /// <remarks>However it is quoted, Akka.NET trims white space at both ends, and reads <c>"null"</c> as null.</remarks>
+    /// <remarks>
+    /// Regardless of quoting, Akka.NET trims leading and trailing white space, and reads <c>"null"</c> as null.
+    /// </remarks>
     public static string Quote(string value)
     {
         var quoted = new StringBuilder("\"");

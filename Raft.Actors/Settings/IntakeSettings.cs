@@ -1,51 +1,56 @@
 namespace Raft.Actors.Settings;
 
-/// <summary>
-/// The section <c>raft.intake</c>: how much a leader takes in. A command beyond these bounds waits for its enqueue timeout, or
-/// is answered <see cref="Protocol.Overloaded"/>. One sender gets at most eight times what is left free.
-/// </summary>
+/// <summary>Admission control settings (<c>raft.admission</c>): limits on the requests that a leader accepts.</summary>
+/// <remarks>
+/// A command that exceeds the limits waits up to its enqueue timeout, or is rejected with <see cref="Protocol.Overloaded"/>.
+/// For fairness, one sender may use at most eight times the capacity that remains free. Instances are immutable.
+/// </remarks>
 public sealed record IntakeSettings
 {
     /// <summary>
-    /// <c>max-commands-in-flight</c>: the number of commands that are accepted and not yet applied. Above zero; 16384 by
-    /// default. Too few cost throughput; more cost memory, and time in the queue.
+    /// The maximum number of commands that are accepted but not yet applied (<c>max-commands-in-flight</c>). Must be
+    /// positive. The default is 16384.
     /// </summary>
+    /// <remarks>Lower values reduce throughput. Higher values increase memory use and queueing delay.</remarks>
     public int MaxCommandsInFlight { get; init; } = 16384;
 
     /// <summary>
-    /// <c>max-bytes-in-flight</c>, in bytes: the size of these commands together. At least <see cref="MaxCommandBytes"/>;
-    /// 64 MiB by default.
+    /// The maximum total size of the commands in flight, in bytes (<c>max-bytes-in-flight</c>). Must be at least
+    /// <see cref="MaxCommandBytes"/>. The default is 64 MiB.
     /// </summary>
     public long MaxBytesInFlight { get; init; } = 64L * 1024 * 1024;
 
     /// <summary>
-    /// <c>max-commands-waiting</c>: the number of commands that wait to be accepted. Only commands with an enqueue timeout
-    /// above zero wait. Zero or more; 4096 by default. With zero none waits.
+    /// The maximum number of commands that wait for admission (<c>max-commands-waiting</c>). Only commands with a positive
+    /// enqueue timeout wait. Must not be negative; zero disables waiting. The default is 4096.
     /// </summary>
     public int MaxCommandsWaiting { get; init; } = 4096;
 
     /// <summary>
-    /// <c>max-bytes-waiting</c>, in bytes: the size of these commands together. At least <see cref="MaxCommandBytes"/>; 64 MiB
-    /// by default.
+    /// The maximum total size of the commands that wait for admission, in bytes (<c>max-bytes-waiting</c>). Must be at least
+    /// <see cref="MaxCommandBytes"/>. The default is 64 MiB.
     /// </summary>
     public long MaxBytesWaiting { get; init; } = 64L * 1024 * 1024;
 
     /// <summary>
-    /// <c>enqueue-timeout</c>: how long a command that names no enqueue timeout waits to be accepted. Zero or more. Zero, the
-    /// default, answers <see cref="Protocol.Overloaded"/> at once, and the sender decides when to try again.
+    /// How long a command waits for admission unless it specifies its own enqueue timeout (<c>enqueue-timeout</c>). Must not
+    /// be negative. With the default, zero, the leader responds with <see cref="Protocol.Overloaded"/> immediately and the
+    /// sender decides when to retry.
     /// </summary>
     public TimeSpan EnqueueTimeout { get; init; } = TimeSpan.Zero;
 
     /// <summary>
-    /// <c>max-command-bytes</c>, in bytes: the size of one command with its extensions. A larger one is answered
-    /// <see cref="Protocol.TooLarge"/>. Above zero; 96 KiB by default. Akka.Remote's maximum-frame-size must be 4 KiB larger,
-    /// otherwise the command could never reach a follower.
+    /// The maximum size of one command including its extensions, in bytes (<c>max-command-bytes</c>). Larger commands are
+    /// rejected with <see cref="Protocol.TooLarge"/>. Must be positive. The default is 96 KiB.
     /// </summary>
+    /// <remarks>
+    /// Akka.Remote's <c>maximum-frame-size</c> must be at least 4 KiB larger, or the command could not be replicated.
+    /// </remarks>
     public int MaxCommandBytes { get; init; } = 96 * 1024;
 
     /// <summary>
-    /// <c>max-reads-waiting</c>: the number of reads and leader verifications that wait for their round of heartbeats. Above
-    /// zero; 65536 by default. More are answered <see cref="Protocol.Overloaded"/>.
+    /// The maximum number of reads and leadership verifications that wait for a heartbeat round (<c>max-reads-waiting</c>).
+    /// Further requests are rejected with <see cref="Protocol.Overloaded"/>. Must be positive. The default is 65536.
     /// </summary>
     public int MaxReadsWaiting { get; init; } = 65536;
 

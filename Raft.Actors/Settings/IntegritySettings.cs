@@ -1,45 +1,53 @@
 namespace Raft.Actors.Settings;
 
-/// <summary>The section <c>raft.integrity</c>: consistency checks, scrubbing and repair (docs/integrity.md).</summary>
+/// <summary>Settings for consistency checks, scrubbing and repair (<c>raft.integrity</c>). See docs/integrity.md.</summary>
+/// <remarks>Instances are immutable.</remarks>
 public sealed record IntegritySettings
 {
     private static readonly TimeSpan MaxInterval = TimeSpan.FromDays(7);
 
     /// <summary>
-    /// <c>check-interval</c>: the pause between two comparisons of the replicas while commands are applied. At most 7 days;
-    /// a minute by default. Zero turns checks off on this server. Shorter: divergence is found sooner, at more CPU time.
+    /// The interval between consistency checks, which compare the replicas, while commands are being applied
+    /// (<c>check-interval</c>). Must be at most 7 days; zero disables checks on this server. The default is 1 minute.
     /// </summary>
+    /// <remarks>A shorter interval detects divergence sooner, but uses more CPU time.</remarks>
     public TimeSpan CheckInterval { get; init; } = TimeSpan.FromMinutes(1);
 
     /// <summary>
-    /// <c>check-delay</c>: the time from the reason for a check, such as a restarted server, to the check. Above zero, at most
-    /// 7 days; 2 s by default. It keeps checks away from elections.
+    /// The delay between an event that triggers a check, such as a server restart, and the check (<c>check-delay</c>). The
+    /// delay keeps checks from coinciding with elections. Must be positive and at most 7 days. The default is 2 seconds.
     /// </summary>
     public TimeSpan CheckDelay { get; init; } = TimeSpan.FromSeconds(2);
 
-    /// <summary><c>hash-bytes-per-second</c>: the rate at which a check reads the state. Above zero; 64 MiB by default.</summary>
+    /// <summary>
+    /// The rate at which a consistency check hashes the state, in bytes per second (<c>hash-bytes-per-second</c>). Must be
+    /// positive. The default is 64 MiB.
+    /// </summary>
     public long HashBytesPerSecond { get; init; } = 64L * 1024 * 1024;
 
     /// <summary>
-    /// <c>scrub-interval</c>: the pause between two passes over all stored data. At most 7 days; 6 hours by default. Zero turns
-    /// scrubbing off.
+    /// The interval between scrub passes, which verify all stored data (<c>scrub-interval</c>). Must be at most 7 days; zero
+    /// disables scrubbing. The default is 6 hours.
     /// </summary>
     public TimeSpan ScrubInterval { get; init; } = TimeSpan.FromHours(6);
 
-    /// <summary><c>scrub-bytes-per-second</c>: the rate at which a scrubber reads. Above zero; 8 MiB by default.</summary>
+    /// <summary>
+    /// The rate at which a scrubber reads, in bytes per second (<c>scrub-bytes-per-second</c>). Must be positive. The default
+    /// is 8 MiB.
+    /// </summary>
     public long ScrubBytesPerSecond { get; init; } = 8L * 1024 * 1024;
 
     /// <summary>
-    /// <c>max-repairs</c>: how often a server repairs its state within an hour. At the next fault it stays out of service until
-    /// its process restarts. Above zero; 3 by default.
+    /// The maximum number of times per hour that a server repairs its state (<c>max-repairs</c>). After a further fault, the
+    /// server stays out of service until its process restarts. Must be positive. The default is 3.
     /// </summary>
     public int MaxRepairs { get; init; } = 3;
 
     internal bool IsScrubbingOn => ScrubInterval > TimeSpan.Zero;
 
     /// <summary>
-    /// Returns the delay of the first pass after a start: early, because a start often follows trouble with the disk, and
-    /// spread out, because a process may start a thousand groups.
+    /// Returns the delay before the first scrub pass after startup. It is short because a restart often follows a disk
+    /// problem, and randomized because a process may start a thousand groups.
     /// </summary>
     internal TimeSpan FirstScrubDelay(Random random) =>
         TimeSpan.FromTicks(Math.Min(ScrubInterval.Ticks, 10 * TimeSpan.TicksPerMinute)) * (0.1 + (0.9 * random.NextDouble()));

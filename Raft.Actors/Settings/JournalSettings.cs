@@ -1,32 +1,39 @@
 namespace Raft.Actors.Settings;
 
-/// <summary>The section <c>raft.journal</c>: how the log is written to disk.</summary>
+/// <summary>Settings for persisting the Raft log (<c>raft.journal</c>; dissertation 3.8).</summary>
+/// <remarks>Instances are immutable.</remarks>
 public sealed record JournalSettings
 {
     /// <summary>
-    /// <c>plugin</c>: the configuration path of an Akka.Persistence journal plugin. Empty, the default: the group's own, if
-    /// <see cref="Storage.RaftStorage"/> has set one up, otherwise <c>akka.persistence.journal.plugin</c>. Akka's journal in
-    /// memory is refused unless it is named here: it forgets votes and entries when the process ends.
+    /// The configuration path of the Akka.Persistence journal plugin (<c>plugin</c>). The default, an empty string, selects
+    /// the plugin that <see cref="Storage.RaftStorage"/> set up for the group, or else
+    /// <c>akka.persistence.journal.plugin</c>.
     /// </summary>
+    /// <remarks>
+    /// Akka's in-memory journal is rejected unless it is named here explicitly, because it loses votes and entries when the
+    /// process exits.
+    /// </remarks>
     public string Plugin { get; init; } = string.Empty;
 
     /// <summary>
-    /// <c>max-entries-per-event</c>: the number of entries in one journal event. Above zero; 512 by default. Fewer make more
-    /// writes under load.
+    /// The maximum number of log entries in one journal event (<c>max-entries-per-event</c>). Lower values cause more writes
+    /// under load. Must be positive. The default is 512.
     /// </summary>
     public int MaxEntriesPerEvent { get; init; } = 512;
 
     /// <summary>
-    /// <c>max-bytes-per-event</c>, in bytes: where one journal event stops. A larger entry makes an event alone. Above zero;
-    /// 128 KiB by default.
+    /// The maximum size of one journal event, in bytes (<c>max-bytes-per-event</c>). A larger entry is written as an event of
+    /// its own. Must be positive. The default is 128 KiB.
     /// </summary>
     public int MaxBytesPerEvent { get; init; } = 128 * 1024;
 
     /// <summary>
-    /// <c>stall-timeout</c>: a leader whose oldest write has been under way for this long steps down, and a server in this
-    /// state does not campaign. Above zero; 3 s by default. Too short: a slow disk costs elections. Too long: a disk that hangs
-    /// stops the group for that time.
+    /// How long a journal write may be pending before the journal counts as stalled (<c>stall-timeout</c>). A server with a
+    /// stalled journal steps down as leader and does not start elections. Must be positive. The default is 3 seconds.
     /// </summary>
+    /// <remarks>
+    /// If the value is too low, a slow disk causes elections. If it is too high, a hung disk blocks the group for that long.
+    /// </remarks>
     public TimeSpan StallTimeout { get; init; } = TimeSpan.FromSeconds(3);
 
     internal void Validate()

@@ -1,33 +1,46 @@
 namespace Raft.Actors.Settings;
 
-/// <summary>The section <c>raft.membership</c>: how servers are added, and what happens to a voter that lost its disk.</summary>
+/// <summary>
+/// Settings for adding servers and for replacing a voter that lost its disk (<c>raft.membership</c>; dissertation 4).
+/// </summary>
+/// <remarks>Instances are immutable.</remarks>
 public sealed record MembershipSettings
 {
     /// <summary>
-    /// <c>catch-up-timeout</c>: how long a new voter may take to catch up with the log, as a nonvoter. After that
-    /// <see cref="Protocol.AddVoter"/> is refused and the server stays a nonvoter. Above zero; 1 minute by default. Too short
-    /// for your state: servers never become voters. Longer: a request to add a slow server is answered later.
+    /// How long a new voter may take to catch up with the log while it is still a nonvoter (<c>catch-up-timeout</c>). After
+    /// the timeout, <see cref="Protocol.AddVoter"/> is refused and the server remains a nonvoter. Must be positive. The
+    /// default is 1 minute.
     /// </summary>
+    /// <remarks>
+    /// If the value is too low for the size of the state, servers never become voters. A higher value delays the response to
+    /// a request that adds a slow server.
+    /// </remarks>
     public TimeSpan CatchUpTimeout { get; init; } = TimeSpan.FromMinutes(1);
 
     /// <summary>
-    /// <c>catch-up-bytes-per-second</c>: how fast a nonvoter gets a snapshot, and a new one the entries from before it came. New
-    /// entries and a state on disk do not count. 0 (the default): as fast as it takes them.
+    /// The rate limit, in bytes per second, for sending a snapshot to a nonvoter and for sending a new nonvoter the entries
+    /// that predate it (<c>catch-up-bytes-per-second</c>). New entries and the state of a durable state machine are not
+    /// limited. The default, zero, means no limit.
     /// </summary>
     public long CatchUpBytesPerSecond { get; init; }
 
     /// <summary>
-    /// <c>replace-lost-journals</c>: what happens to a voter that comes back with an empty disk. True (the default): the leader
-    /// makes it a nonvoter, fills it up and makes it a voter again. False: the leader logs an error, and an operator does it.
-    /// In both cases the server counts for nothing until it is a voter again.
+    /// Whether the leader automatically recovers a voter that restarts with an empty disk (<c>replace-lost-journals</c>). The
+    /// default is <see langword="true"/>.
     /// </summary>
+    /// <remarks>
+    /// If enabled, the leader demotes the server to nonvoter, lets it catch up and promotes it again. Otherwise the leader
+    /// logs an error, and an operator must take these steps. In both cases the server counts toward no quorum until it is
+    /// promoted again.
+    /// </remarks>
     public bool ReplaceLostJournals { get; init; } = true;
 
     /// <summary>
-    /// <c>answer-timeout</c>: how long the leader waits for an answer of a server that is added or gets another address.
-    /// Without an answer the change is refused, unless it is forced. Above zero; 5 s by default. Too short: slow links make
-    /// changes fail.
+    /// How long the leader waits for a response from a server that is being added or whose address is changing
+    /// (<c>response-timeout</c>). Without a response, the change is refused unless it is forced. Must be positive. The
+    /// default is 5 seconds.
     /// </summary>
+    /// <remarks>If the value is too low, membership changes fail on slow links.</remarks>
     public TimeSpan AnswerTimeout { get; init; } = TimeSpan.FromSeconds(5);
 
     internal void Validate()

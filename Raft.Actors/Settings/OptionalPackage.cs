@@ -1,16 +1,16 @@
 namespace Raft.Actors.Settings;
 
 /// <summary>
-/// Finds our optional packages: an application that does not need them has neither them nor their dependencies. The
-/// application only refers to the package. It is loaded when a setting asks for it.
+/// Loads the library's optional packages by reflection when a setting requires them. An application enables a package just by
+/// referencing it, and otherwise needs neither the package nor its dependencies.
 /// </summary>
 internal static class OptionalPackage
 {
-    /// <summary>Makes what a package adds.</summary>
-    /// <typeparam name="T">The interface that it implements.</typeparam>
-    /// <param name="package">The package's name, which is also its assembly's and namespace's.</param>
-    /// <param name="type">The name of the class, which has a constructor without parameters.</param>
-    /// <returns>A new one; null where the application does not have the package.</returns>
+    /// <summary>Creates an instance of a class from an optional package.</summary>
+    /// <typeparam name="T">The interface that the class implements.</typeparam>
+    /// <param name="package">The package's name, which is also its assembly name and namespace.</param>
+    /// <param name="type">The name of the class, which must have a parameterless constructor.</param>
+    /// <returns>The new instance, or null if the application does not reference the package.</returns>
     public static T? Find<T>(string package, string type)
         where T : class
     {
@@ -24,16 +24,16 @@ internal static class OptionalPackage
         }
     }
 
-    /// <summary>The same, where nothing goes on without it.</summary>
+    /// <summary>Creates an instance of a class from an optional package, and throws if the package is missing.</summary>
     /// <param name="package">The package's name.</param>
     /// <param name="type">The name of the class.</param>
-    /// <param name="asker">The thing that needs it: a setting with its value, or a file.</param>
-    /// <exception cref="RaftConfigurationException">The application does not have the package.</exception>
+    /// <param name="asker">The setting (with its value) or file that requires the package, for the error message.</param>
+    /// <exception cref="RaftConfigurationException">The application does not reference the package.</exception>
     public static T Require<T>(string package, string type, string asker)
         where T : class =>
         Find<T>(package, type) ?? throw new RaftConfigurationException($"{asker}: {Advice(package)}");
 
-    /// <summary>The advice for a missing package.</summary>
+    /// <summary>Returns the error text that explains how to add a missing package.</summary>
     public static string Advice(string package) =>
         $"needs the package {package}; add it to the application (dotnet add package {package})";
 }

@@ -1,15 +1,21 @@
 namespace Raft.Actors.Settings;
 
-/// <summary>A setting is missing, malformed or does not fit the others. The message names it, its value and what to do.</summary>
+/// <summary>
+/// The exception that is thrown when a setting is missing, malformed or inconsistent with other settings. The message names
+/// the setting, its value and the remedy.
+/// </summary>
 public sealed class RaftConfigurationException : Exception
 {
-    /// <summary>Makes one with its message.</summary>
+    /// <summary>Initializes a new instance with an error message.</summary>
+    /// <param name="message">The message that describes the error.</param>
     public RaftConfigurationException(string message)
         : base(message)
     {
     }
 
-    /// <summary>Makes one with its message and cause.</summary>
+    /// <summary>Initializes a new instance with an error message and an inner exception.</summary>
+    /// <param name="message">The message that describes the error.</param>
+    /// <param name="cause">The exception that caused this error.</param>
     public RaftConfigurationException(string message, Exception cause)
         : base(message, cause)
     {

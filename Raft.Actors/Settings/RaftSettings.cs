@@ -3,199 +3,269 @@ using Akka.Configuration;
 
 namespace Raft.Actors.Settings;
 
-/// <summary>The way in which a server that does not lead treats a request that only the leader can answer.</summary>
+/// <summary>
+/// Specifies how a server that is not the leader handles a request that requires the leader (dissertation 6.2).
+/// </summary>
 public enum ApplyOnFollower : byte
 {
-    /// <summary>It answers <see cref="Protocol.NotLeader"/> with the leader's id and address.</summary>
+    /// <summary>Respond with <see cref="Protocol.NotLeader"/>, which carries the leader's id and address.</summary>
     Redirect = 0,
 
-    /// <summary>It passes the request on to the leader, which answers the sender itself.</summary>
+    /// <summary>Forward the request to the leader, which responds directly to the sender.</summary>
     Forward = 1,
 }
 
-/// <summary>The settings of one server of one group. The library's reference.conf has the same settings as HOCON.</summary>
+/// <summary>
+/// The settings of one server in one Raft group. They correspond to the HOCON section <c>raft</c> in the library's
+/// reference.conf.
+/// </summary>
+/// <remarks>Instances are immutable and thread-safe.</remarks>
+/// <example>
+/// Read the settings from HOCON and override one of them:
+/// <code>
+/// var settings = RaftSettings.Create(config) with { ApplyOnFollower = ApplyOnFollower.Forward };
+/// IActorRef raft = RaftExtension.Get(system).Start(settings, () => new Counter());
+/// </code>
+/// </example>
 public sealed record RaftSettings
 {
     private static readonly Lazy<Config> Reference =
         new(static () => ConfigurationFactory.FromResource("Raft.Actors.reference.conf", typeof(RaftSettings).Assembly));
 
     /// <summary>
-    /// <c>raft.group</c>: the group's name. 1 to 64 characters out of A-Z a-z 0-9 . _ - ; <c>default</c> by default. It is the
-    /// same on every server and in every client. Actor paths, persistence ids and messages carry it, so it can never change.
+    /// The group's name (<c>raft.group</c>): 1 to 64 characters from <c>A-Z a-z 0-9 . _ -</c>. The HOCON default is
+    /// <c>default</c>.
     /// </summary>
+    /// <remarks>
+    /// The name must be the same on every server and client. It can never change, because it is part of actor paths,
+    /// persistence ids and messages.
+    /// </remarks>
     public required string Group { get; init; }
 
     /// <summary>
-    /// <c>raft.server-id</c>: this server's identity in the group. The same characters as <see cref="Group"/>. Each server needs
-    /// its own, and keeps it forever, whatever address it has.
+    /// This server's id in the group (<c>raft.server-id</c>), with the same character set as <see cref="Group"/>. The id must
+    /// be unique, and never changes, even if the server's address does.
     /// </summary>
     public required ServerId ServerId { get; init; }
 
     /// <summary>
-    /// <c>raft.servers</c>: the group's first configuration, the same on every server. Empty, the default: the server waits
-    /// until it is added. It is read only while the journal holds no configuration. The group begins when all voters of this
-    /// list are up and empty. A list that names this server alone begins at once, and such a server refuses company.
+    /// The group's initial configuration (<c>raft.servers</c>), which must be the same on every server. With the default, an
+    /// empty list, the server waits to be added to a group.
     /// </summary>
+    /// <remarks>
+    /// The list is used only while the journal contains no configuration. The group is bootstrapped once all listed voters
+    /// are running and empty. If the list contains only this server, the group is bootstrapped immediately, and the server
+    /// then refuses to work with other servers.
+    /// </remarks>
     public Configuration InitialConfiguration { get; init; } = Configuration.Empty;
 
     /// <summary>
-    /// <c>raft.heartbeat-timeout</c>: a follower that hears no leader for this long (up to twice as long, at random) begins an
-    /// election. At least 10 ms; 1 s by default. A leader sends heartbeats ten times as often. Too short: pauses of the
-    /// process or the network cost elections. Too long: a group whose leader died waits longer.
+    /// How long a follower waits without contact from a leader before it starts an election (<c>raft.heartbeat-timeout</c>;
+    /// dissertation 3.4). The actual wait is randomized between one and two times this value. Must be at least 10 ms. The
+    /// default is 1 second.
     /// </summary>
+    /// <remarks>
+    /// A leader sends ten heartbeats per timeout. If the value is too low, process or network pauses cause elections. A
+    /// higher value slows down failover.
+    /// </remarks>
     public TimeSpan HeartbeatTimeout { get; init; } = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// <c>raft.election-timeout</c>: an election without a winner is given up after this long (up to twice as long, at random).
-    /// From <see cref="HeartbeatTimeout"/> to one day; 1 s by default. Too short for a round trip and a disk write: no election
-    /// succeeds.
+    /// How long a candidate waits for an election to be decided before it gives up on it (<c>raft.election-timeout</c>;
+    /// dissertation 3.4). The actual wait is randomized between one and two times this value. Must be between
+    /// <see cref="HeartbeatTimeout"/> and one day. The default is 1 second.
     /// </summary>
+    /// <remarks>If the value is shorter than a round trip plus a disk write, no election can succeed.</remarks>
     public TimeSpan ElectionTimeout { get; init; } = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// <c>raft.leader-lease-timeout</c>: a leader that has not heard a quorum for this long steps down. From two heartbeats (a
-    /// fifth of <see cref="HeartbeatTimeout"/>) to <see cref="HeartbeatTimeout"/>; 500 ms by default. Too short: late answers
-    /// cost the leadership. Longer: a leader that is cut off notices it later.
+    /// How long a leader may go without responses from a quorum before it steps down (<c>raft.leader-lease-timeout</c>). Must
+    /// be between two heartbeat intervals (a fifth of <see cref="HeartbeatTimeout"/>) and <see cref="HeartbeatTimeout"/>. The
+    /// default is 500 ms.
     /// </summary>
+    /// <remarks>
+    /// If the value is too low, late responses cause the leader to step down. With a higher value, a leader takes longer to
+    /// detect a network partition.
+    /// </remarks>
     public TimeSpan LeaderLeaseTimeout { get; init; } = TimeSpan.FromMilliseconds(500);
 
     /// <summary>
-    /// <c>raft.commit-timeout</c>: a follower without new entries learns a new commit index within this time. Above zero; 50 ms
-    /// by default. Longer: followers apply later. Shorter: more messages.
+    /// The maximum delay before the leader sends a new commit index to a follower when there are no new entries to carry it
+    /// (<c>raft.commit-timeout</c>). Must be positive. The default is 50 ms.
     /// </summary>
+    /// <remarks>With a higher value, followers apply entries later. A lower value causes more messages.</remarks>
     public TimeSpan CommitTimeout { get; init; } = TimeSpan.FromMilliseconds(50);
 
     /// <summary>
-    /// <c>raft.rest-after</c>: a group without commands and reads for this long stops its heartbeats. One message between each
-    /// two processes then stands for all their quiet groups. 2 s by default; zero: never. The first lease read after a rest
-    /// takes a round of heartbeats.
+    /// How long a group must be without commands and reads before it quiesces (<c>raft.quiesce-after</c>). Zero disables
+    /// quiescence. The default is 2 seconds.
     /// </summary>
+    /// <remarks>
+    /// A quiescent group stops its own heartbeats. Instead, each pair of processes exchanges one coalesced heartbeat for all
+    /// their quiescent groups. The first lease read after quiescence needs a heartbeat round.
+    /// </remarks>
     public TimeSpan RestAfter { get; init; } = TimeSpan.FromSeconds(2);
 
     /// <summary>
-    /// <c>raft.pre-vote</c>: whether a server asks if it could win before it begins an election (dissertation 9.6). True by
-    /// default. Without it, a server that was cut off deposes a healthy leader when it comes back.
+    /// Whether a server checks that it could win before it starts an election (<c>raft.pre-vote</c>; dissertation 9.6). The
+    /// default is <see langword="true"/>.
     /// </summary>
+    /// <remarks>
+    /// Without pre-vote, a server that rejoins after a network partition forces a healthy leader to step down.
+    /// </remarks>
     public bool PreVote { get; init; } = true;
 
     /// <summary>
-    /// <c>raft.apply-on-follower</c>: whether a server that does not lead redirects a request (the default) or forwards it to
-    /// the leader. Forwarding saves the client a search; it costs a message, and the outcome is unknown if the leader fails.
+    /// Whether a server that is not the leader redirects requests or forwards them to the leader
+    /// (<c>raft.apply-on-follower</c>). The default is to redirect.
     /// </summary>
+    /// <remarks>
+    /// Forwarding spares the client from finding the leader. It costs an extra message, and the outcome is unknown if the
+    /// leader fails.
+    /// </remarks>
     public ApplyOnFollower ApplyOnFollower { get; init; }
 
     /// <summary>
-    /// <c>raft.shutdown-on-remove</c>: whether a server that was removed from the group shuts its node down. False by default:
-    /// it stays as a follower that disturbs nobody, and can be added again.
+    /// Whether a server shuts down its node when it is removed from the group (<c>raft.shutdown-on-remove</c>). The default
+    /// is <see langword="false"/>: the server remains a passive follower and can be added again.
     /// </summary>
     public bool ShutdownOnRemove { get; init; }
 
     /// <summary>
-    /// <c>raft.accept-remote-shutdown</c>: whether other processes may shut this server's node down. False by default. True:
-    /// anybody who reaches the port can, and the node stays down until the process starts again.
+    /// Whether other processes may shut down this server's node (<c>raft.accept-remote-shutdown</c>). The default is
+    /// <see langword="false"/>.
     /// </summary>
+    /// <remarks>
+    /// If enabled, any process that can reach the port can stop the node, which stays down until its process restarts.
+    /// </remarks>
     public bool AcceptRemoteShutdown { get; init; }
 
     /// <summary>
-    /// <c>raft.max-observers</c>: how many actors of this process may observe this server. Above zero; 64 by default. More are
-    /// refused.
+    /// The maximum number of local actors that may observe this server (<c>raft.max-observers</c>). Further observers are
+    /// refused. Must be positive. The default is 64.
     /// </summary>
     public int MaxObservers { get; init; } = 64;
 
-    /// <summary>The section <c>raft.membership</c>.</summary>
+    /// <summary>The settings for membership changes (<c>raft.membership</c>).</summary>
     public MembershipSettings Membership { get; init; } = new();
 
-    /// <summary>The section <c>raft.discovery</c>.</summary>
+    /// <summary>The settings for discovery through Akka.Cluster (<c>raft.discovery</c>).</summary>
     public DiscoverySettings Discovery { get; init; } = new();
 
-    /// <summary>The section <c>raft.replication</c>.</summary>
+    /// <summary>The settings for log replication (<c>raft.replication</c>).</summary>
     public ReplicationSettings Replication { get; init; } = new();
 
-    /// <summary>The section <c>raft.intake</c>.</summary>
+    /// <summary>The settings for admission control (<c>raft.admission</c>).</summary>
     public IntakeSettings Intake { get; init; } = new();
 
-    /// <summary>The section <c>raft.journal</c>.</summary>
+    /// <summary>The settings for persisting the log (<c>raft.journal</c>).</summary>
     public JournalSettings Journal { get; init; } = new();
 
-    /// <summary>The section <c>raft.reads</c>.</summary>
+    /// <summary>The settings for reads (<c>raft.reads</c>).</summary>
     public ReadSettings Reads { get; init; } = new();
 
-    /// <summary>The section <c>raft.sessions</c>.</summary>
+    /// <summary>The settings for client sessions (<c>raft.sessions</c>).</summary>
     public SessionSettings Sessions { get; init; } = new();
 
-    /// <summary>The section <c>raft.snapshots</c>.</summary>
+    /// <summary>The settings for snapshots and log compaction (<c>raft.snapshots</c>).</summary>
     public SnapshotSettings Snapshots { get; init; } = new();
 
-    /// <summary>The section <c>raft.watch</c>.</summary>
+    /// <summary>The settings for watching key changes (<c>raft.watch</c>).</summary>
     public WatchSettings Watch { get; init; } = new();
 
-    /// <summary>The section <c>raft.integrity</c>.</summary>
+    /// <summary>The settings for consistency checks, scrubbing and repair (<c>raft.integrity</c>).</summary>
     public IntegritySettings Integrity { get; init; } = new();
 
-    /// <summary>Whether replicas are compared. Without snapshots an outvoted replica could not be repaired.</summary>
+    /// <summary>
+    /// Whether consistency checks are enabled. They require snapshots, which are needed to repair a diverged replica.
+    /// </summary>
     internal bool AreChecksOn => Integrity.CheckInterval > TimeSpan.Zero && Snapshots.AreOn;
 
     /// <summary>
-    /// <c>raft.restart.min-backoff</c>: the pause before a node starts again after its journal or state machine failed. It
-    /// doubles with each failure that follows. Above zero; 200 ms by default.
+    /// The initial delay before a node restarts after its journal or state machine failed (<c>raft.restart.min-backoff</c>).
+    /// The delay doubles with each consecutive failure. Must be positive. The default is 200 ms.
     /// </summary>
     public TimeSpan RestartMinBackoff { get; init; } = TimeSpan.FromMilliseconds(200);
 
     /// <summary>
-    /// <c>raft.restart.max-backoff</c>: the longest such pause. At least <see cref="RestartMinBackoff"/>; 10 s by default.
-    /// Longer: a server comes back later after a long failure of its disk.
+    /// The maximum delay before a failed node restarts (<c>raft.restart.max-backoff</c>). Must be at least
+    /// <see cref="RestartMinBackoff"/>. The default is 10 seconds.
     /// </summary>
+    /// <remarks>With a higher value, a server takes longer to rejoin after a long disk failure.</remarks>
     public TimeSpan RestartMaxBackoff { get; init; } = TimeSpan.FromSeconds(10);
 
     /// <summary>
-    /// <c>raft.dispatcher</c>: the dispatcher of the node, its replicators and its heartbeats; by default one on .NET's thread
-    /// pool on which one thread does in a row what a message sets off. Use <c>raft.node-dispatcher</c> if something may block the
-    /// pool's threads: that would delay heartbeats and cost elections. Empty: the actor system's default dispatcher.
+    /// The id of the dispatcher for the node and its replicator and heartbeat actors (<c>raft.dispatcher</c>). An empty
+    /// string selects the actor system's default dispatcher.
     /// </summary>
+    /// <remarks>
+    /// The default, <c>raft.chained-dispatcher</c>, uses the .NET thread pool and runs the work that a message triggers on
+    /// the same thread. Use <c>raft.node-dispatcher</c> if the application may block thread pool threads, which would delay
+    /// heartbeats and cause elections.
+    /// </remarks>
     public string Dispatcher { get; init; } = "raft.chained-dispatcher";
 
     /// <summary>
-    /// <c>raft.state-machine.dispatcher</c>: the dispatcher of the state machine; by default one with threads of its own.
-    /// Empty: the actor system's default dispatcher; then a command that blocks takes a thread from the node.
+    /// The id of the state machine's dispatcher (<c>raft.state-machine.dispatcher</c>). The default,
+    /// <c>raft.state-machine-dispatcher</c>, has dedicated threads.
     /// </summary>
+    /// <remarks>
+    /// An empty string selects the actor system's default dispatcher. A blocking command then occupies a thread that the node
+    /// may need.
+    /// </remarks>
     public string StateMachineDispatcher { get; init; } = "raft.state-machine-dispatcher";
 
     /// <summary>
-    /// <c>raft.state-machine.max-batch-size</c>: how many entries the state machine applies before it handles its next message.
-    /// Above zero; 1024 by default. More delay queries; fewer cost throughput.
+    /// The maximum number of entries that the state machine applies before it handles its next message
+    /// (<c>raft.state-machine.max-batch-size</c>). Must be positive. The default is 1024.
     /// </summary>
+    /// <remarks>Higher values delay queries. Lower values reduce throughput.</remarks>
     public int StateMachineMaxBatchSize { get; init; } = 1024;
 
     /// <summary>
-    /// <c>raft.state-machine.name</c>: servers whose state machines have different names refuse each other's messages. Empty,
-    /// the default: the name of the class, without its namespace. After renaming the class, set it to the old name.
+    /// The name that identifies the state machine (<c>raft.state-machine.name</c>). Servers with different names reject each
+    /// other's messages. The default, an empty string, uses the class name without its namespace.
     /// </summary>
+    /// <remarks>If you rename the class, set this property to the old name.</remarks>
     public string StateMachineName { get; init; } = string.Empty;
 
     /// <summary>
-    /// <c>raft.state-machine.commit-interval</c>: a state on disk is committed at most so long after a command. Above zero, at
-    /// most a minute; 100 ms by default. Shorter: more writes. Longer: larger transactions. No answer waits for it.
+    /// The maximum time between applying a command and committing a durable state machine's transaction
+    /// (<c>raft.state-machine.commit-interval</c>). Must be positive and at most 1 minute. The default is 100 ms.
     /// </summary>
+    /// <remarks>
+    /// Lower values cause more writes, and higher values larger transactions. Responses to clients do not wait for this
+    /// commit.
+    /// </remarks>
     public TimeSpan StateMachineCommitInterval { get; init; } = TimeSpan.FromMilliseconds(100);
 
     /// <summary>
-    /// <c>raft.log-time-interval</c>: while a timed command is pending (<see cref="StateMachine.ITimedStateMachine"/>), the
-    /// leader appends an entry at least this often. A change of leader delays the command by at most this time plus the time
-    /// without a leader. From 10 ms to a day; 2 seconds by default.
+    /// The maximum interval between log entries while a timed command of an <see cref="StateMachine.ITimedStateMachine"/> is
+    /// pending (<c>raft.log-time-interval</c>). Must be between 10 ms and one day. The default is 2 seconds.
     /// </summary>
+    /// <remarks>
+    /// The leader appends these entries to advance log time. A leader change delays the command by at most this interval plus
+    /// the time without a leader.
+    /// </remarks>
     public TimeSpan LogTimeInterval { get; init; } = TimeSpan.FromSeconds(2);
 
-    /// <summary>What the group holds. It follows from the code that starts the server, and is no setting.</summary>
+    /// <summary>The kind of group. It is set by the code that starts the server, and is not configurable.</summary>
     internal GroupKind Kind { get; init; }
 
-    /// <summary>How often a leader sends heartbeats: a tenth of the heartbeat timeout, as hashicorp/raft does.</summary>
+    /// <summary>
+    /// The interval between a leader's heartbeats: a tenth of <see cref="HeartbeatTimeout"/>, as in hashicorp/raft.
+    /// </summary>
     public TimeSpan HeartbeatInterval => HeartbeatTimeout / 10;
 
     /// <summary>
-    /// How long a leader may answer reads without asking its group, from when it sent the heartbeats that a quorum answered.
-    /// The servers that answered help nobody else to be elected for <see cref="HeartbeatTimeout"/>, by clocks that may run
-    /// faster than the leader's.
+    /// The duration of the leader lease for reads, measured from when the leader sent heartbeats that a quorum acknowledged
+    /// (dissertation 6.4.1). It is the smaller of <see cref="LeaderLeaseTimeout"/> and <see cref="HeartbeatTimeout"/> minus
+    /// <see cref="ReadSettings.MaxClockDrift"/>.
     /// </summary>
+    /// <remarks>
+    /// During the lease, the leader may serve reads without contacting the group. The servers that acknowledged do not vote
+    /// for another candidate for <see cref="HeartbeatTimeout"/>, but their clocks may run faster than the leader's.
+    /// </remarks>
     public TimeSpan ReadLease => LeaderLeaseTimeout < HeartbeatTimeout - Reads.MaxClockDrift
         ? LeaderLeaseTimeout
         : HeartbeatTimeout - Reads.MaxClockDrift;
@@ -203,15 +273,18 @@ public sealed record RaftSettings
     /// <summary>The persistence id of the node's journal, <c>raft/{group}/{server}</c>.</summary>
     public string PersistenceId => $"raft/{Group}/{ServerId}";
 
-    /// <summary>The library's reference.conf.</summary>
+    /// <summary>Returns the library's default configuration.</summary>
+    /// <returns>The parsed contents of reference.conf.</returns>
     public static Config DefaultConfig() => Reference.Value;
 
     /// <summary>
-    /// Reads the section <c>raft</c> of a configuration, with reference.conf as its fallback, and checks it. Of several groups
-    /// (<c>raft.groups</c>), it reads the one that <c>raft.group</c> names.
+    /// Reads and validates the <c>raft</c> section of a configuration. If <c>raft.groups</c> defines several groups, reads
+    /// the one named by <c>raft.group</c>.
     /// </summary>
+    /// <param name="config">The configuration. The library's reference.conf is used as its fallback.</param>
+    /// <returns>The validated settings.</returns>
     /// <exception cref="RaftConfigurationException">
-    /// A setting is missing, malformed or does not fit the others. The message names it.
+    /// A setting is missing, malformed or inconsistent with other settings. The message names the setting.
     /// </exception>
     public static RaftSettings Create(Config config)
     {
@@ -220,23 +293,26 @@ public sealed record RaftSettings
     }
 
     /// <summary>
-    /// Reads the settings of one group of a process: those in <c>raft.groups.{group}</c>, and for the others those in
-    /// <c>raft</c>.
+    /// Reads and validates the settings of one group. Values in <c>raft.groups.{group}</c> override those in <c>raft</c>.
     /// </summary>
-    /// <param name="config">The configuration; reference.conf is its fallback.</param>
-    /// <param name="group">The group's name. Without any section in <c>raft.groups</c>, it may be any name.</param>
-    /// <inheritdoc cref="Create(Config)" path="/exception"/>
+    /// <param name="config">The configuration. The library's reference.conf is used as its fallback.</param>
+    /// <param name="group">The group's name. If <c>raft.groups</c> is empty, any valid name is accepted.</param>
+    /// <returns>The validated settings.</returns>
+    /// <exception cref="RaftConfigurationException">
+    /// A setting is missing, malformed or inconsistent with other settings, or <c>raft.groups</c> does not list the group.
+    /// </exception>
     public static RaftSettings Create(Config config, string group)
     {
         ArgumentNullException.ThrowIfNull(config);
         return GroupSections.Read(config, group, RaftSettingsReader.Read);
     }
 
-    /// <summary>
-    /// The names of a process's groups: those of <c>raft.groups</c>, beginning with <c>raft.group</c> if that is among them.
-    /// Without any, <c>raft.group</c> alone.
-    /// </summary>
-    /// <param name="config">The configuration; reference.conf is its fallback.</param>
+    /// <summary>Returns the names of the groups that a configuration defines.</summary>
+    /// <param name="config">The configuration. The library's reference.conf is used as its fallback.</param>
+    /// <returns>
+    /// The names in <c>raft.groups</c>, with <c>raft.group</c> first if it is among them. If <c>raft.groups</c> is empty,
+    /// only <c>raft.group</c>.
+    /// </returns>
     /// <exception cref="RaftConfigurationException"><c>raft.groups</c> is malformed.</exception>
     public static IReadOnlyList<string> GroupsOf(Config config)
     {
@@ -244,8 +320,11 @@ public sealed record RaftSettings
         return GroupSections.Names(config);
     }
 
-    /// <summary>Checks the settings one by one and against each other.</summary>
-    /// <exception cref="RaftConfigurationException">The message names the setting, its value and what to do.</exception>
+    /// <summary>Validates each setting and the constraints between settings.</summary>
+    /// <returns>This instance.</returns>
+    /// <exception cref="RaftConfigurationException">
+    /// A setting is invalid. The message names the setting, its value and the remedy.
+    /// </exception>
     public RaftSettings Validate()
     {
         Check(ServerId.IsValid(Group), "raft.group", Group, $"use 1 to {ServerId.MaxLength} characters out of A-Z a-z 0-9 . _ -");

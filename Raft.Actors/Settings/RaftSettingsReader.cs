@@ -149,14 +149,13 @@ internal static class RaftSettingsReader
         }.Validate();
     }
 
-    /// <summary>Reads <c>raft.servers</c> of a whole configuration.</summary>
-    /// <inheritdoc cref="Servers" path="/exception"/>
+    /// <summary>Reads <c>raft.servers</c> from a root configuration.<inheritdoc cref="Servers" path="/exception"/></summary>
     public static Configuration ServersOf(Config config) =>
         Servers(config.WithFallback(RaftSettings.DefaultConfig()).GetConfig("raft"));
 
     /// <summary>Reads <c>raft.servers</c>.</summary>
-    /// <param name="raft">The section <c>raft</c>, with its defaults.</param>
-    /// <exception cref="RaftConfigurationException">The list is malformed; the message names the place.</exception>
+    /// <param name="raft">The <c>raft</c> section, including its defaults.</param>
+    /// <exception cref="RaftConfigurationException">The list is malformed. The message names the invalid element.</exception>
     public static Configuration Servers(Config raft)
     {
         var value = raft.GetValue("servers");
@@ -191,7 +190,8 @@ internal static class RaftSettingsReader
         }
     }
 
-    // Not HoconValue.IsArray(), which is false for an empty list. The parser keeps the space in "[…] }" as a part of the value.
+    // HoconValue.IsArray() is false for an empty list, so inspect the parts. The parser keeps the space in "[…] }" as a part
+    // of the value.
     private static bool IsList([NotNullWhen(true)] Hocon.HoconValue? value) =>
         value is not null && value.Values.Exists(static part => part.IsArray())
         && value.Values.TrueForAll(

@@ -1,33 +1,41 @@
 namespace Raft.Actors.Settings;
 
-/// <summary>The section <c>raft.reads</c>: how long reads wait, and whether a leader may answer them without its group.</summary>
+/// <summary>Settings for read timeouts, bounded staleness and leader leases (<c>raft.reads</c>; dissertation 6.4).</summary>
+/// <remarks>Instances are immutable.</remarks>
 public sealed record ReadSettings
 {
     /// <summary>
-    /// <c>timeout</c>: how long a read may wait for a quorum, and for the state that it must show, before it is answered
-    /// <see cref="Protocol.ReadTimedOut"/>. Above zero; 5 s by default. A read may name its own.
+    /// How long a read may wait for a quorum and for the state machine to reach the read index before it fails with
+    /// <see cref="Protocol.ReadTimedOut"/> (<c>timeout</c>). A read can override this value. Must be positive. The default is
+    /// 5 seconds.
     /// </summary>
     public TimeSpan Timeout { get; init; } = TimeSpan.FromSeconds(5);
 
     /// <summary>
-    /// <c>max-staleness</c>: how old the answer to a read of bounded staleness may be, if the read does not say. Zero or more;
-    /// 5 s by default. Shorter: more such reads ask the leader.
+    /// The staleness limit for a bounded-staleness read that does not specify its own (<c>max-staleness</c>). With a lower
+    /// value, more of these reads contact the leader. Must not be negative. The default is 5 seconds.
     /// </summary>
     public TimeSpan MaxStaleness { get; init; } = TimeSpan.FromSeconds(5);
 
     /// <summary>
-    /// <c>lease</c>: whether a leader answers reads with the consistency <c>Lease</c> without a round of heartbeats. False by
-    /// default, and the same on every server. True: such reads are linearizable only while clocks keep to
-    /// <see cref="MaxClockDrift"/>, and a server gives no vote for the heartbeat timeout after it has started. A virtual
-    /// machine that is suspended with its clock breaks the promise.
+    /// Whether a leader serves reads with <c>Lease</c> consistency without a heartbeat round (<c>lease</c>). Must be the same
+    /// on every server. The default is <see langword="false"/>.
     /// </summary>
+    /// <remarks>
+    /// Lease reads are linearizable only while clock drift stays within <see cref="MaxClockDrift"/>. Suspending a virtual
+    /// machine together with its clock violates this assumption. With leases enabled, a server grants no votes for one
+    /// heartbeat timeout after it starts.
+    /// </remarks>
     public bool Lease { get; init; }
 
     /// <summary>
-    /// <c>max-clock-drift</c>: while one server's clock counts the heartbeat timeout, any other server's clock counts at least
-    /// that less this. Zero or more; with <see cref="Lease"/> below the heartbeat timeout; 100 ms by default. Too small for your
-    /// clocks: reads by lease may be stale. Larger: the lease is that much shorter.
+    /// The maximum amount by which two servers' clocks may drift apart during one heartbeat timeout (<c>max-clock-drift</c>).
+    /// Must not be negative, and must be less than the heartbeat timeout if <see cref="Lease"/> is enabled. The default is
+    /// 100 ms.
     /// </summary>
+    /// <remarks>
+    /// If the actual drift is larger, lease reads may be stale. A higher value shortens the leader lease accordingly.
+    /// </remarks>
     public TimeSpan MaxClockDrift { get; init; } = TimeSpan.FromMilliseconds(100);
 
     internal void Validate(TimeSpan heartbeatTimeout)

@@ -1,49 +1,58 @@
 namespace Raft.Actors.Settings;
 
-/// <summary>The section <c>raft.replication</c>: how a leader sends entries to its followers.</summary>
+/// <summary>
+/// Settings for replicating log entries from the leader to its followers (<c>raft.replication</c>; dissertation 3.5).
+/// </summary>
+/// <remarks>Instances are immutable.</remarks>
 public sealed record ReplicationSettings
 {
     /// <summary>
-    /// <c>max-entries-per-message</c>: the number of entries in one AppendEntries. Above zero; 512 by default. Fewer cost
-    /// throughput; more make one message hold up the next.
+    /// The maximum number of entries in one AppendEntries request (<c>max-entries-per-message</c>). Must be positive. The
+    /// default is 512.
     /// </summary>
+    /// <remarks>Lower values reduce throughput. With higher values, a large message delays the messages behind it.</remarks>
     public int MaxEntriesPerMessage { get; init; } = 512;
 
     /// <summary>
-    /// <c>max-bytes-per-message</c>, in bytes: where one AppendEntries stops. A larger entry travels alone. Pieces of snapshots
-    /// have this size too. Above zero; 64 KiB by default. Akka.Remote's maximum-frame-size must be 4 KiB larger.
+    /// The maximum size of the entries in one AppendEntries request, and of the data in one InstallSnapshot request, in bytes
+    /// (<c>max-bytes-per-message</c>). A larger entry is sent in a message of its own. Must be positive. The default is 64
+    /// KiB.
     /// </summary>
+    /// <remarks>Akka.Remote's <c>maximum-frame-size</c> must be at least 4 KiB larger.</remarks>
     public int MaxBytesPerMessage { get; init; } = 64 * 1024;
 
     /// <summary>
-    /// <c>max-messages-in-flight</c>: how many AppendEntries may be under way to one follower before it answers. Above zero;
-    /// 32 by default. Fewer cost throughput on links with a long round trip; more cost memory.
+    /// The maximum number of unacknowledged AppendEntries requests per follower (<c>max-messages-in-flight</c>). Must be
+    /// positive. The default is 32.
     /// </summary>
+    /// <remarks>Lower values reduce throughput on high-latency links. Higher values use more memory.</remarks>
     public int MaxMessagesInFlight { get; init; } = 32;
 
     /// <summary>
-    /// <c>response-timeout</c>: after this time without an answer the messages under way count as lost, and the follower is
-    /// probed again. A follower without new entries is sent the commit index as often. Above zero; 1 s by default. Shorter than
-    /// a round trip with a disk write: entries are sent again and again. Longer: a lost message is noticed later. A follower
-    /// gives up an unfinished snapshot after ten times this.
+    /// How long the leader waits for a follower's response before it treats the messages in flight as lost and probes the
+    /// follower again (<c>response-timeout</c>). Must be positive. The default is 1 second.
     /// </summary>
+    /// <remarks>
+    /// If the value is shorter than a round trip plus a disk write, entries are retransmitted repeatedly. With a higher
+    /// value, message loss is detected later.
+    /// <para>The leader also resends the commit index to an idle follower at this interval, and a follower abandons a stalled
+    /// snapshot transfer after ten times this value.</para>
+    /// </remarks>
     public TimeSpan ResponseTimeout { get; init; } = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// <c>min-backoff</c>: the first pause between two probes of a silent follower; each next one is longer. Above zero; 50 ms
-    /// by default.
+    /// The initial delay between probes of an unresponsive follower (<c>min-backoff</c>). The delay grows with each probe.
+    /// Must be positive. The default is 50 ms.
     /// </summary>
     public TimeSpan MinBackoff { get; init; } = TimeSpan.FromMilliseconds(50);
 
     /// <summary>
-    /// <c>max-backoff</c>: the longest such pause. At least <see cref="MinBackoff"/>; 1 s by default. Longer: less traffic to
-    /// servers that are down.
+    /// The maximum delay between probes of an unresponsive follower (<c>max-backoff</c>). A higher value reduces traffic to
+    /// servers that are down. Must be at least <see cref="MinBackoff"/>. The default is 1 second.
     /// </summary>
     public TimeSpan MaxBackoff { get; init; } = TimeSpan.FromSeconds(1);
 
-    /// <summary>
-    /// A follower that hears nothing of a snapshot in transfer for longer than this gives up what it has of it.
-    /// </summary>
+    /// <summary>How long a follower waits for the next chunk of a snapshot before it discards the partial snapshot.</summary>
     internal TimeSpan TransferSilence => 10 * ResponseTimeout;
 
     internal void Validate()

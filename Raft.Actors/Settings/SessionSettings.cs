@@ -1,39 +1,44 @@
 namespace Raft.Actors.Settings;
 
-/// <summary>
-/// The section <c>raft.sessions</c>: what client sessions may hold. The settings of the leader that registers a session travel
-/// with its entry, so all replicas decide by the same numbers.
-/// </summary>
+/// <summary>Limits for client sessions (<c>raft.sessions</c>; dissertation 6.3).</summary>
+/// <remarks>
+/// The leader writes its limits into the log entry that registers a session, so all replicas enforce the same values.
+/// Instances are immutable.
+/// </remarks>
 public sealed record SessionSettings
 {
     /// <summary>
-    /// <c>timeout</c>: a session that is not used for this long expires, by the log's time. At least 1 s; 10 minutes by default.
-    /// Too short: a client that pauses loses its session, and cannot learn whether its last command was applied.
+    /// How long a session may be idle before it expires, measured in log time (<c>timeout</c>). Must be at least 1 second.
+    /// The default is 10 minutes.
     /// </summary>
+    /// <remarks>
+    /// If the value is too low, a paused client loses its session and cannot find out whether its last command was applied.
+    /// </remarks>
     public TimeSpan Timeout { get; init; } = TimeSpan.FromMinutes(10);
 
     /// <summary>
-    /// <c>max-sessions</c>: how many sessions there may be. Above zero; 10,000 by default. More are answered
-    /// <see cref="Protocol.SessionLimitReached"/> until some end.
+    /// The maximum number of open sessions (<c>max-sessions</c>). Further registrations are rejected with
+    /// <see cref="Protocol.SessionLimitReached"/> until sessions close or expire. Must be positive. The default is 10,000.
     /// </summary>
     public int MaxSessions { get; init; } = 10_000;
 
     /// <summary>
-    /// <c>max-answers</c>: how many answers of one session are kept, and so how many of its commands may be under way. Above
-    /// zero; 256 by default.
+    /// The maximum number of results retained per session, which also limits the session's commands in flight
+    /// (<c>max-results</c>). Must be positive. The default is 256.
     /// </summary>
     public int MaxAnswers { get; init; } = 256;
 
     /// <summary>
-    /// <c>max-answer-bytes</c>, in bytes: a larger answer is given once, and its retries learn only that the command was
-    /// applied. Above zero; 64 KiB by default.
+    /// The maximum size of a retained result, in bytes (<c>max-result-bytes</c>). A larger result is returned once, and
+    /// retries learn only that the command was applied. Must be positive. The default is 64 KiB.
     /// </summary>
     public int MaxAnswerBytes { get; init; } = 64 * 1024;
 
     /// <summary>
-    /// <c>max-kept-bytes</c>, in bytes: the answers of all sessions together. At least <see cref="MaxAnswerBytes"/>; 64 MiB by
-    /// default. Commands beyond it are refused. Every server holds this much memory, and every snapshot contains it.
+    /// The maximum total size of the retained results of all sessions, in bytes (<c>max-retained-bytes</c>). At the limit,
+    /// further session commands are refused. Must be at least <see cref="MaxAnswerBytes"/>. The default is 64 MiB.
     /// </summary>
+    /// <remarks>Every server holds the retained results in memory, and every snapshot contains them.</remarks>
     public long MaxKeptBytes { get; init; } = 64L * 1024 * 1024;
 
     internal void Validate()

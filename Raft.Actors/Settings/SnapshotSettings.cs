@@ -1,107 +1,123 @@
 namespace Raft.Actors.Settings;
 
-/// <summary>
-/// The section <c>raft.snapshots</c>: when snapshots are taken, where they are kept, and how much of the log stays.
-/// </summary>
+/// <summary>Settings for snapshots and log compaction (<c>raft.snapshots</c>; dissertation 5).</summary>
+/// <remarks>Instances are immutable.</remarks>
 public sealed record SnapshotSettings
 {
-    /// <summary>The value of <see cref="Plugin"/> with which no snapshots are taken.</summary>
+    /// <summary>The value of <see cref="Plugin"/> that disables snapshots.</summary>
     public const string NoPlugin = "none";
 
     /// <summary>
-    /// <c>plugin</c>: the configuration path of an Akka.Persistence snapshot store. Empty, the default: the group's own, if
-    /// <see cref="Storage.RaftStorage"/> has set one up, otherwise <c>akka.persistence.snapshot-store.plugin</c>, but never
-    /// Akka's default, which keeps files in the working directory. <see cref="NoPlugin"/>: no snapshots, and the log grows
-    /// without a bound. A node that is given an empty value itself takes no snapshots.
+    /// The configuration path of the Akka.Persistence snapshot store plugin (<c>plugin</c>). <see cref="NoPlugin"/> disables
+    /// snapshots, so that the log grows without bound.
     /// </summary>
+    /// <remarks>
+    /// The default, an empty string, selects the plugin that <see cref="Storage.RaftStorage"/> set up for the group, or else
+    /// <c>akka.persistence.snapshot-store.plugin</c>. It never selects Akka's default store, which writes to the working
+    /// directory. If the value is still empty when it reaches the node, the node takes no snapshots.
+    /// </remarks>
     public string Plugin { get; init; } = string.Empty;
 
     /// <summary>
-    /// <c>threshold-entries</c>: a snapshot is due when this many entries were applied since the last one. Checked every
-    /// <see cref="Interval"/>. Above zero; 8192 by default. Fewer: more snapshots. More: a longer log to read at the start.
+    /// The number of entries applied since the last snapshot that triggers a new one (<c>threshold-entries</c>). Checked
+    /// every <see cref="Interval"/>. Must be positive. The default is 8192.
     /// </summary>
+    /// <remarks>Lower values cause more snapshots. Higher values leave a longer log to replay at startup.</remarks>
     public long ThresholdEntries { get; init; } = 8192;
 
     /// <summary>
-    /// <c>interval</c>: how often <see cref="ThresholdEntries"/> is checked. Above zero, at most 30 days; 120 s by default.
+    /// The interval at which <see cref="ThresholdEntries"/> is checked (<c>interval</c>). Must be positive and at most 30
+    /// days. The default is 120 seconds.
     /// </summary>
     public TimeSpan Interval { get; init; } = TimeSpan.FromSeconds(120);
 
     /// <summary>
-    /// <c>threshold-bytes</c>, in bytes: a snapshot is taken at once when the entries since the last one have this size. Above
-    /// zero; 64 MiB by default. These bytes are in memory and in the journal.
+    /// The total size of the entries since the last snapshot that triggers a new one immediately, in bytes
+    /// (<c>threshold-bytes</c>). These entries occupy both memory and the journal. Must be positive. The default is 64 MiB.
     /// </summary>
     public long ThresholdBytes { get; init; } = 64L * 1024 * 1024;
 
     /// <summary>
-    /// <c>max-age</c>: a snapshot is taken when the last one is older than this and something is new. Zero or more. Zero, the
-    /// default: age does not matter.
+    /// The age of the last snapshot that triggers a new one, provided that entries were applied since (<c>max-age</c>). Must
+    /// not be negative. The default, zero, disables this trigger.
     /// </summary>
     public TimeSpan MaxAge { get; init; } = TimeSpan.Zero;
 
     /// <summary>
-    /// <c>retain</c>: how many snapshots are kept. Above zero; 2 by default. If the newest cannot be read, an older one serves,
-    /// as far as the log still goes on after it.
+    /// The number of snapshots to retain (<c>retain</c>). If the newest snapshot is unreadable, an older one is used,
+    /// provided that the log still has the entries after it. Must be positive. The default is 2.
     /// </summary>
     public int Retain { get; init; } = 2;
 
     /// <summary>
-    /// <c>trailing-entries</c>: how many entries that are in a snapshot stay in the log at most, for followers that lag a
-    /// little. Zero or more; 10240 by default. Fewer: followers are sent the whole snapshot more often.
+    /// The maximum number of entries that stay in the log although a snapshot covers them, so that slightly lagging followers
+    /// can catch up from the log (<c>trailing-entries</c>). Must not be negative. The default is 10240.
     /// </summary>
+    /// <remarks>With lower values, followers need a full snapshot more often.</remarks>
     public long TrailingEntries { get; init; } = 10240;
 
     /// <summary>
-    /// <c>trailing-bytes</c>, in bytes: the size of these entries at most. Zero or more; 64 MiB by default. They are in memory.
+    /// The maximum total size of the trailing entries, which are held in memory, in bytes (<c>trailing-bytes</c>). Must not
+    /// be negative. The default is 64 MiB.
     /// </summary>
     public long TrailingBytes { get; init; } = 64L * 1024 * 1024;
 
     /// <summary>
-    /// <c>chunk-bytes</c>, in bytes: the size of a snapshot's chunks, each of which is a row of the snapshot store. Above zero;
-    /// 256 KiB by default. Larger chunks need more memory; smaller ones make more rows.
+    /// The size of a stored snapshot chunk, in bytes (<c>chunk-bytes</c>). Each chunk is one row in the snapshot store. Must
+    /// be positive. The default is 256 KiB.
     /// </summary>
+    /// <remarks>Larger chunks use more memory. Smaller chunks produce more rows.</remarks>
     public int ChunkBytes { get; init; } = 256 * 1024;
 
     /// <summary>
-    /// <c>max-messages-in-flight</c>: how many messages of a snapshot may be under way to a follower before it answers. Above
-    /// zero; 8 by default. Each has <see cref="ReplicationSettings.MaxBytesPerMessage"/>. Fewer: a slower transfer on links with
-    /// a long round trip.
+    /// The maximum number of unacknowledged InstallSnapshot requests per follower (<c>max-messages-in-flight</c>). Each
+    /// carries up to <see cref="ReplicationSettings.MaxBytesPerMessage"/> bytes. Must be positive. The default is 8.
     /// </summary>
+    /// <remarks>Lower values slow down transfers on high-latency links.</remarks>
     public int MaxMessagesInFlight { get; init; } = 8;
 
     /// <summary>
-    /// <c>max-events-per-delete</c>: how many journal events compaction deletes by one request, or a sixteenth of what may go,
-    /// if that is more. Above zero; 64 by default. More: a delete keeps writes waiting for longer.
+    /// The number of journal events that log compaction deletes per request (<c>max-events-per-delete</c>). If a sixteenth of
+    /// the deletable events is more than this, compaction deletes that many instead. Must be positive. The default is 64.
     /// </summary>
+    /// <remarks>With higher values, each deletion blocks journal writes for longer.</remarks>
     public int MaxEventsPerDelete { get; init; } = 64;
 
     /// <summary>
-    /// <c>max-log-bytes</c>, in bytes: the size of the log in memory if no snapshot comes about, because the store fails or is
-    /// too slow. Beyond it a leader answers <see cref="Protocol.Overloaded"/> and a follower takes no entries, until a snapshot
-    /// is stored. Above zero; 1 GiB by default. It is never below twice <see cref="ThresholdBytes"/> +
-    /// <see cref="TrailingBytes"/>.
+    /// The maximum size of the in-memory log while the snapshot store is failing or too slow, in bytes
+    /// (<c>max-log-bytes</c>). Must be positive. The default is 1 GiB.
     /// </summary>
+    /// <remarks>
+    /// At the limit, a leader responds with <see cref="Protocol.Overloaded"/> and a follower accepts no entries until a
+    /// snapshot is stored. The effective limit is at least twice the sum of <see cref="ThresholdBytes"/> and
+    /// <see cref="TrailingBytes"/>.
+    /// </remarks>
     public long MaxLogBytes { get; init; } = 1024L * 1024 * 1024;
 
     /// <summary>
-    /// <c>max-restore-bytes</c>, in bytes: the size of a snapshot that may be restored by hand. Above zero; 4 GiB by default.
-    /// While it comes in, every server holds it in memory beside the present state.
+    /// The maximum size of a snapshot for a manual restore, in bytes (<c>max-restore-bytes</c>). During the upload, every
+    /// server holds the snapshot in memory in addition to its current state. Must be positive. The default is 4 GiB.
     /// </summary>
     public long MaxRestoreBytes { get; init; } = 4L * 1024 * 1024 * 1024;
 
     /// <summary>
-    /// <c>restore-on-start</c>: whether the newest snapshot is restored when the node starts. True by default. False only for a
-    /// state machine that keeps its state on a disk of its own and is at least as far as the newest snapshot; otherwise its
-    /// state lacks what was compacted. An <c>IDurableStateMachine</c> does that safely, and does not heed this setting.
+    /// Whether the node restores the newest snapshot into the state machine at startup (<c>restore-on-start</c>). The default
+    /// is <see langword="true"/>.
     /// </summary>
+    /// <remarks>
+    /// Disable this only for a state machine that persists its own state and is at least as recent as the newest snapshot;
+    /// otherwise the state misses the compacted entries. An <c>IDurableStateMachine</c> persists its state safely and ignores
+    /// this setting.
+    /// </remarks>
     public bool RestoreOnStart { get; init; } = true;
 
-    /// <summary>Whether snapshots are taken and installed at all.</summary>
+    /// <summary>Whether taking and installing snapshots is enabled.</summary>
     internal bool AreOn => Plugin.Length > 0 && Plugin != NoPlugin;
 
     /// <summary>
-    /// The bound of the log in memory while snapshots are on, in bytes. It is not below what the log has while all goes well:
-    /// what the last snapshot leaves, what is kept for a transfer, and what comes until the next snapshot is stored.
+    /// The effective size limit of the in-memory log while snapshots are enabled, in bytes. It always leaves room for normal
+    /// operation: the trailing entries, the entries retained for a snapshot transfer, and those appended until the next
+    /// snapshot is stored.
     /// </summary>
     internal long LogBound => Math.Max(MaxLogBytes, ThresholdBytes > long.MaxValue / 4
         ? long.MaxValue

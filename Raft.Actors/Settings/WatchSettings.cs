@@ -1,18 +1,21 @@
 namespace Raft.Actors.Settings;
 
-/// <summary>The section <c>raft.watch</c>: how many changes of keys a server remembers, and how many readers may wait.</summary>
+/// <summary>
+/// Settings for watching key changes (<c>raft.watch</c>): the size of the change history and the number of waiting requests.
+/// </summary>
+/// <remarks>Instances are immutable.</remarks>
 public sealed record WatchSettings
 {
     /// <summary>
-    /// <c>max-bytes</c>, in bytes: the size of the last changes that a server remembers, for all watchers together. Above zero;
-    /// 16 MiB by default. A watcher that asks for older ones is told that they are forgotten. Give this value to the
-    /// <see cref="Watching.ChangeFeed"/> that you make.
+    /// The maximum size of a server's history of recent changes, which all watchers share, in bytes (<c>max-bytes</c>). A
+    /// watcher that requests older changes is notified that they were compacted. Must be positive. The default is 16 MiB.
     /// </summary>
+    /// <remarks>Pass this value to the constructor of <see cref="Watching.ChangeFeed"/>.</remarks>
     public long MaxBytes { get; init; } = 16L * 1024 * 1024;
 
     /// <summary>
-    /// <c>max-waiting</c>: how many questions may wait for the next change at one server. Above zero; 1024 by default. More are
-    /// answered <see cref="Protocol.Overloaded"/>.
+    /// The maximum number of requests that wait for the next change on one server (<c>max-waiting</c>). Further requests are
+    /// rejected with <see cref="Protocol.Overloaded"/>. Must be positive. The default is 1024.
     /// </summary>
     public int MaxWaiting { get; init; } = 1024;
 

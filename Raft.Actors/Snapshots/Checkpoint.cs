@@ -3,8 +3,9 @@ using Raft.Actors.Serialization;
 namespace Raft.Actors.Snapshots;
 
 /// <summary>
-/// The snapshot of a state on disk. It holds no state. It says that this server's state is synced up to its index, or beyond.
-/// So journal, compaction and InstallSnapshot treat it as any other snapshot.
+/// The placeholder snapshot of a durable state machine. It contains no state, and records only that this server's on-disk
+/// state is durable at least up to the snapshot's index. The journal, log compaction and InstallSnapshot can therefore treat
+/// it like any other snapshot.
 /// </summary>
 internal static class Checkpoint
 {
@@ -16,9 +17,11 @@ internal static class Checkpoint
 
     private static readonly uint Checksum = Crc32C.Continue(0, Bytes);
 
-    /// <summary>The content of every checkpoint. Each other snapshot is longer, by the library's part.</summary>
+    /// <summary>
+    /// The content of every checkpoint. A regular snapshot is always longer, because it includes the library section.
+    /// </summary>
     public static ReadOnlyMemory<byte> Content => Bytes;
 
-    /// <summary>Whether a snapshot is a checkpoint.</summary>
+    /// <summary>Returns whether a snapshot is a checkpoint.</summary>
     public static bool Is(SnapshotDescriptor content) => content.Bytes == Bytes.Length && content.Checksum == Checksum;
 }

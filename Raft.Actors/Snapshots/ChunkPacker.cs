@@ -2,34 +2,35 @@ using Raft.Actors.Serialization;
 
 namespace Raft.Actors.Snapshots;
 
-/// <summary>Cuts a snapshot's content into chunks of one length and keeps count of it.</summary>
+/// <summary>Splits a snapshot's content into fixed-size chunks, and tracks its length and checksum.</summary>
 internal sealed class ChunkPacker(long number, int chunkBytes)
 {
     private byte[] _buffer = [];
     private int _length;
     private uint _checksum;
 
-    /// <summary>How many bytes came so far.</summary>
+    /// <summary>The number of bytes added so far.</summary>
     public long Bytes { get; private set; }
 
-    /// <summary>How many chunks were taken.</summary>
+    /// <summary>The number of chunks taken so far.</summary>
     public int Chunks { get; private set; }
 
     public long Number => number;
 
-    /// <summary>Whether a chunk is full and must be taken before more is added.</summary>
+    /// <summary>Whether the current chunk is full and must be taken before more bytes are added.</summary>
     public bool IsFull => _length == chunkBytes;
 
-    /// <summary>Whether bytes wait that no taken chunk has.</summary>
+    /// <summary>Whether the current chunk contains any bytes.</summary>
     public bool HasRest => _length > 0;
 
-    /// <summary>Adds what fits into the present chunk and returns how much that was.</summary>
+    /// <summary>Adds as many bytes as fit into the current chunk, and returns their count.</summary>
     public int Add(ReadOnlySpan<byte> bytes)
     {
         var count = Math.Min(bytes.Length, chunkBytes - _length);
         if (_buffer.Length < _length + count)
         {
-            // The first chunk grows: many states are small, and a whole chunk's array belongs to the oldest generation.
+            // Grow the first chunk on demand: many states are small, and a full-size buffer would be allocated on the large
+            // object heap.
             Array.Resize(ref _buffer, Chunks > 0 ? chunkBytes : (int)Math.Min(chunkBytes, 2L * (_length + count)));
         }
 
@@ -40,7 +41,9 @@ internal sealed class ChunkPacker(long number, int chunkBytes)
         return count;
     }
 
-    /// <summary>Takes the present chunk, full or the last one. Its bytes are its own.</summary>
+    /// <summary>
+    /// Returns the current chunk, which is full or the last one, and starts a new one. The chunk owns its buffer.
+    /// </summary>
     public SnapshotChunk Take()
     {
         var chunk = new SnapshotChunk(number, ++Chunks, _buffer.AsMemory(0, _length));
@@ -49,7 +52,7 @@ internal sealed class ChunkPacker(long number, int chunkBytes)
         return chunk;
     }
 
-    /// <summary>Describes what was packed.</summary>
+    /// <summary>Returns the descriptor of the snapshot that was packed.</summary>
     public StoredSnapshot Describe(long index, long term, Model.Configuration configuration, long configurationIndex) =>
         new(new SnapshotDescriptor(index, term, configuration, configurationIndex, Bytes, _checksum), number, Chunks, chunkBytes);
 }

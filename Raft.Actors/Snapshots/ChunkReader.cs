@@ -4,20 +4,20 @@ using Raft.Actors.Serialization;
 namespace Raft.Actors.Snapshots;
 
 /// <summary>
-/// Reads a stored snapshot from its first chunk to its last and holds each, and the whole, against what it should be.
+/// Reads a stored snapshot's chunks in order, and verifies each chunk's identity and the total length and checksum.
 /// </summary>
 internal sealed class ChunkReader(StoredSnapshot snapshot)
 {
     private long _bytes;
     private uint _checksum;
 
-    /// <summary>The next chunk to ask for, from 1 on.</summary>
+    /// <summary>The 1-based number of the next chunk to load.</summary>
     public int Next { get; private set; } = 1;
 
     public bool IsAtEnd => Next > snapshot.Chunks;
 
-    /// <summary>Takes what the store answered for <see cref="Next"/>.</summary>
-    /// <exception cref="MalformedMessageException">The chunk is missing, or is not what was stored.</exception>
+    /// <summary>Verifies the store's response for chunk <see cref="Next"/> and returns the chunk's bytes.</summary>
+    /// <exception cref="MalformedMessageException">The chunk is missing, or the snapshot is corrupt.</exception>
     public ReadOnlyMemory<byte> Take(LoadSnapshotResult answer)
     {
         var bytes = BytesOf(snapshot, Next, answer);
@@ -34,7 +34,8 @@ internal sealed class ChunkReader(StoredSnapshot snapshot)
     }
 
     /// <summary>
-    /// The bytes of a chunk, if the answer is that chunk: a store may answer with an older row where this one is missing.
+    /// Returns a chunk's bytes after verifying that the response contains that chunk. If the row is missing, a store may
+    /// return an older row instead.
     /// </summary>
     public static ReadOnlyMemory<byte> BytesOf(StoredSnapshot snapshot, int chunk, LoadSnapshotResult answer) =>
         answer.Snapshot is { } found
@@ -46,9 +47,7 @@ internal sealed class ChunkReader(StoredSnapshot snapshot)
             : throw new MalformedMessageException(
                 $"chunk {chunk} of {snapshot.Chunks} of snapshot {snapshot.Number} is missing from the snapshot store");
 
-    /// <summary>
-    /// Whether a failure to load says that the row cannot be read, and not that the store cannot be reached just now.
-    /// </summary>
+    /// <summary>Returns whether a load failure indicates a corrupt row rather than a temporarily unavailable store.</summary>
     public static bool IsDamage(Exception cause) =>
         cause.GetBaseException() is System.Runtime.Serialization.SerializationException;
 }

@@ -1,21 +1,21 @@
 namespace Raft.Actors.Snapshots;
 
 /// <summary>
-/// Remembers how far the entries of the journal's events reach, to say which events may be deleted. Events are remembered in
-/// slices, each of which is deleted by one bounded request; where slices become many they are merged, so that the memory is
-/// bounded too.
+/// Tracks the log indexes that journal events contain, to determine which events log compaction may delete. Events are
+/// grouped into slices, each small enough for one delete request. Slices are merged when there are too many, which bounds
+/// memory use.
 /// </summary>
 internal sealed class CompactionPlanner(int maxEventsPerDelete)
 {
     private const int MaxSlices = 4096;
 
-    // If more slices than this may go, this fraction of them goes at a time.
+    // When more than this many slices are deletable, each request deletes a sixteenth of them.
     private const int ShareOfDue = 16;
 
     private readonly List<Slice> _slices = [];
     private int _eventsPerSlice = maxEventsPerDelete;
 
-    // The last index of the log that the events so far describe.
+    // The last log index according to the events recorded so far.
     private long _lastIndex;
 
     // The index of the latest completed snapshot, and whether the log had no later entry when its event was written.
@@ -23,16 +23,16 @@ internal sealed class CompactionPlanner(int maxEventsPerDelete)
     private bool _isLogCovered;
 
     /// <summary>
-    /// The sequence number of the latest event of a completed snapshot; the events before it may go, and never the event itself.
+    /// The sequence number of the latest snapshot completion event. Earlier events may be deleted, but never this one.
     /// </summary>
     public long CompletedSequenceNr { get; private set; }
 
-    /// <summary>Up to here the journal was told to delete, and did.</summary>
+    /// <summary>The sequence number up to which the journal has acknowledged deletion.</summary>
     public long DeletedSequenceNr { get; private set; }
 
-    /// <summary>An event is in the journal.</summary>
-    /// <param name="sequenceNr">Its sequence number.</param>
-    /// <param name="lastIndex">The last index of its entries; 0 if it has none.</param>
+    /// <summary>Records an event that is in the journal.</summary>
+    /// <param name="sequenceNr">The event's sequence number.</param>
+    /// <param name="lastIndex">The index of the event's last entry, or 0 if it has no entries.</param>
     public void Add(long sequenceNr, long lastIndex)
     {
         _lastIndex = lastIndex > 0 ? lastIndex : _lastIndex;
@@ -51,10 +51,10 @@ internal sealed class CompactionPlanner(int maxEventsPerDelete)
         _slices.Add(new Slice(sequenceNr, lastIndex, 1));
     }
 
-    /// <summary>The event of a completed snapshot is in the journal.</summary>
-    /// <param name="sequenceNr">Its sequence number.</param>
-    /// <param name="index">The snapshot's index. The event stands for that entry: the log may begin with it.</param>
-    /// <param name="discardsLog">Whether no entry before the event counts any more.</param>
+    /// <summary>Records a snapshot completion event that is in the journal.</summary>
+    /// <param name="sequenceNr">The event's sequence number.</param>
+    /// <param name="index">The snapshot's index. The event represents that entry, so the log may start with it.</param>
+    /// <param name="discardsLog">Whether the snapshot supersedes all entries written before the event.</param>
     public void AddCompleted(long sequenceNr, long index, bool discardsLog = false)
     {
         (CompletedSequenceNr, _completedIndex) = (sequenceNr, index);
@@ -68,16 +68,18 @@ internal sealed class CompactionPlanner(int maxEventsPerDelete)
             }
         }
 
-        // A slice ends here, so that all before the event can go.
+        // Give the event its own slice, so that all earlier events can be deleted.
         _slices.Add(new Slice(sequenceNr, index, _eventsPerSlice));
     }
 
     /// <summary>
-    /// Up to which sequence number to delete next, a slice further than before; null if nothing may go. Only events whose
-    /// entries all lie below an index go. So the first event that stays begins at that index or below, where the log goes on
-    /// after the snapshot. If deleting is slower than writing, several slices go at a time, the more the more there are: one at
-    /// a time might never catch up, and the journal would grow forever (seed 330003659).
+    /// Returns the sequence number up to which to delete next, or null if no event is deletable. Only events whose entries
+    /// all lie below <paramref name="belowIndex"/> are deleted, so the remaining journal starts at or before that index.
     /// </summary>
+    /// <remarks>
+    /// Normally one slice is deleted per request. If deletion falls behind, the number of slices grows with the backlog;
+    /// otherwise the journal could grow without bound (seed 330003659).
+    /// </remarks>
     public long? Next(long belowIndex) =>
         CountDue(belowIndex) is > 0 and var due ? _slices[(due - 1) / ShareOfDue].LastSequenceNr : null;
 
@@ -90,7 +92,7 @@ internal sealed class CompactionPlanner(int maxEventsPerDelete)
         : CountDue(_completedIndex) is > 0 and var due ? _slices[due - 1].LastSequenceNr
         : 0;
 
-    /// <summary>The journal has deleted.</summary>
+    /// <summary>Records that the journal deleted the events up to a sequence number.</summary>
     public void Deleted(long sequenceNr)
     {
         DeletedSequenceNr = Math.Max(DeletedSequenceNr, sequenceNr);

@@ -1,21 +1,22 @@
 namespace Raft.Actors.Snapshots;
 
 /// <summary>
-/// How far a log may be compacted while followers still need entries of it: those to whom a snapshot is on its way, and those
-/// that go on by
-/// entries after one. Without these entries a large snapshot under load would be out of date whenever it arrives.
+/// Limits log compaction while followers still need entries, because they are receiving a snapshot or catching up after one.
+/// Without these entries, a large snapshot under load would always be stale by the time it is installed.
 /// </summary>
 internal static class HeldEntries
 {
-    /// <summary>The index up to which entries may go.</summary>
-    /// <param name="index">The index up to which they may go if no transfer needs them.</param>
+    /// <summary>Returns the index up to which the log may be compacted.</summary>
+    /// <param name="index">The compaction index if no follower needs entries.</param>
     /// <param name="baseIndex">The index before the first entry that the log still has.</param>
-    /// <param name="needed">For each follower that needs entries, the index after which they begin.</param>
-    /// <param name="limit">At most this many bytes are held. A follower that needs more gets another snapshot.</param>
-    /// <param name="sizeOf">The bytes of an entry.</param>
+    /// <param name="needed">For each follower that needs entries, the index before the first needed entry.</param>
+    /// <param name="limit">
+    /// The maximum number of bytes to retain. A follower that needs more is sent another snapshot.
+    /// </param>
+    /// <param name="sizeOf">Returns the size of the entry at an index, in bytes.</param>
     public static long Boundary(long index, long baseIndex, IEnumerable<long> needed, long limit, Func<long, long> sizeOf)
     {
-        // A range that begins before the log does cannot be held any more.
+        // Ignore followers that need entries that were already compacted.
         var wanted = needed.Where(from => from >= baseIndex && from < index).Order().ToArray();
         if (wanted.Length == 0)
         {

@@ -3,18 +3,19 @@ using Raft.Actors.Serialization;
 
 namespace Raft.Actors.Snapshots;
 
-/// <summary>The head of a snapshot file.</summary>
-/// <param name="Group">The group whose state it is.</param>
-/// <param name="Content">
-/// Its content: index, term and configuration at which it was taken, length and checksum of its content.
-/// </param>
+/// <summary>The header of a snapshot file.</summary>
+/// <param name="Group">The name of the group from which the snapshot was taken.</param>
+/// <param name="Content">The snapshot's index, term and configuration, and the length and checksum of its content.</param>
 public sealed record SnapshotFileHead(string Group, SnapshotDescriptor Content);
 
 /// <summary>
-/// A snapshot as a file, for backups and for other groups: eight bytes that say what it is, the length of the head (four bytes,
-/// little-endian), the head (a version, the group's name, the <see cref="SnapshotDescriptor"/>, a CRC-32C of these), and the
-/// content, whose length and checksum the head names.
+/// Reads and writes the snapshot file format, which is used for backups and for importing state into another group.
 /// </summary>
+/// <remarks>
+/// A file consists of the 8-byte magic <c>RAFTSNAP</c>, the header length (4 bytes, little-endian), the header, and the
+/// content. The header contains a format version, the group's name, the <see cref="SnapshotDescriptor"/>, and a CRC-32C of
+/// these fields. All members are thread-safe.
+/// </remarks>
 public static class SnapshotFile
 {
     private const byte Version = 1;
@@ -22,7 +23,9 @@ public static class SnapshotFile
 
     private static ReadOnlySpan<byte> Magic => "RAFTSNAP"u8;
 
-    /// <summary>The bytes that stand before the content.</summary>
+    /// <summary>Serializes the part of a snapshot file that precedes the content.</summary>
+    /// <param name="head">The header to serialize.</param>
+    /// <returns>The magic, the header length and the header.</returns>
     public static byte[] Head(SnapshotFileHead head)
     {
         var writer = new WireWriter(256);
@@ -38,9 +41,12 @@ public static class SnapshotFile
         return bytes;
     }
 
-    /// <summary>Reads the head of a file and leaves the stream where the content begins.</summary>
+    /// <summary>Reads the header of a snapshot file, and leaves the stream positioned at the content.</summary>
+    /// <param name="file">The stream, positioned at the start of the file.</param>
+    /// <param name="cancellation">A token that cancels the read.</param>
+    /// <returns>The file's header.</returns>
     /// <exception cref="InvalidDataException">
-    /// It is no snapshot file, of a later version, or damaged; the message says which.
+    /// The stream is not a snapshot file, has an unsupported version, or has a damaged header.
     /// </exception>
     public static async Task<SnapshotFileHead> ReadHeadAsync(Stream file, CancellationToken cancellation = default)
     {
@@ -69,8 +75,15 @@ public static class SnapshotFile
         }
     }
 
-    /// <summary>Reads a whole file and holds its content against its head.</summary>
-    /// <exception cref="InvalidDataException">It is not what it should be; the message says why.</exception>
+    /// <summary>
+    /// Reads a snapshot file to its end, and verifies the content's length and checksum against the header.
+    /// </summary>
+    /// <param name="file">The stream, positioned at the start of the file.</param>
+    /// <param name="cancellation">A token that cancels the read.</param>
+    /// <returns>The file's header.</returns>
+    /// <exception cref="InvalidDataException">
+    /// The header is invalid, or the content does not match it. The message gives the reason.
+    /// </exception>
     public static async Task<SnapshotFileHead> VerifyAsync(Stream file, CancellationToken cancellation = default)
     {
         var head = await ReadHeadAsync(file, cancellation).ConfigureAwait(false);
@@ -96,7 +109,7 @@ public static class SnapshotFile
                 + $"and should be {head.Content.Checksum:X8}");
     }
 
-    /// <summary>The length of what follows the first bytes.</summary>
+    /// <summary>Validates the magic and returns the header length that follows it.</summary>
     private static int CheckStart(byte[] start)
     {
         if (!start.AsSpan(0, Magic.Length).SequenceEqual(Magic))

@@ -4,36 +4,40 @@ using Raft.Actors.StateMachine;
 
 namespace Raft.Actors.Snapshots;
 
-/// <summary>The owner of a block of a snapshot's content. The numbers are part of the format.</summary>
+/// <summary>The section to which a snapshot block belongs. The numeric values are part of the storage format.</summary>
 internal enum SnapshotSection : byte
 {
-    /// <summary>The first block: the format's version.</summary>
+    /// <summary>The first block, which contains the format version.</summary>
     Header = 0,
 
-    /// <summary>The library's own state beside the state machine; before the state machine's blocks.</summary>
+    /// <summary>The library's own replicated state. Precedes the state machine's blocks.</summary>
     Library = 1,
 
-    /// <summary>The user's state machine.</summary>
+    /// <summary>The application's state machine.</summary>
     StateMachine = 2,
 
-    /// <summary>A restore by hand that is under way, or was the last; before the state machine's blocks.</summary>
+    /// <summary>The state of the current or last manual restore. Precedes the state machine's blocks.</summary>
     Replacement = 3,
 
-    /// <summary>The state is on the state machine's own disk. No state can be read from such a snapshot.</summary>
+    /// <summary>
+    /// Marks a checkpoint: the state is in the state machine's own storage, and cannot be restored from this snapshot.
+    /// </summary>
     Checkpoint = 4,
 }
 
 /// <summary>
-/// The content of a snapshot as one sequence of bytes: blocks, each after its section (a byte) and its length (four bytes).
-/// Chunks and messages cut it wherever they end.
+/// Frames a snapshot's blocks as one byte sequence. Each block is prefixed by its section (1 byte) and its length (4 bytes).
+/// Chunk and message boundaries are independent of block boundaries.
 /// </summary>
 internal static class SnapshotFrames
 {
     public const byte Version = 1;
     public const int HeadBytes = 1 + sizeof(int);
 
-    /// <summary>The bytes of a snapshot, piece by piece; each is good until the next is asked for.</summary>
-    /// <exception cref="InvalidOperationException">A block is too large.</exception>
+    /// <summary>
+    /// Lazily enumerates the framed content of a snapshot. Each buffer is valid only until the next one is requested.
+    /// </summary>
+    /// <exception cref="InvalidOperationException">A block exceeds the size limit.</exception>
     public static IEnumerable<ReadOnlyMemory<byte>> Write(
         IEnumerable<ReadOnlyMemory<byte>> library,
         IEnumerable<ReadOnlyMemory<byte>> replacement,
@@ -74,7 +78,7 @@ internal static class SnapshotFrames
     }
 }
 
-/// <summary>Takes a snapshot's content in pieces of any size and gives back its blocks, one at a time.</summary>
+/// <summary>Incrementally parses a snapshot's content into blocks, from buffers of any size.</summary>
 internal sealed class FrameReader
 {
     private readonly byte[] _head = new byte[SnapshotFrames.HeadBytes];
@@ -84,16 +88,16 @@ internal sealed class FrameReader
     private int _expected;
     private bool _hasHeader;
 
-    /// <summary>Whether what came so far ends with a whole block and begins with the header.</summary>
+    /// <summary>Whether the input so far starts with the header and ends at a block boundary.</summary>
     public bool IsComplete => _hasHeader && _headLength == 0;
 
-    /// <summary>The section of the block that <see cref="TryRead"/> found.</summary>
+    /// <summary>The section of the block that <see cref="TryRead"/> last returned.</summary>
     public SnapshotSection Section { get; private set; }
 
-    /// <summary>Takes bytes until a block is whole or none are left.</summary>
-    /// <param name="bytes">The remaining bytes; the call takes off those that it has used.</param>
-    /// <param name="block">The block, good until the next call.</param>
-    /// <exception cref="MalformedMessageException">These bytes are no snapshot of this version.</exception>
+    /// <summary>Consumes input until a block is complete or the input is exhausted.</summary>
+    /// <param name="bytes">The remaining input, which is advanced past the consumed bytes.</param>
+    /// <param name="block">The completed block, valid until the next call.</param>
+    /// <exception cref="MalformedMessageException">The input is not a snapshot of a supported version.</exception>
     public bool TryRead(ref ReadOnlyMemory<byte> bytes, out ReadOnlyMemory<byte> block)
     {
         while (true)

@@ -3,20 +3,20 @@ using Raft.Actors.StateMachine;
 
 namespace Raft.Actors.Snapshots;
 
-/// <summary>Where the chunks of a snapshot come from that is being stored.</summary>
+/// <summary>The source of the chunks of a snapshot that is being stored.</summary>
 internal abstract class SnapshotInput(long number, int chunkBytes) : IDisposable
 {
     public long Number => number;
 
-    /// <summary>Whether <see cref="Next"/> has given the last chunk.</summary>
+    /// <summary>Whether <see cref="Next"/> has returned the last chunk.</summary>
     public abstract bool IsAtEnd { get; }
 
     protected ChunkPacker Packer { get; } = new(number, chunkBytes);
 
-    /// <summary>The next chunk to be stored; null while there is none, or no more.</summary>
+    /// <summary>Returns the next chunk to store, or null if none is available yet or the input has ended.</summary>
     public abstract SnapshotChunk? Next();
 
-    /// <summary>The stored snapshot, once the input is at its end.</summary>
+    /// <summary>Returns the descriptor of the stored snapshot. Call it only after the input has ended.</summary>
     public abstract StoredSnapshot Describe();
 
     public virtual void Dispose()
@@ -24,7 +24,7 @@ internal abstract class SnapshotInput(long number, int chunkBytes) : IDisposable
     }
 }
 
-/// <summary>A snapshot that this server's state machine gives, pulled as fast as the store takes it.</summary>
+/// <summary>Reads a snapshot from the local state machine's view, at the pace of the snapshot store.</summary>
 internal sealed class ViewInput : SnapshotInput
 {
     private readonly WriteSnapshot _write;
@@ -72,7 +72,8 @@ internal sealed class ViewInput : SnapshotInput
         base.Dispose();
     }
 
-    // Asked for as late as possible: an exception of the user's Blocks() is then caught where the pieces are pulled.
+    // The iterator defers the call to the application's Blocks(), so that its exceptions are caught where the chunks are
+    // pulled.
     private static IEnumerable<ReadOnlyMemory<byte>> Blocks(IStateMachineSnapshot view)
     {
         foreach (var block in view.Blocks())
@@ -83,8 +84,8 @@ internal sealed class ViewInput : SnapshotInput
 }
 
 /// <summary>
-/// A snapshot that a leader sends in pieces. A piece is acknowledged when there is room for it: a slow store
-/// slows the leader down, and memory holds a few chunks and what the leader's window has on its way.
+/// Receives a snapshot from the leader. A message is acknowledged only once its bytes fit into the current chunk, so a slow
+/// store applies backpressure to the leader. Memory use is bounded by a few chunks plus the leader's send window.
 /// </summary>
 internal sealed class ReceivedInput(
     long number, SnapshotDescriptor content, Action<InstallSnapshot, IActorRef, long> acknowledge, int chunkBytes)
@@ -98,7 +99,9 @@ internal sealed class ReceivedInput(
 
     public override bool IsAtEnd => Packer.Bytes == content.Bytes && !Packer.HasRest;
 
-    /// <summary>Takes a piece if it is the next one; says to whoever sent another which one would be.</summary>
+    /// <summary>
+    /// Accepts a message if it continues the snapshot. Otherwise responds with the offset that was reached so far.
+    /// </summary>
     public void Take(InstallSnapshot message, IActorRef sender)
     {
         if (message.Offset != _arrived || message.Bytes.Length > content.Bytes - _arrived || _waiting.Count == MaxWaiting)
@@ -132,7 +135,9 @@ internal sealed class ReceivedInput(
                 $"what came has checksum {stored.Content.Checksum:X8} and should have {content.Checksum:X8}");
     }
 
-    /// <summary>Moves what waits into the present chunk, as far as it has room.</summary>
+    /// <summary>
+    /// Copies queued messages into the current chunk until it is full, and acknowledges each fully copied message.
+    /// </summary>
     private void Fill()
     {
         while (_waiting.TryPeek(out var first))

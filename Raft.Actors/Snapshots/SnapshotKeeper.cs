@@ -6,12 +6,12 @@ using Raft.Actors.Settings;
 namespace Raft.Actors.Snapshots;
 
 /// <summary>
-/// Puts snapshots into the snapshot store, chunk by chunk, beside the node: those that the state machine gives and
-/// those that a leader sends; and removes what is not kept. One is under way at a time, with a few chunks in memory.
+/// Writes snapshots to the snapshot store in chunks, so that the node is not blocked, and deletes obsolete snapshots. It
+/// handles both local snapshots and those received from a leader, one at a time, with only a few chunks in memory.
 /// </summary>
 internal sealed class SnapshotKeeper : UntypedActor
 {
-    // One is being written while the next is filled.
+    // One chunk is written while the next is filled.
     private const int MaxChunksInFlight = 2;
 
     private readonly ILoggingAdapter _logger = Context.GetLogger();
@@ -93,7 +93,7 @@ internal sealed class SnapshotKeeper : UntypedActor
                     _settings.PersistenceId, kept.Cause.Message);
                 break;
             case ReceivePiece or AbandonSnapshot or ReadBackEnded:
-                // Of one that has failed or ended meanwhile.
+                // A late message for a snapshot that has already failed or finished.
                 break;
             default:
                 Unhandled(message);
@@ -125,7 +125,7 @@ internal sealed class SnapshotKeeper : UntypedActor
         }
     }
 
-    /// <summary>Stores as many chunks as may be on their way, and ends when the last one is there.</summary>
+    /// <summary>Writes chunks up to the in-flight limit, and starts verification after the last chunk is stored.</summary>
     private void Pump()
     {
         if (_input is not { } input)
@@ -148,12 +148,15 @@ internal sealed class SnapshotKeeper : UntypedActor
         }
         catch (Exception thrown)
         {
-            // The user's view is read here. An exception in it spoils this snapshot and nothing else.
+            // The application's view is read here. An exception from it fails only this snapshot.
             Fail(thrown.Message);
         }
     }
 
-    /// <summary>All of it is stored, as the store says. It counts when it was found there.</summary>
+    /// <summary>
+    /// Starts verifying a snapshot whose chunks the store has acknowledged. The snapshot is used only after it was read back
+    /// successfully.
+    /// </summary>
     private void ReadBack(StoredSnapshot snapshot)
     {
         End();

@@ -3,14 +3,13 @@ using Akka.Persistence;
 namespace Raft.Actors.Snapshots;
 
 /// <summary>
-/// Where chunks lie in an Akka.Persistence snapshot store: under a persistence id of their own, the snapshot's number in the
-/// upper half of the sequence number and the chunk's place in the lower.
+/// Maps snapshot chunks to keys of an Akka.Persistence snapshot store. Chunks use a separate persistence id. The upper 32
+/// bits of the sequence number are the snapshot number, and the lower 32 bits are the chunk number.
 /// </summary>
 /// <remarks>
-/// The stores of Akka.Persistence.Sql look only at the highest sequence number of a selection and return the newest row at or
-/// below it; deletions by selection take everything below, too. So a chunk is asked for by its number as the highest, what
-/// comes is held against it, and rows are deleted one by one. All have one timestamp, which is part of a row's identity in some
-/// stores.
+/// The Akka.Persistence.Sql stores honor only the upper bound of a selection: a load returns the newest row at or below it,
+/// and a delete by selection removes everything below it. Therefore each loaded row is checked against the requested key, and
+/// rows are deleted individually. All rows share one timestamp, because some stores include it in a row's identity.
 /// </remarks>
 internal sealed class SnapshotKeys(string persistenceId)
 {

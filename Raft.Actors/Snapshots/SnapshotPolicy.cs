@@ -3,7 +3,7 @@ using Raft.Actors.Settings;
 namespace Raft.Actors.Snapshots;
 
 /// <summary>
-/// Decides when a snapshot is due: by entries, by bytes and by time since the last one. After a failure it waits.
+/// Decides when a snapshot is due, based on the entries, bytes and time since the last one. Backs off after a failure.
 /// </summary>
 internal sealed class SnapshotPolicy(SnapshotSettings settings, TimeSpan minBackoff, TimeSpan maxBackoff)
 {
@@ -14,10 +14,13 @@ internal sealed class SnapshotPolicy(SnapshotSettings settings, TimeSpan minBack
     private TimeSpan _notBefore;
     private int _failures;
 
-    /// <summary>The thresholds; they may change at any time.</summary>
+    /// <summary>The thresholds, which may be replaced at any time.</summary>
     public SnapshotSettings Settings { get; set; } = settings;
 
-    /// <summary>How often to check whether one is due: a few times within the interval.</summary>
+    /// <summary>
+    /// The interval at which to check whether a snapshot is due: a quarter of the shortest configured period, and at least 10
+    /// ms.
+    /// </summary>
     public TimeSpan Tick
     {
         get
@@ -30,16 +33,16 @@ internal sealed class SnapshotPolicy(SnapshotSettings settings, TimeSpan minBack
         }
     }
 
-    /// <summary>The index of the last snapshot; 0 if there is none.</summary>
+    /// <summary>The index of the last snapshot, or 0 if there is none.</summary>
     public long SnapshotIndex { get; private set; }
 
-    /// <summary>The bytes of the entries that were committed since, about.</summary>
+    /// <summary>The approximate size of the entries committed since the last snapshot, in bytes.</summary>
     public long BytesSince { get; private set; }
 
-    /// <summary>Whether the last one failed too recently to try another.</summary>
+    /// <summary>Returns whether the backoff after a failed snapshot is still in effect.</summary>
     public bool IsPausing(TimeSpan now) => now < _notBefore;
 
-    /// <summary>The node begins, with the snapshot that it found.</summary>
+    /// <summary>Initializes the policy at node startup with the index of the recovered snapshot.</summary>
     public void Begin(long snapshotIndex, TimeSpan now)
     {
         SnapshotIndex = snapshotIndex;
@@ -47,13 +50,13 @@ internal sealed class SnapshotPolicy(SnapshotSettings settings, TimeSpan minBack
         _takenAt = now;
     }
 
-    /// <summary>Entries were committed.</summary>
+    /// <summary>Records the size of newly committed entries.</summary>
     public void Committed(long bytes) => BytesSince += bytes;
 
     /// <summary>
-    /// Whether one is due. The number of entries is checked every <see cref="SnapshotSettings.Interval"/>, as in
-    /// hashicorp/raft: otherwise a small state would be written many times a second under load. Bytes are checked at once,
-    /// because they are memory and disk.
+    /// Returns whether a snapshot is due. As in hashicorp/raft, the entry count is checked only every
+    /// <see cref="SnapshotSettings.Interval"/>; otherwise a small state would be written many times per second under load.
+    /// The byte threshold applies immediately, because it bounds memory and disk use.
     /// </summary>
     public bool IsDue(long lastApplied, TimeSpan now)
     {
@@ -77,10 +80,10 @@ internal sealed class SnapshotPolicy(SnapshotSettings settings, TimeSpan minBack
         return entries >= Settings.ThresholdEntries;
     }
 
-    /// <summary>There is a new snapshot.</summary>
-    /// <param name="index">Its index.</param>
-    /// <param name="bytesSince">The bytes of the entries after it that were committed while it was written.</param>
-    /// <param name="now">The time.</param>
+    /// <summary>Records a completed snapshot and resets the backoff.</summary>
+    /// <param name="index">The snapshot's index.</param>
+    /// <param name="bytesSince">The size of the later entries that were committed while the snapshot was written.</param>
+    /// <param name="now">The current time.</param>
     public void Taken(long index, long bytesSince, TimeSpan now)
     {
         SnapshotIndex = index;
@@ -91,7 +94,7 @@ internal sealed class SnapshotPolicy(SnapshotSettings settings, TimeSpan minBack
         _notBefore = TimeSpan.Zero;
     }
 
-    /// <summary>One failed: the next waits for longer at each failure.</summary>
+    /// <summary>Records a failed snapshot, and delays the next attempt with exponential backoff.</summary>
     public void Failed(TimeSpan now)
     {
         var pause = minBackoff.Ticks << Math.Min(_failures++, 20);

@@ -4,13 +4,13 @@ using Raft.Actors.Serialization;
 namespace Raft.Actors.Snapshots;
 
 /// <summary>
-/// To the keeper: a stored snapshot was read back from its first chunk to its last; with what is wrong with it, or null.
+/// Reports the result of reading back a stored snapshot to the snapshotter. <c>Problem</c> is null on success.
 /// </summary>
 internal sealed record ReadBackEnded(StoredSnapshot Snapshot, string? Problem);
 
 /// <summary>
-/// Reads a snapshot back from the store before it counts. The journal is compacted after a snapshot that counts, so a store
-/// that confirms what it does not keep would cost the state.
+/// Verifies a new snapshot by reading it back from the store. The journal is compacted once a snapshot is accepted, so a
+/// store that acknowledges writes without persisting them would otherwise cause data loss.
 /// </summary>
 internal sealed class SnapshotReadBack : UntypedActor
 {

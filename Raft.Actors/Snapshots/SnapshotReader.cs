@@ -2,15 +2,16 @@ using Akka.Persistence;
 
 namespace Raft.Actors.Snapshots;
 
-/// <summary>To the node: this snapshot is no longer being read.</summary>
+/// <summary>Notifies the node that a snapshot is no longer being read.</summary>
 internal sealed record ReadingEnded(long Number);
 
 /// <summary>
-/// Reads a stored snapshot for those who copy it, beside the node: one chunk in memory, one request of the store at a time.
+/// Serves a stored snapshot to clients that download it, without blocking the node. Keeps one chunk in memory and one store
+/// request in flight.
 /// </summary>
 internal sealed class SnapshotReader : UntypedActor
 {
-    /// <summary>A snapshot of which no piece was asked for so long is let go of.</summary>
+    /// <summary>How long the reader waits for the next request before it releases the snapshot and stops.</summary>
     public static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
 
     private const int MaxWaiting = 64;
@@ -96,7 +97,7 @@ internal sealed class SnapshotReader : UntypedActor
         AnswerOrLoad();
     }
 
-    /// <summary>The clients that waited may ask again: a store that could not be reached may be reachable by then.</summary>
+    /// <summary>Fails all waiting requests. Clients may retry, because the store failure may be transient.</summary>
     private void Refuse(string reason)
     {
         _chunk = default;

@@ -2,12 +2,12 @@ using Raft.Actors.StateMachine;
 
 namespace Raft.Actors.Snapshots;
 
-/// <summary>From the node to its state machine: take a view, for the snapshot of this number.</summary>
+/// <summary>Asks the state machine actor for a point-in-time view for the snapshot with this number.</summary>
 internal sealed record TakeView(long Number);
 
 /// <summary>
-/// To the node: the view of the state as it was at an index, and with it the library's own blocks. A <see cref="Checkpoint"/> has
-/// neither.
+/// Delivers to the node a view of the state at an index, together with the library's own blocks. Both are absent for a
+/// <see cref="Checkpoint"/>.
 /// </summary>
 internal sealed record ViewTaken(
     long Number,
@@ -17,71 +17,78 @@ internal sealed record ViewTaken(
     ImmutableArray<ReadOnlyMemory<byte>> Replacement,
     IStateMachineSnapshot? View);
 
-/// <summary>From the node to its state machine: could a restore by hand be completed? Changes nothing.</summary>
+/// <summary>Asks the state machine actor whether a manual restore can be completed. Does not change any state.</summary>
 internal sealed record CheckReplacement(long RestoreId);
 
-/// <summary>
-/// To the node: the answer to the client; null if the step must be proposed, and then whether the content was checked.
-/// </summary>
+/// <summary>Reports the result of <see cref="CheckReplacement"/> to the node.</summary>
+/// <param name="RestoreId">The id of the manual restore.</param>
+/// <param name="Answer">The failure to send to the client, or null if the completion step must be proposed.</param>
+/// <param name="IsWhole">Whether the content was complete and passed validation.</param>
 internal sealed record ReplacementChecked(long RestoreId, RaftFailure? Answer, bool IsWhole);
 
-/// <summary>From the node to its state machine: replace the state by that of a stored snapshot.</summary>
-/// <param name="Snapshot">The snapshot.</param>
-/// <param name="LibraryOnly">The state machine keeps a state of its own (<c>raft.snapshots.restore-on-start = off</c>): only
-/// the library's blocks are read.</param>
+/// <summary>Instructs the state machine actor to replace its state with a stored snapshot.</summary>
+/// <param name="Snapshot">The snapshot to restore.</param>
+/// <param name="LibraryOnly">
+/// Whether to restore only the library's blocks, because the state machine persists its own state
+/// (<c>raft.snapshots.restore-on-start = off</c>).
+/// </param>
 internal sealed record RestoreState(StoredSnapshot Snapshot, bool LibraryOnly);
 
-/// <summary>To the node: the state is that of the snapshot.</summary>
+/// <summary>Notifies the node that the snapshot was restored.</summary>
 internal sealed record StateRestored(StoredSnapshot Snapshot);
 
-/// <summary>To the node: the snapshot could not be restored.</summary>
+/// <summary>Notifies the node that the snapshot could not be restored.</summary>
 internal sealed record RestoreFailed(StoredSnapshot Snapshot, string Reason);
 
-/// <summary>From the node to its keeper: write a view to the snapshot store.</summary>
+/// <summary>Instructs the snapshotter to write a view to the snapshot store.</summary>
 internal sealed record WriteSnapshot(ViewTaken View, Configuration Configuration, long ConfigurationIndex);
 
-/// <summary>From the node to its keeper: a leader sends a snapshot, and this is the first piece of it.</summary>
+/// <summary>Instructs the snapshotter to start receiving a snapshot from the leader, and carries the first chunk.</summary>
 internal sealed record BeginReceive(long Number, InstallSnapshot First, IActorRef Sender);
 
-/// <summary>From the node to its keeper: a further piece of the snapshot that is being received.</summary>
+/// <summary>Forwards a further chunk of the snapshot that is being received to the snapshotter.</summary>
 internal sealed record ReceivePiece(long Number, InstallSnapshot Piece, IActorRef Sender);
 
-/// <summary>From the node to its keeper: whatever it writes or receives is not wanted any more.</summary>
+/// <summary>Instructs the snapshotter to abandon the snapshot that it is writing or receiving.</summary>
 internal sealed record AbandonSnapshot(long Number);
 
-/// <summary>To the node: the snapshot is in the store, as a whole.</summary>
+/// <summary>Notifies the node that the snapshot is completely stored.</summary>
 internal sealed record SnapshotStored(StoredSnapshot Snapshot);
 
-/// <summary>To the node: the snapshot could not be taken, written or received; its remains will be removed.</summary>
+/// <summary>
+/// Notifies the node that the snapshot could not be taken, written or received. Its partial chunks are deleted later.
+/// </summary>
 internal sealed record SnapshotFailed(long Number, string Reason);
 
-/// <summary>From the node to its keeper: remove all that belongs to none of these snapshots.</summary>
-/// <param name="Kept">The numbers of those that are kept.</param>
+/// <summary>Instructs the snapshotter to delete all chunks that belong to no retained snapshot.</summary>
+/// <param name="Kept">The numbers of the retained snapshots.</param>
 /// <param name="Highest">
-/// The highest number so far. A snapshot that is begun meanwhile has a higher one and is left alone.
+/// The highest snapshot number so far. A snapshot that starts during the sweep has a higher number and is not affected.
 /// </param>
 internal sealed record SweepSnapshots(ImmutableArray<long> Kept, long Highest);
 
-/// <summary>
-/// From a replicator to its node: the follower needs entries that the log no longer has, or asks for a snapshot itself.
-/// </summary>
+/// <summary>Sent by a replicator to the node when the follower needs compacted entries or has requested a snapshot.</summary>
 internal sealed record SnapshotNeeded(ServerId Follower, long Term) : IFollowerReport;
 
-/// <summary>From a snapshot's sender to its node: how far it is.</summary>
+/// <summary>Sent by a snapshot sender to the node to report the progress of a transfer.</summary>
 internal sealed record TransferProgress(ServerId Follower, long Term, SnapshotTransfer Transfer) : IFollowerReport;
 
-/// <summary>From a snapshot's sender to its node: the follower has installed it, or (with a reason) it came to nothing.</summary>
+/// <summary>
+/// Sent by a snapshot sender to the node when the follower has installed the snapshot or the transfer has failed.
+/// </summary>
 internal sealed record TransferEnded(ServerId Follower, long Term, StoredSnapshot Snapshot, string? Failure, bool IsUnreadable)
     : IFollowerReport
 {
-    /// <summary>The journal that holds the snapshot now; none after a failure.</summary>
+    /// <summary>The identity of the follower's journal that now holds the snapshot. Unset after a failure.</summary>
     public JournalIdentity Journal { get; init; }
 }
 
-/// <summary>From the node to a replicator: the follower has installed a snapshot, in that journal.</summary>
+/// <summary>Notifies a replicator that the follower has installed a snapshot in the given journal.</summary>
 internal sealed record SnapshotInstalled(long Index, JournalIdentity Journal);
 
-/// <summary>From the node to a replicator: the follower did not get its snapshot; look at it again after a pause.</summary>
+/// <summary>
+/// Notifies a replicator that the snapshot transfer failed, so that it probes the follower again after a delay.
+/// </summary>
 internal sealed record SnapshotNotInstalled
 {
     public static readonly SnapshotNotInstalled Instance = new();

@@ -1,8 +1,8 @@
 namespace Raft.Actors.Snapshots;
 
 /// <summary>
-/// Removes from the snapshot store what belongs to no snapshot that is kept: older ones, and what interrupted ones left.
-/// It walks down from the highest key, asking for the row at or below, and deletes chunk by chunk, one request at a time.
+/// Deletes the chunks of obsolete and interrupted snapshots from the snapshot store. Scans downwards from the highest key,
+/// and deletes chunk by chunk with one request in flight.
 /// </summary>
 internal sealed class SnapshotSweep(SnapshotKeys keys, Action<object> tellStore)
 {
@@ -12,7 +12,7 @@ internal sealed class SnapshotSweep(SnapshotKeys keys, Action<object> tellStore)
     private (long Number, int Chunk)? _deleting;
     private bool _isUnderWay;
 
-    /// <summary>Begins; one that is under way ends first.</summary>
+    /// <summary>Starts a sweep, or queues it if one is in progress.</summary>
     public void Begin(SweepSnapshots order)
     {
         if (_isUnderWay)
@@ -26,7 +26,7 @@ internal sealed class SnapshotSweep(SnapshotKeys keys, Action<object> tellStore)
         LookBelow(SnapshotKeys.SequenceNr(order.Highest, int.MaxValue));
     }
 
-    /// <summary>The store has answered with the highest row, or none.</summary>
+    /// <summary>Handles the result of a lookup: the highest remaining row, or null if there is none.</summary>
     public void Found(long? sequenceNr)
     {
         if (sequenceNr is not { } found || found > _below)
@@ -46,7 +46,7 @@ internal sealed class SnapshotSweep(SnapshotKeys keys, Action<object> tellStore)
         tellStore(keys.Delete(number, chunk));
     }
 
-    /// <summary>A row cannot be read: its snapshot is left alone.</summary>
+    /// <summary>Skips the current snapshot because one of its rows is unreadable.</summary>
     public void Unreadable()
     {
         var number = SnapshotKeys.Parse(_below).Number;
@@ -60,10 +60,10 @@ internal sealed class SnapshotSweep(SnapshotKeys keys, Action<object> tellStore)
         }
     }
 
-    /// <summary>The store cannot be reached: it is left to the next sweep.</summary>
+    /// <summary>Ends the sweep because the store is unavailable. The next sweep retries.</summary>
     public void Unreachable() => End();
 
-    /// <summary>A row is gone, or could not be deleted: on to the one before it.</summary>
+    /// <summary>Continues with the previous chunk after a deletion has succeeded or failed.</summary>
     public void Deleted()
     {
         if (_deleting is not var (number, chunk))

@@ -4,22 +4,21 @@ using Raft.Actors.StateMachine;
 namespace Raft.Actors.Snapshots;
 
 /// <summary>
-/// A snapshot that is restored by hand, as far as its pieces were committed. A part of the replicated state, as the table of
-/// sessions is: changed by entries of the log alone, the same on every server, and a part of every snapshot that is taken
-/// meanwhile, so that the log is compacted under a restore of any size.
+/// Accumulates the committed chunks of a manual restore. Like the session table, it is replicated state: only log entries
+/// change it, and it is identical on every server. Snapshots include it, so the log can be compacted during a restore of any
+/// size.
 /// </summary>
 /// <remarks>
-/// The pieces are kept as they are and given to the state machine at the end: a snapshot of a state that is half put together
-/// could not be taken. Memory holds them beside the present state, as it holds the new state beside the present one wherever a
-/// snapshot is restored.
+/// The chunks are buffered and passed to the state machine only on completion, because a half-restored state could not be
+/// snapshotted. They are held in memory in addition to the current state, as the new state is during any restore.
 /// </remarks>
 internal sealed class StateReplacement
 {
-    /// <summary>The reason why a state on disk takes no part in it.</summary>
+    /// <summary>The reason given when a manual restore is refused for a durable state machine.</summary>
     public const string NotOnDisk =
         "a state on disk cannot be restored by hand, which holds it in memory; bring its content in by commands";
 
-    /// <summary>After this many milliseconds of the log's time without a step, a restore is given up.</summary>
+    /// <summary>The log time, in milliseconds, after which a restore without progress is abandoned.</summary>
     public const long IdleTime = 60_000;
 
     private const byte Version = 1;
@@ -31,18 +30,18 @@ internal sealed class StateReplacement
     private uint _checksum;
     private long _touchedAt;
 
-    // The one that was completed last, for whoever asks again.
+    // The last completed restore, retained so that a retry receives the same response.
     private long _doneId;
     private SnapshotRestored? _done;
 
-    /// <summary>How many bytes are held.</summary>
+    /// <summary>The number of buffered bytes.</summary>
     public long Bytes => _length;
 
-    /// <summary>The restore that is under way; null if there is none.</summary>
+    /// <summary>The status of the restore in progress, or null if there is none.</summary>
     public RestoreStatus? Status => _target is { } target ? new RestoreStatus(_id, _length, target.Bytes) : null;
 
-    /// <summary>Gives up a restore that no client continues. Call it for every entry.</summary>
-    /// <param name="time">The log's time.</param>
+    /// <summary>Abandons the restore if it has been idle for too long. Call it for every entry.</summary>
+    /// <param name="time">The current log time, in milliseconds.</param>
     public void Advance(long time)
     {
         if (_target is not null && time - _touchedAt > IdleTime)
@@ -51,9 +50,11 @@ internal sealed class StateReplacement
         }
     }
 
-    /// <summary>Takes a step that changes no state of the state machine.</summary>
-    /// <param name="entry">Its entry.</param>
-    /// <param name="time">The log's time.</param>
+    /// <summary>
+    /// Applies an entry that starts a restore or adds a chunk to it. Neither step affects the state machine.
+    /// </summary>
+    /// <param name="entry">The committed entry.</param>
+    /// <param name="time">The current log time, in milliseconds.</param>
     public IRaftReply Take(LogEntry entry, long time) => RestoreFormat.Decode(entry.Kind, entry.Data) switch
     {
         BeginRestore begin => Begin(entry.Index, begin, time),
@@ -62,15 +63,16 @@ internal sealed class StateReplacement
     };
 
     /// <summary>
-    /// Whether a restore's content can be read here. The leader asks this before it proposes to complete the restore: a content
-    /// that no state machine can read would stop all of them. Nothing else is decided here, because a leader that was deposed
-    /// without knowing it may not know how far the restore is.
+    /// Checks that the local state machine can read a restore's content. The leader calls this before it proposes completion,
+    /// because unreadable content would stop every replica. All other decisions are left to the log, because a deposed leader
+    /// may have a stale view of the restore.
     /// </summary>
-    /// <param name="id">The restore.</param>
-    /// <param name="begin">Begins the user's restore, which is abandoned.</param>
-    /// <param name="isWhole">Whether there was a content to be looked at; if not, the log is to decide what the answer
-    /// is.</param>
-    /// <returns>The answer to the client; null if the step must be proposed.</returns>
+    /// <param name="id">The id of the restore.</param>
+    /// <param name="begin">Starts a trial restore in the state machine, which is then discarded.</param>
+    /// <param name="isWhole">
+    /// Whether the content was complete and passed validation. If not, the log entry determines the response.
+    /// </param>
+    /// <returns>The failure to send to the client, or null if the completion step must be proposed.</returns>
     public RaftFailure? Check(long id, Func<IStateMachineRestore> begin, out bool isWhole)
     {
         isWhole = false;
@@ -94,16 +96,17 @@ internal sealed class StateReplacement
         }
         catch (Exception thrown)
         {
-            // After any exception nothing has changed, and nothing will.
+            // Any exception is safe to catch: the trial restore has not changed the state.
             return new RestoreRefused($"the state machine cannot read it: {thrown.Message}", Outcome.NotDone);
         }
     }
 
     /// <summary>
-    /// Completes a restore. An exception of the user's restore comes through, and this replica can be trusted no more.
+    /// Completes a restore by replacing the state machine's state. An exception from the state machine propagates, and the
+    /// replica's state can then no longer be trusted.
     /// </summary>
-    /// <param name="entry">The entry that says so.</param>
-    /// <param name="begin">Begins the user's restore.</param>
+    /// <param name="entry">The committed completion entry.</param>
+    /// <param name="begin">Starts a restore in the state machine.</param>
     public IRaftReply Complete(LogEntry entry, Func<IStateMachineRestore> begin)
     {
         var step = (CompleteRestore)RestoreFormat.Decode(entry.Kind, entry.Data);
@@ -128,7 +131,10 @@ internal sealed class StateReplacement
         return _done;
     }
 
-    /// <summary>As blocks of a snapshot, which later steps do not change. None if there is nothing to write.</summary>
+    /// <summary>
+    /// Serializes this state as snapshot blocks that later steps do not modify. Returns no blocks if there has been no
+    /// restore.
+    /// </summary>
     public ImmutableArray<ReadOnlyMemory<byte>> Write()
     {
         if (_target is null && _done is null)
@@ -146,8 +152,8 @@ internal sealed class StateReplacement
         return [writer.ToArray(), .. _pieces];
     }
 
-    /// <summary>Takes the next block that <see cref="Write"/> gave, the bytes of which will change.</summary>
-    /// <exception cref="MalformedMessageException">The block makes no sense.</exception>
+    /// <summary>Reads the next block produced by <see cref="Write"/>. The caller may reuse the buffer afterwards.</summary>
+    /// <exception cref="MalformedMessageException">The block is malformed.</exception>
     public void Read(ReadOnlyMemory<byte> block)
     {
         if (_target is not null)
@@ -211,8 +217,8 @@ internal sealed class StateReplacement
     }
 
     /// <summary>
-    /// The answer to a client that wants to complete a restore that cannot be completed, or that is completed already; null if
-    /// it must be done. The same on every server.
+    /// Returns the response for a restore that cannot be completed or is already complete, or null if completion should
+    /// proceed. The result is the same on every server.
     /// </summary>
     private IRaftReply? Refusal(long id)
     {
@@ -251,7 +257,8 @@ internal sealed class StateReplacement
         new($"restore {id} is not under way, or not any more", id < _doneId ? Outcome.Unknown : Outcome.NotDone);
 
     /// <summary>
-    /// Reads the user's blocks; what the library had beside them where the snapshot was taken is not this group's.
+    /// Passes the state machine's blocks to a callback. The library's blocks are skipped, because they belong to the group
+    /// that took the snapshot.
     /// </summary>
     private void Read(Action<ReadOnlyMemory<byte>> add, bool letGo = false)
     {

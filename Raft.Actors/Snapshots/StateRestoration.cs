@@ -5,12 +5,12 @@ using Raft.Actors.StateMachine;
 namespace Raft.Actors.Snapshots;
 
 /// <summary>
-/// A stored snapshot on its way into a state machine: a chunk after the other, its blocks first to the library and then to the
-/// user. The present state stays until all has proved to be whole.
+/// Restores a stored snapshot chunk by chunk, passing its blocks first to the library and then to the state machine. The
+/// current state is replaced only after the whole snapshot has been verified.
 /// </summary>
-/// <param name="order">The order that names the snapshot.</param>
-/// <param name="library">Takes the library's own blocks.</param>
-/// <param name="stateMachine">Begins the user's restore.</param>
+/// <param name="order">The request that names the snapshot.</param>
+/// <param name="library">Receives the library's own blocks.</param>
+/// <param name="stateMachine">Starts a restore in the application's state machine.</param>
 internal sealed class StateRestoration(RestoreState order, IStateMachineRestore library, Func<IStateMachineRestore> stateMachine)
 {
     private readonly ChunkReader _chunks = new(order.Snapshot);
@@ -20,20 +20,20 @@ internal sealed class StateRestoration(RestoreState order, IStateMachineRestore 
 
     public StoredSnapshot Snapshot => order.Snapshot;
 
-    /// <summary>Whether the state machine keeps its own state.</summary>
+    /// <summary>Whether only the library's blocks are restored, because the state machine persists its own state.</summary>
     public bool IsLibraryOnly => order.LibraryOnly;
 
-    /// <summary>The restore by hand that was under way there.</summary>
+    /// <summary>The manual restore state that the snapshot contains.</summary>
     public StateReplacement Replacement { get; } = new();
 
-    /// <summary>The next chunk to ask the store for.</summary>
+    /// <summary>The number of the next chunk to load from the store.</summary>
     public int NextChunk => _chunks.Next;
 
-    /// <summary>How often in a row the store could not be reached.</summary>
+    /// <summary>The number of consecutive failures to reach the store.</summary>
     public int LoadFailures { get; set; }
 
-    /// <summary>Takes a chunk.</summary>
-    /// <returns>Whether it was the last, and the state is the snapshot's.</returns>
+    /// <summary>Processes a loaded chunk.</summary>
+    /// <returns>Whether the restore is complete.</returns>
     public bool Take(LoadSnapshotResult answer)
     {
         LoadFailures = 0;
@@ -77,7 +77,7 @@ internal sealed class StateRestoration(RestoreState order, IStateMachineRestore 
         return true;
     }
 
-    /// <summary>It is over, complete or not.</summary>
+    /// <summary>Releases the restore's resources, whether or not it completed.</summary>
     public void End()
     {
         _restore?.Dispose();

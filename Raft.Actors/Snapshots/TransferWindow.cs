@@ -1,12 +1,12 @@
 namespace Raft.Actors.Snapshots;
 
 /// <summary>
-/// Where a leader is with a snapshot on its way to a follower: what to send next, what the follower has. One message at first
-/// and after a loss, then several ahead of their answers. Answers may be late, doubled, out of order or lost.
+/// The leader's sliding window for a snapshot transfer to one follower. It probes with a single message at the start and
+/// after a loss, and pipelines messages otherwise. Responses may be delayed, duplicated, reordered or lost.
 /// </summary>
-/// <param name="total">How long the snapshot is, in bytes.</param>
-/// <param name="maxPiece">One message carries at most this many bytes.</param>
-/// <param name="maxInFlight">How many messages may be unanswered.</param>
+/// <param name="total">The size of the snapshot, in bytes.</param>
+/// <param name="maxPiece">The maximum number of bytes per message.</param>
+/// <param name="maxInFlight">The maximum number of unacknowledged messages.</param>
 internal sealed class TransferWindow(long total, int maxPiece, int maxInFlight)
 {
     private readonly Queue<(long Sequence, long Offset)> _inFlight = new();
@@ -14,25 +14,27 @@ internal sealed class TransferWindow(long total, int maxPiece, int maxInFlight)
     private long _raisedAt;
     private bool _isProbing = true;
 
-    /// <summary>Up to here the follower has it.</summary>
+    /// <summary>The offset up to which the follower has acknowledged the snapshot.</summary>
     public long Acknowledged { get; private set; }
 
-    /// <summary>Where the next piece begins.</summary>
+    /// <summary>The offset of the next chunk to send.</summary>
     public long Next { get; private set; }
 
-    /// <summary>Whether all was sent; a further message only asks.</summary>
+    /// <summary>Whether all bytes were sent. Further messages only poll the follower.</summary>
     public bool IsAllSent => Next == total;
 
-    /// <summary>Whether a message is unanswered.</summary>
+    /// <summary>Whether any message is awaiting a response.</summary>
     public bool IsWaiting => _inFlight.Count > 0;
 
-    /// <summary>Whether another piece may be sent.</summary>
+    /// <summary>Whether the window allows sending another chunk.</summary>
     public bool CanSend => !IsAllSent && _inFlight.Count < (_isProbing ? 1 : maxInFlight);
 
-    /// <summary>How long the next piece is, of the bytes that are at hand from <see cref="Next"/> on.</summary>
+    /// <summary>
+    /// Returns the length of the next chunk, given the number of bytes that are available from <see cref="Next"/> on.
+    /// </summary>
     public int PieceOf(int atHand) => (int)Math.Min(Math.Min(atHand, maxPiece), total - Next);
 
-    /// <summary>Notes that a piece leaves and returns its sequence.</summary>
+    /// <summary>Records a sent chunk and returns its sequence number.</summary>
     public long Sent(int length)
     {
         _inFlight.Enqueue((++_sequence, Next));
@@ -40,18 +42,16 @@ internal sealed class TransferWindow(long total, int maxPiece, int maxInFlight)
         return _sequence;
     }
 
-    /// <summary>Why an answer cannot be one of the follower's; null if it can.</summary>
-    /// <param name="sequence">The sequence that it repeats.</param>
-    /// <param name="offset">Up to where the follower has the snapshot, as it says.</param>
+    /// <summary>Returns the reason why a response is invalid, or null if it is plausible.</summary>
+    /// <param name="sequence">The sequence number that the response echoes.</param>
+    /// <param name="offset">The offset that the follower acknowledges.</param>
     public string? WhyNot(long sequence, long offset) =>
         sequence <= 0 || sequence > _sequence ? $"it answers piece {sequence}, and {_sequence} were sent"
         : offset < 0 || offset > total ? $"it has {offset} bytes, and the snapshot has {total}"
         : null;
 
-    /// <summary>The follower says how much of the snapshot it has.</summary>
-    /// <returns>
-    /// Whether it has more than before, or lost what it had and needs it again: in either case there is something to send.
-    /// </returns>
+    /// <summary>Processes the offset that the follower acknowledged.</summary>
+    /// <returns>Whether there is something to send, because the follower made progress or needs a retransmission.</returns>
     public bool Answered(long sequence, long offset)
     {
         if (WhyNot(sequence, offset) is not null)
@@ -61,8 +61,8 @@ internal sealed class TransferWindow(long total, int maxPiece, int maxInFlight)
 
         if (offset < Acknowledged)
         {
-            // An answer to a message that was sent before the rest was acknowledged says nothing new. An answer to a later
-            // message says that the follower has begun anew.
+            // A lower offset is stale if its message was sent before the acknowledged offset last changed. In response to a
+            // later message, it means that the follower has started over.
             if (sequence <= _raisedAt)
             {
                 return false;
@@ -91,7 +91,7 @@ internal sealed class TransferWindow(long total, int maxPiece, int maxInFlight)
 
         if (sentAt > offset)
         {
-            // It was not the piece that the follower waits for: one before it is missing.
+            // The follower is missing an earlier chunk, so retransmit from the acknowledged offset.
             Restart();
             return true;
         }
@@ -100,7 +100,7 @@ internal sealed class TransferWindow(long total, int maxPiece, int maxInFlight)
         return rose;
     }
 
-    /// <summary>Messages under way count as lost: goes on after what the follower has.</summary>
+    /// <summary>Treats all messages in flight as lost, and resumes from the acknowledged offset.</summary>
     public void Lost() => Restart();
 
     private void Restart()

@@ -1,11 +1,12 @@
 namespace Raft.Actors.StateMachine;
 
-/// <summary>A state machine of the library, to which an application may send its own commands by mistake.</summary>
+/// <summary>Lets a built-in state machine reject commands that an application sent to it by mistake.</summary>
 internal interface ICommandFilter
 {
     /// <summary>
-    /// Why a command changes nothing, whatever the state; null for the state machine's own commands. Its client then hears
-    /// <see cref="Protocol.InvalidRequest"/>. It is still applied, so that sessions go on as on a server of version 0.1.0.
+    /// Returns the reason why a command is a no-op in any state, or null if the command is meant for this state machine. The
+    /// client of a rejected command receives <see cref="Protocol.InvalidRequest"/>. The command is still applied, so that
+    /// sessions advance as they do on a server of version 0.1.0.
     /// </summary>
     string? WhyNot(EncodedPayload command);
 }

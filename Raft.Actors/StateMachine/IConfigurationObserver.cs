@@ -1,15 +1,16 @@
 namespace Raft.Actors.StateMachine;
 
 /// <summary>
-/// A state machine that also wants the group's configurations (hashicorp/raft's <c>ConfigurationStore</c>). Each comes at its
-/// place in the log: after the commands before it and before the commands after it, on every server alike.
+/// An optional interface for a state machine that needs to know the group's configuration, like hashicorp/raft's
+/// <c>ConfigurationStore</c>. Configurations are delivered in log order relative to commands, identically on every server.
 /// </summary>
 public interface IConfigurationObserver
 {
     /// <summary>
-    /// A configuration is committed. It is called like <see cref="IStateMachine.Apply"/>, and an exception means the same.
+    /// Called when a committed configuration entry is applied. The same rules for threading and exceptions apply as for
+    /// <see cref="IStateMachine.Apply"/>.
     /// </summary>
-    /// <param name="index">The index of its entry.</param>
-    /// <param name="configuration">The configuration.</param>
+    /// <param name="index">The log index of the configuration entry.</param>
+    /// <param name="configuration">The committed configuration.</param>
     void OnConfiguration(long index, Configuration configuration);
 }

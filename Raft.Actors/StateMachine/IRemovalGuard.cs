@@ -1,11 +1,11 @@
 namespace Raft.Actors.StateMachine;
 
-/// <summary>A state machine of the library whose state says which servers the group must not remove yet.</summary>
+/// <summary>Lets a built-in state machine veto the removal of servers, based on its state.</summary>
 internal interface IRemovalGuard
 {
     /// <summary>
-    /// Returns a check of the current state, which gives the reason against removing a server, or null. The node calls the check
-    /// from its own thread, so it must capture only immutable data.
+    /// Returns a delegate that gives the reason why a server must not be removed in the current state, or null. The node
+    /// calls the delegate on its own thread, so it must capture only immutable data.
     /// </summary>
     Func<ServerId, string?> CreateRemovalCheck();
 }

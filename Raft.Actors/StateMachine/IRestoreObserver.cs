@@ -1,25 +1,30 @@
 namespace Raft.Actors.StateMachine;
 
 /// <summary>
-/// A state machine that also wants to know to which place in the log a restored state belongs. One that tells others what
-/// changes needs it.
+/// An optional interface for a state machine that needs to know the log index of a restored state, for example because it
+/// publishes its changes to watchers.
 /// </summary>
 public interface IRestoreObserver
 {
     /// <summary>
-    /// The state was replaced by that of a snapshot (or by one that was restored by hand). Called right after
-    /// <see cref="IStateMachineRestore.Complete"/>, before the next command.
+    /// Called after the state was replaced by a snapshot or a manual restore: after
+    /// <see cref="IStateMachineRestore.Complete"/> and before the next command.
     /// </summary>
-    /// <param name="index">The state is that after this entry. The state machine may not have seen the commands that led to
-    /// it.</param>
+    /// <param name="index">
+    /// The index of the last entry that the restored state includes. The state machine may not have seen the commands up to
+    /// this index.
+    /// </param>
     void OnRestored(long index);
 
     /// <summary>
-    /// The state that was just restored is one of another time, or of another group: somebody has imported it. Numbers that were
-    /// given out since that time may be higher than those in it. If they must never come again, go on from a number that no clock
-    /// has reached before. Called before <see cref="OnRestored"/>, at the same place of the log on every server.
+    /// Called when the restored state was imported by a manual restore, and so comes from an earlier time or another group.
+    /// Called before <see cref="OnRestored"/>, at the same log index on every server.
     /// </summary>
-    /// <param name="timestamp">When it was imported, in milliseconds since 1970 (UTC), by the leader's clock.</param>
+    /// <param name="timestamp">The time of the import by the leader's clock, in milliseconds since the Unix epoch.</param>
+    /// <remarks>
+    /// Numbers issued since the snapshot was taken, such as fencing tokens, may be higher than those in the imported state.
+    /// If they must never repeat, continue from a value derived from <paramref name="timestamp"/>.
+    /// </remarks>
     void OnImported(long timestamp)
     {
     }

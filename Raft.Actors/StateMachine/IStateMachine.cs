@@ -1,17 +1,21 @@
 namespace Raft.Actors.StateMachine;
 
-/// <summary>A committed command, as the state machine receives it.</summary>
-/// <param name="Index">The log index; each command that a state machine sees has a higher one than the last.</param>
-/// <param name="Term">The term in which a leader appended it.</param>
+/// <summary>A committed command, as passed to <see cref="IStateMachine.Apply"/>.</summary>
+/// <param name="Index">The command's log index. Indexes increase strictly, but may have gaps.</param>
+/// <param name="Term">The term in which the leader appended the command.</param>
 /// <param name="Bytes">
-/// The command, if it was sent as bytes; empty for a typed object. The bytes never change, but they are a slice of a whole
-/// message, which stays in memory for as long as the slice does. Copy what the state keeps.
+/// The payload if the command was sent as bytes; otherwise empty. The bytes are immutable, but they are a slice that keeps a
+/// whole message in memory, so copy any part that the state retains.
 /// </param>
-/// <param name="Value">The command, if it was sent as an object of a listed type; otherwise null.</param>
-/// <param name="Extensions">The bytes that the sender put beside the command.</param>
-/// <param name="Timestamp">When the leader appended it, in milliseconds since 1970 (UTC). Within a term it advances by the
-/// leader's monotonic clock; a term begins with the leader's wall clock, which may be wrong, but not below the entry before.
-/// It is the same on each replica. Do not count time with it: that is what <see cref="LogTime"/> is for.</param>
+/// <param name="Value">
+/// The payload if the command was sent as an object of a type listed in <c>raft.types</c>; otherwise <see langword="null"/>.
+/// </param>
+/// <param name="Extensions">Opaque bytes that the sender attached to the command.</param>
+/// <param name="Timestamp">
+/// The time at which the leader appended the command, in milliseconds since the Unix epoch. It is the same on every replica.
+/// A term starts at the leader's wall clock time, which may be wrong, but never before the previous entry; within a term it
+/// advances by the leader's monotonic clock. To measure durations, use <see cref="LogTime"/>.
+/// </param>
 public readonly record struct Command(
     long Index,
     long Term,
@@ -21,48 +25,80 @@ public readonly record struct Command(
     long Timestamp)
 {
     /// <summary>
-    /// The version to interpret it by (<see cref="IVersionedStateMachine"/>): the group's when the command came into the log,
-    /// the same on each replica and in each replay. 0 if the group has none.
+    /// The state machine version by which to interpret the command (see <see cref="IVersionedStateMachine"/>), or 0 if the
+    /// group has none. It is the group's version at the command's log index, and is the same on every replica and in every
+    /// replay.
     /// </summary>
     public int Version { get; init; }
 
     /// <summary>
-    /// How long the group has had a leader, in milliseconds: the clock for whatever ends after a while. It goes on by the
-    /// leaders' monotonic clocks and stands still between them, so no wall clock moves it. It is the same on each replica and
-    /// never falls. A change of leader loses the time since the last entry; while an <see cref="ITimedStateMachine"/> has a
-    /// pending command, that is at most <c>raft.log-time-interval</c>.
-    /// Other groups have other times, which matters if your state may be imported into another group.
+    /// The group's log time at this command: the total time for which the group has had a leader, in milliseconds. Use it for
+    /// timeouts and expiry.
     /// </summary>
+    /// <remarks>
+    /// Log time is the same on every replica and never decreases. It advances by the leaders' monotonic clocks and pauses
+    /// between leaders, so wall clock changes do not affect it. A leader change loses the time since the last entry, which is
+    /// at most <c>raft.log-time-interval</c> while an <see cref="ITimedStateMachine"/> has a pending command.
+    /// <para>Each group has its own log time, which matters if the state may be imported into another group.</para>
+    /// </remarks>
     public long LogTime { get; init; }
 }
 
 /// <summary>
-/// The state that a group replicates. You implement it. Each server has one, made by a factory, and it gets the same commands
-/// in the same order as all others. Calls come one at a time, from an actor on the state machine dispatcher, so a long
-/// computation does not disturb elections.
+/// The application state that a Raft group replicates. Each server creates its own instance from a factory, and every
+/// instance receives the same commands in the same order.
 /// </summary>
 /// <remarks>
-/// <para><see cref="Apply"/> must be deterministic: state and result may depend on the commands alone, not on a local clock, on
-/// randomness or on the order of an unordered collection.</para>
-/// <para>A refusal (an account without cover, a key that is missing) is a <b>result</b>, not an exception. An exception says
-/// that the state can no longer be trusted. Then this replica throws the state machine away, and the node restarts with backoff
-/// and rebuilds a fresh one from the log. So replicas never differ. One that fails alone comes back equal to the others. A
-/// command that makes all of them throw stops the group at that index, until the software is mended, or until an operator lets
-/// the whole group skip it (docs/architecture.md, When a state machine throws). So check what a command holds, and answer a
-/// command that you cannot take.</para>
+/// Calls are never concurrent, so an implementation needs no locks. They do arrive on varying threads (the state machine
+/// dispatcher's, or a borrowed socket or journal thread), so do not rely on thread affinity.
+/// <para><see cref="Apply"/> must be deterministic. The state and the result may depend only on the commands, and not on a
+/// local clock, random numbers or the order of an unordered collection.</para>
+/// <para>Validate every command, and report a rejection, such as insufficient funds or a missing key, as a <b>result</b>. An
+/// exception means that the state can no longer be trusted: the replica discards the instance, and the node restarts with
+/// backoff and rebuilds the state from the log, so that replicas never diverge. A command that throws on every replica stops
+/// the group at that index until the software is fixed or an operator makes the group skip it (docs/architecture.md, When a
+/// state machine throws).</para>
 /// </remarks>
+/// <example>
+/// A replicated counter:
+/// <code>
+/// public sealed class Counter : IStateMachine
+/// {
+///     private long _value;
+///
+///     public object? Apply(in Command command) => command.Bytes.Length == sizeof(int)
+///         ? _value += BitConverter.ToInt32(command.Bytes.Span)
+///         : "rejected: a command must be four bytes";
+///
+///     public object? Query(object query) => _value;
+///
+///     public IStateMachineSnapshot TakeSnapshot() =>
+///         new StreamSnapshot(stream => new BinaryWriter(stream).Write(_value));
+///
+///     public IStateMachineRestore BeginRestore() =>
+///         new StreamRestore(stream => _value = new BinaryReader(stream).ReadInt64());
+/// }
+/// </code>
+/// </example>
 public interface IStateMachine
 {
-    /// <summary>
-    /// Applies one command and returns its result: null, bytes (<c>byte[]</c> or <c>ReadOnlyMemory&lt;byte&gt;</c>) or an
-    /// object of a listed type.
-    /// </summary>
+    /// <summary>Applies a committed command to the state. Must be deterministic.</summary>
+    /// <param name="command">The command to apply.</param>
+    /// <returns>
+    /// The result for the client: <see langword="null"/>, bytes (<c>byte[]</c> or <c>ReadOnlyMemory&lt;byte&gt;</c>), or an
+    /// object of a type listed in <c>raft.types</c>.
+    /// </returns>
+    /// <remarks>
+    /// An exception discards this instance and restarts the node. To reject a command, return a result instead.
+    /// </remarks>
     object? Apply(in Command command);
 
     /// <summary>
-    /// Applies several commands in their order and puts each one's result at its place. Override it where a batch is
-    /// cheaper than its parts, such as one database transaction for all.
+    /// Applies several commands in order. The default implementation calls <see cref="Apply"/> for each. Override it if a
+    /// batch is cheaper, for example with one database transaction for all commands.
     /// </summary>
+    /// <param name="commands">The commands, in log order.</param>
+    /// <param name="results">Receives each command's result at the command's position.</param>
     void ApplyBatch(ReadOnlySpan<Command> commands, Span<object?> results)
     {
         for (var i = 0; i < commands.Length; i++)
@@ -71,22 +107,30 @@ public interface IStateMachine
         }
     }
 
-    /// <summary>
-    /// Answers a query from the present state and changes nothing. An exception is told to whoever asked and has no
-    /// other effect. The query is bytes (<c>ReadOnlyMemory&lt;byte&gt;</c>) or an object of a listed type; so is the answer.
-    /// </summary>
+    /// <summary>Evaluates a query against the current state (dissertation 6.4). Must not change the state.</summary>
+    /// <param name="query">
+    /// The query: bytes (<c>ReadOnlyMemory&lt;byte&gt;</c>) or an object of a type listed in <c>raft.types</c>.
+    /// </param>
+    /// <returns>The result for the client: bytes or an object of a listed type.</returns>
+    /// <remarks>An exception is reported to the client that sent the query, and has no other effect.</remarks>
     object? Query(object query);
 
     /// <summary>
-    /// Takes a view of the state as it is now. Be quick: no command is applied meanwhile. The view is read out in the
-    /// background beside later calls of <see cref="Apply"/>, by another thread, and then disposed. An exception fails the
-    /// snapshot and nothing else.
+    /// Captures a point-in-time view of the current state (dissertation 5.1). Return quickly, because no commands are applied
+    /// during the call.
     /// </summary>
+    /// <returns>
+    /// The view. The library reads it on a background thread, concurrently with later calls to <see cref="Apply"/>, and then
+    /// disposes it.
+    /// </returns>
+    /// <remarks>An exception fails only this snapshot.</remarks>
     IStateMachineSnapshot TakeSnapshot();
 
-    /// <summary>
-    /// Begins to replace the whole state by one that a snapshot wrote. The present state goes on, with queries
-    /// and possibly commands, until <see cref="IStateMachineRestore.Complete"/>. At most one is under way.
-    /// </summary>
+    /// <summary>Starts replacing the entire state with a snapshot. At most one restore is in progress at a time.</summary>
+    /// <returns>The object that receives the snapshot's blocks.</returns>
+    /// <remarks>
+    /// The current state continues to serve queries, and possibly commands, until <see cref="IStateMachineRestore.Complete"/>
+    /// is called.
+    /// </remarks>
     IStateMachineRestore BeginRestore();
 }

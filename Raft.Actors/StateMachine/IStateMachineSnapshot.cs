@@ -1,50 +1,59 @@
 namespace Raft.Actors.StateMachine;
 
 /// <summary>
-/// A point-in-time view of a state machine (hashicorp/raft's <c>FSMSnapshot</c>), read out block by block. It is pulled and
-/// not written to a stream, so that the reader sets the pace and holds a few blocks in memory, however large the state is.
+/// A point-in-time view of a state machine that is read block by block, like hashicorp/raft's <c>FSMSnapshot</c>
+/// (dissertation 5.1).
 /// </summary>
+/// <remarks>
+/// The library pulls the blocks on a background thread. It therefore controls the pace, and holds only a few blocks in memory
+/// regardless of the state's size.
+/// </remarks>
 public interface IStateMachineSnapshot : IDisposable
 {
-    /// <summary>A block may have this many bytes (4 MiB). A larger one fails the snapshot.</summary>
+    /// <summary>The maximum size of a block, in bytes (4 MiB). A larger block fails the snapshot.</summary>
     const int MaxBlockBytes = 4 * 1024 * 1024;
 
-    /// <summary>
-    /// The state as a sequence of blocks of any size up to <see cref="MaxBlockBytes"/>; some 64 KiB is a good one. Restoring
-    /// gets the same blocks in the same order. Enumerated once, lazily, beside the applying of later commands, which must not
-    /// show in it. A block's bytes need to stay as they are only until the next one is asked for, so that a buffer can be used
-    /// again.
-    /// </summary>
+    /// <summary>Serializes the state as a sequence of blocks. A restore receives the same blocks in the same order.</summary>
+    /// <returns>
+    /// Blocks of at most <see cref="MaxBlockBytes"/> bytes; about 64 KiB works well. A block must stay valid only until the
+    /// next one is requested, so a buffer can be reused.
+    /// </returns>
     /// <remarks>
-    /// Equal states should give equal blocks on each replica: no clock, and no order of an unordered collection.
+    /// The sequence is enumerated once, lazily, while later commands are applied. Those commands must not affect it.
+    /// <para>Equal states should produce equal blocks on every replica, so avoid clocks and the enumeration order of
+    /// unordered collections.</para>
     /// </remarks>
     IEnumerable<ReadOnlyMemory<byte>> Blocks();
 }
 
 /// <summary>
-/// A state that is being put together from a snapshot's blocks. Only <see cref="Complete"/> makes it the state machine's;
-/// disposed without it, it is abandoned and has changed nothing.
+/// Rebuilds a state from a snapshot's blocks. The new state takes effect only in <see cref="Complete"/>. Disposing the
+/// restore before then abandons it, and must leave the state machine unchanged.
 /// </summary>
 public interface IStateMachineRestore : IDisposable
 {
-    /// <summary>
-    /// Takes the next block, as <see cref="IStateMachineSnapshot.Blocks"/> gave it. The bytes belong to the library and change
-    /// after the call: copy what you keep. An exception refuses the snapshot.
-    /// </summary>
+    /// <summary>Adds the next block of the snapshot. Throw an exception to reject the snapshot.</summary>
+    /// <param name="block">
+    /// A block produced by <see cref="IStateMachineSnapshot.Blocks"/>. The library reuses the buffer after the call, so copy
+    /// any bytes that you retain.
+    /// </param>
     void Add(ReadOnlyMemory<byte> block);
 
     /// <summary>
-    /// All blocks are there: do they make a state? Changes nothing, and <see cref="Complete"/> does not follow. A leader asks
-    /// this before a snapshot is restored by hand, because blocks that no replica can take over would stop all of them. An
-    /// exception refuses the snapshot. Override it if <see cref="Add"/> does not look into the blocks.
+    /// Validates that the added blocks form a valid state, without installing it. Throw an exception to reject the snapshot.
     /// </summary>
+    /// <remarks>
+    /// The leader calls this method instead of <see cref="Complete"/> in a trial run before a manual restore, because
+    /// unreadable blocks would stop every replica. The default implementation does nothing; override it if <see cref="Add"/>
+    /// does not parse the blocks.
+    /// </remarks>
     void Check()
     {
     }
 
     /// <summary>
-    /// All blocks are there: the state that they make replaces the present one, as a whole. An exception refuses the snapshot;
-    /// the present state must then be as it was.
+    /// Atomically replaces the current state with the one built from the added blocks. Throw an exception to reject the
+    /// snapshot; the current state must then be unchanged.
     /// </summary>
     void Complete();
 }

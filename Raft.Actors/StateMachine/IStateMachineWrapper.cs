@@ -1,6 +1,9 @@
 namespace Raft.Actors.StateMachine;
 
-/// <summary>A state machine of the library that runs an application's. The group is identified by the application's.</summary>
+/// <summary>
+/// A built-in state machine that wraps an application's state machine. The inner one determines the group's state machine
+/// identity.
+/// </summary>
 internal interface IStateMachineWrapper
 {
     IStateMachine Inner { get; }

@@ -1,16 +1,25 @@
 namespace Raft.Actors.StateMachine;
 
-/// <summary>A state machine in which something ends by time, such as a lease, also while no client sends a command.</summary>
+/// <summary>
+/// An optional interface for a state machine that needs a command at a certain time even if no client sends one, for example
+/// to expire a lease.
+/// </summary>
 public interface ITimedStateMachine
 {
-    /// <summary>The command that is to be applied when its time has come; null: there is none. Read after each batch.</summary>
+    /// <summary>
+    /// The next command to apply when its time is reached, or <see langword="null"/> if none is pending. Read after each
+    /// batch of commands.
+    /// </summary>
     TimedCommand? Next { get; }
 }
 
 /// <summary>
-/// A command that no client sends: the leader appends it. It is applied as all others are, on every server at the same place of
-/// the log. That may happen more than once, and later than asked for, as when there is no leader.
+/// A command that the leader appends on the state machine's behalf once it is due. Like any command, it is applied at the
+/// same log index on every server.
 /// </summary>
-/// <param name="LogTime">When: once <see cref="Command.LogTime"/> is this. Milliseconds.</param>
-/// <param name="Bytes">The command, as bytes.</param>
+/// <param name="LogTime">The <see cref="Command.LogTime"/> at which the command is due, in milliseconds.</param>
+/// <param name="Bytes">The command's payload.</param>
+/// <remarks>
+/// The command may be applied more than once. It may also be late, for example while the group has no leader.
+/// </remarks>
 public sealed record TimedCommand(long LogTime, ReadOnlyMemory<byte> Bytes);

@@ -1,26 +1,29 @@
 namespace Raft.Actors.StateMachine;
 
 /// <summary>
-/// A state machine whose later versions give commands a new meaning, or know new commands (etcd's cluster version,
-/// CockroachDB's version gates). Each server announces the version that its state machine supports. When every member supports
-/// the next one, the leader raises the group's version by an entry of the log. <see cref="Command.Version"/> says which version
-/// counts for a command.
+/// An optional interface that lets a state machine add or change commands in a rolling upgrade, like etcd's cluster version
+/// and CockroachDB's version gates.
 /// </summary>
 /// <remarks>
-/// <para>Raise <see cref="SupportedVersion"/> by one with each release that changes what a command means, keep the old meanings,
-/// and choose by <see cref="Command.Version"/>. Then old entries keep their old meaning, and an upgrade can be taken back until
-/// the last server has it.</para>
-/// <para>A snapshot may be read by every server that supports the group's version: write the form that belongs to the highest
-/// <see cref="Command.Version"/> that was applied, or to the snapshot that was restored.</para>
-/// <para>A command that is new in a version asks for it by <see cref="Protocol.Apply.MinimumVersion"/>. The leader refuses it
-/// while the group has a lower version.</para>
+/// Each server announces the version that its state machine supports. Once every member supports the next version, the leader
+/// raises the group's version through a log entry. <see cref="Command.Version"/> gives the version that applies to a command.
+/// <para>Increment <see cref="SupportedVersion"/> in each release that changes the meaning of a command. Keep the old
+/// behavior, and select it by <see cref="Command.Version"/>. Old entries then keep their meaning, and the upgrade can be
+/// rolled back until the last server is upgraded.</para>
+/// <para>Any server that supports the group's version may read a snapshot. Write the format of the highest
+/// <see cref="Command.Version"/> that was applied, or of the snapshot that was restored.</para>
+/// <para>To send a command that is new in a version, set <see cref="Protocol.Apply.MinimumVersion"/>. The leader refuses the
+/// command while the group's version is lower.</para>
 /// </remarks>
 public interface IVersionedStateMachine
 {
     /// <summary>
-    /// The highest version that this software supports, with all versions below it. 0: a state machine without versions. It is
-    /// read once, after the state machine was made. A server whose state machine does not support the group's version applies
-    /// nothing and serves no client.
+    /// The highest version that this state machine supports, or 0 if it is unversioned. It must also support all lower
+    /// versions.
     /// </summary>
+    /// <remarks>
+    /// Read once, after the state machine is created. A server that does not support the group's version applies no commands
+    /// and serves no clients.
+    /// </remarks>
     int SupportedVersion { get; }
 }

@@ -3,30 +3,41 @@ using Raft.Actors.Json;
 
 namespace Raft.Actors.StateMachine;
 
-/// <summary>
-/// Snapshots of a <b>small</b> state that is one object, as JSON. The next release reads them as it reads commands: it may add
-/// and remove properties (docs/state-machines.md, The next release).
-/// </summary>
-/// <example><code>
+/// <summary>Creates and restores JSON snapshots of a <b>small</b> state that consists of one object.</summary>
+/// <remarks>
+/// The same compatibility rules apply as for commands: a later release may add and remove properties (docs/state-machines.md,
+/// The next release).
+/// </remarks>
+/// <example>
+/// In a state machine:
+/// <code>
 /// public IStateMachineSnapshot TakeSnapshot() => JsonSnapshot.Of(_state);
 /// public IStateMachineRestore BeginRestore() => JsonSnapshot.Restore&lt;State&gt;(state => _state = state);
-/// </code></example>
+/// </code>
+/// </example>
 public static class JsonSnapshot
 {
-    /// <summary>Writes the state at once, so that commands may change it afterwards.</summary>
-    /// <param name="state">The state: an object of which JSON loses nothing.</param>
+    /// <summary>Serializes the state immediately, so that later commands may modify it.</summary>
+    /// <typeparam name="TState">The type of the state.</typeparam>
+    /// <param name="state">The state, which must round-trip through JSON without loss.</param>
     /// <returns>
-    /// An <see cref="ICanonicalSnapshot"/>, so replicas compare their states. The order in dictionaries and sets is ignored, the
-    /// order in lists and arrays is not: do not copy a set into a list for the snapshot without sorting it.
+    /// An <see cref="ICanonicalSnapshot"/>, which enables consistency checks. They ignore the order in dictionaries and sets,
+    /// but not in lists and arrays, so sort a set before copying it into a list.
     /// </returns>
-    /// <exception cref="NotSupportedException">JSON would lose something of it; the message names it.</exception>
+    /// <exception cref="NotSupportedException">
+    /// The type does not round-trip through JSON. The message names the part that would be lost.
+    /// </exception>
     public static IStateMachineSnapshot Of<TState>(TState state)
         where TState : notnull =>
         new View<TState>(new StreamSnapshot(stream => JsonSerializer.Serialize(stream, state, JsonContract.InfoOf<TState>())));
 
-    /// <summary>Reads the state.</summary>
-    /// <param name="take">Makes it the state machine's.</param>
-    /// <exception cref="NotSupportedException">JSON would lose something of it; the message names it.</exception>
+    /// <summary>Creates a restore that deserializes the state from JSON.</summary>
+    /// <typeparam name="TState">The type of the state.</typeparam>
+    /// <param name="take">A callback that installs the deserialized state in the state machine.</param>
+    /// <returns>The object to return from <see cref="IStateMachine.BeginRestore"/>.</returns>
+    /// <exception cref="NotSupportedException">
+    /// The type does not round-trip through JSON. The message names the part that would be lost.
+    /// </exception>
     public static IStateMachineRestore Restore<TState>(Action<TState> take)
         where TState : notnull
     {

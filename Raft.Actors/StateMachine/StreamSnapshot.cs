@@ -1,16 +1,20 @@
 namespace Raft.Actors.StateMachine;
 
 /// <summary>
-/// A snapshot of a <b>small</b> state, for state machines that would rather write to a stream: the state is written out at
-/// once, while no command is applied, and is held in memory as bytes. If the state has more than a few MiB, give it as blocks.
+/// A snapshot of a <b>small</b> state that is serialized to a stream. Restore it with <see cref="StreamRestore"/>.
 /// </summary>
+/// <remarks>
+/// The state is serialized immediately, which blocks commands, and is buffered in memory. For a state larger than a few MiB,
+/// implement <see cref="IStateMachineSnapshot"/> directly.
+/// </remarks>
 public sealed class StreamSnapshot : IStateMachineSnapshot
 {
     private const int BlockLength = 64 * 1024;
 
     private readonly byte[] _bytes;
 
-    /// <summary>Writes the state to a stream and keeps what was written.</summary>
+    /// <summary>Serializes the state into an in-memory buffer.</summary>
+    /// <param name="write">A callback that writes the state to the stream. It runs before the constructor returns.</param>
     public StreamSnapshot(Action<Stream> write)
     {
         using var stream = new MemoryStream();
@@ -20,13 +24,17 @@ public sealed class StreamSnapshot : IStateMachineSnapshot
 
     internal ReadOnlyMemory<byte> Bytes => _bytes;
 
-    /// <summary>Writes the state like the constructor, and lets replicas compare the bytes (docs/state-machines.md).</summary>
+    /// <summary>
+    /// Serializes the state into an in-memory buffer, as a snapshot that enables consistency checks (docs/state-machines.md).
+    /// </summary>
     /// <param name="write">
-    /// Writes the state. Equal states must give equal bytes, so sort dictionaries and sets, and strings by ordinal.
+    /// A callback that writes the state. Equal states must produce equal bytes, so sort dictionaries and sets, and compare
+    /// strings ordinally.
     /// </param>
     /// <param name="format">
-    /// Names the encoding; empty by default. Change it in a release that writes the same state differently.
+    /// The name of the encoding; empty by default. Change it in any release that serializes the same state differently.
     /// </param>
+    /// <returns>The snapshot to return from <see cref="IStateMachine.TakeSnapshot"/>.</returns>
     public static ICanonicalSnapshot Canonical(Action<Stream> write, string format = "") =>
         new CanonicalView(new StreamSnapshot(write), format);
 
@@ -42,7 +50,7 @@ public sealed class StreamSnapshot : IStateMachineSnapshot
     /// <inheritdoc />
     public void Dispose()
     {
-        // The bytes belong to the garbage collector.
+        // Nothing to release: the buffer is managed memory.
     }
 
     private sealed class CanonicalView(StreamSnapshot snapshot, string format) : ICanonicalSnapshot
@@ -56,7 +64,7 @@ public sealed class StreamSnapshot : IStateMachineSnapshot
 }
 
 /// <summary>
-/// Restores what a <see cref="StreamSnapshot"/> wrote: gathers all blocks in memory and reads them as one stream.
+/// Restores a <see cref="StreamSnapshot"/> by buffering all blocks in memory and reading them as one stream. Not thread-safe.
 /// </summary>
 public sealed class StreamRestore : IStateMachineRestore
 {
@@ -64,16 +72,21 @@ public sealed class StreamRestore : IStateMachineRestore
     private readonly Func<Stream, Action> _read;
     private readonly bool _mayCheck;
 
-    /// <summary>For a state that is read and taken over in one.</summary>
-    /// <param name="read">Reads the state and, when it has it all, makes it the state machine's. Throws if the bytes are not
-    /// such a state.</param>
+    /// <summary>
+    /// Creates a restore that reads and installs the state in one step. <see cref="Check"/> then validates nothing.
+    /// </summary>
+    /// <param name="read">
+    /// A callback that reads the whole state and only then installs it. It must throw if the data is invalid.
+    /// </param>
     public StreamRestore(Action<Stream> read) => _read = stream => () => read(stream);
 
     /// <summary>
-    /// For a state that is read first and then taken over, so that <see cref="Check"/> can tell whether the bytes are a state.
+    /// Creates a restore that reads and installs the state in separate steps, so that <see cref="Check"/> can validate the
+    /// data.
     /// </summary>
-    /// <param name="read">Reads the state and returns what makes it the state machine's. Throws if the bytes are not such a
-    /// state.</param>
+    /// <param name="read">
+    /// A callback that reads the state and returns an action that installs it. It must throw if the data is invalid.
+    /// </param>
     public StreamRestore(Func<Stream, Action> read) => (_read, _mayCheck) = (read, true);
 
     /// <inheritdoc />

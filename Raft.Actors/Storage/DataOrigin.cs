@@ -5,14 +5,13 @@ using Raft.Actors.Storage.Files;
 namespace Raft.Actors.Storage;
 
 /// <summary>
-/// Whether a server's directory is the one that the server wrote, and not a copy of it. A copy that is older than the last
-/// thing that the server confirmed brings back a voter that has forgotten, which Raft's proofs do not allow, and nothing in it
-/// tells: it has the right identity. The file <c>origin</c> says when it was made itself, and when the journal's file was. A
-/// copy is made at another time.
+/// Detects that a server's directory is a copy. A stale copy has the right identity but lacks votes or entries that the
+/// server acknowledged, which breaks Raft's safety guarantees. The <c>origin</c> file records its own creation time and that
+/// of the journal file, which both differ in a copy.
 /// </summary>
 /// <remarks>
-/// Not noticed: a file that was overwritten in place (cp onto it), a disk that was set back as a whole (a volume's snapshot),
-/// file systems that do not know when a file was made, and copies that preserve creation times (possible on Windows and macOS).
+/// It cannot detect a file overwritten in place (as by cp), a rolled-back volume snapshot, a copy on a file system without
+/// creation times, or a copy that preserves creation times (possible on Windows and macOS).
 /// </remarks>
 internal sealed class DataOrigin(string directory, string journalFile)
 {
@@ -29,6 +28,7 @@ internal sealed class DataOrigin(string directory, string journalFile)
 
     private string JournalPath => System.IO.Path.Combine(directory, journalFile);
 
+    /// <summary>Verifies that the recorded creation times match the files.</summary>
     /// <exception cref="RaftConfigurationException">The directory is a copy.</exception>
     public void Check()
     {
@@ -55,10 +55,12 @@ internal sealed class DataOrigin(string directory, string journalFile)
         }
     }
 
-    /// <summary>Says of what is there now that it is the original.</summary>
+    /// <summary>Records the current files as the originals.</summary>
     public void Record() => Record(CreationTimeOf(JournalPath));
 
-    /// <summary>The same, but whatever file the journal will be is the original too.</summary>
+    /// <summary>
+    /// Records the directory as the original without the journal's creation time, so that any journal file is accepted.
+    /// </summary>
     public void RecordWithoutJournal() => Record(null);
 
     private void Record(string? journal)
@@ -79,7 +81,7 @@ internal sealed class DataOrigin(string directory, string journalFile)
     /// </summary>
     private void RecordAfterRename(string? journal)
     {
-        // The padding is empty lines. With it, the write in place below stays within the file and within one sector.
+        // Pad with empty lines, so that the in-place write below stays within the file and within one sector.
         var provisional = Content(DirectoryLock.FileName, System.IO.Path.Combine(directory, DirectoryLock.FileName), journal)
             + new string('\n', FileName.Length);
         NewFile.Replace(Path, _ => Encoding.UTF8.GetBytes(provisional), isDurable: true);

@@ -7,22 +7,23 @@ using Raft.Actors.Storage.Files;
 namespace Raft.Actors.Storage;
 
 /// <summary>
-/// Keeps a server's directory to one process: the file <c>lock</c> in it, open and locked as long as the process wants it.
-/// The operating system lets go of it when the process ends, however it ends. Nobody can read a locked file, so who
-/// holds it is said in the file <c>owner</c> beside it.
+/// Gives one process exclusive use of a server's directory by holding its <c>lock</c> file open. The operating system
+/// releases the lock when the process exits or crashes. A locked file cannot be read, so the holder is recorded in a separate
+/// <c>owner</c> file.
 /// </summary>
 internal sealed class DirectoryLock : IDisposable
 {
     public const string FileName = "lock";
 
-    // The errors of opening a file that somebody has locked: EWOULDBLOCK on Linux and on macOS, and a sharing violation.
+    // The error codes for opening a locked file: EWOULDBLOCK on Linux and on macOS, and a sharing violation on Windows.
     private static readonly int[] Locked = [11, 35, unchecked((int)0x80070020)];
 
     private readonly FileStream _file;
 
     private DirectoryLock(FileStream file) => _file = file;
 
-    /// <exception cref="JournalInUseException">Another holds it.</exception>
+    /// <summary>Acquires the exclusive lock.</summary>
+    /// <exception cref="JournalInUseException">Another process or actor system holds the lock.</exception>
     /// <exception cref="RaftConfigurationException">The directory cannot be locked.</exception>
     public static DirectoryLock Acquire(string directory, string group, ServerId server)
     {
@@ -35,7 +36,8 @@ internal sealed class DirectoryLock : IDisposable
 
         try
         {
-            // .NET takes no lock, and says nothing, where the file system has none or DOTNET_SYSTEM_IO_DISABLEFILELOCKING is set.
+            // Verify that locking works: .NET silently skips it if the file system has no locks or
+            // DOTNET_SYSTEM_IO_DISABLEFILELOCKING is set.
             if (TryLock(path, out var second))
             {
                 second!.Dispose();
@@ -56,10 +58,10 @@ internal sealed class DirectoryLock : IDisposable
     }
 
     /// <summary>
-    /// Keeps the server from starting as long as somebody reads, and writes nothing: several may read at a time. Where the file
-    /// is not there or cannot be locked, nothing keeps the server off, and the note says so.
+    /// Acquires a shared lock for reading, which prevents the server from starting and writes nothing. If the lock file is
+    /// missing or cannot be locked, returns null and sets <paramref name="note"/> to a warning.
     /// </summary>
-    /// <exception cref="JournalInUseException">The server runs.</exception>
+    /// <exception cref="JournalInUseException">The server is running.</exception>
     public static DirectoryLock? Share(string directory, string group, ServerId server, out string? note)
     {
         var path = Path.Combine(directory, FileName);

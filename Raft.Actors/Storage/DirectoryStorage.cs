@@ -7,8 +7,8 @@ using Raft.Actors.Storage.Segments;
 namespace Raft.Actors.Storage;
 
 /// <summary>
-/// A server's directory, <c>{directory}/{group}/{server}</c>: its journal and its snapshots, each in files of the library's own
-/// or in SQLite. Existing data stay as they are.
+/// Stores a server's journal and snapshots in <c>{directory}/{group}/{server}</c>, each in the library's file format or in
+/// SQLite. Existing data keeps its format.
 /// </summary>
 internal sealed class DirectoryStorage : GroupStorage
 {
@@ -77,13 +77,14 @@ internal sealed class DirectoryStorage : GroupStorage
             }
         });
 
-    /// <summary>The storage that a stopped server has left; nothing is made.</summary>
-    /// <param name="settings">Where it is.</param>
-    /// <param name="databases">Loads Raft.Sql, if the server has something in SQLite.</param>
-    /// <param name="group">The group.</param>
-    /// <param name="server">The server.</param>
-    /// <param name="isReadOnly">Whether nothing will be written: then the directory, and the file system that it is on, may be
-    /// read-only.</param>
+    /// <summary>Opens the existing storage of a stopped server, without creating it.</summary>
+    /// <param name="settings">The storage settings.</param>
+    /// <param name="databases">Loads Raft.Sql if the server has data in SQLite.</param>
+    /// <param name="group">The group's name.</param>
+    /// <param name="server">The server's id.</param>
+    /// <param name="isReadOnly">
+    /// Whether the storage is only read. The directory and its file system may then be read-only.
+    /// </param>
     public static DirectoryStorage OpenExisting(
         RaftStorageSettings settings, Databases databases, string group, ServerId server, bool isReadOnly) =>
         Guard(settings, group, server, () =>

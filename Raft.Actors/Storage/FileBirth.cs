@@ -5,7 +5,7 @@ using System.Text;
 namespace Raft.Actors.Storage;
 
 /// <summary>
-/// When a file was made, as its file system says. Writing to a file or renaming it leaves this alone, and a copy has another.
+/// Reads a file's creation (birth) time from the file system. Writing or renaming a file preserves it, but copying does not.
 /// </summary>
 internal static class FileBirth
 {
@@ -13,7 +13,8 @@ internal static class FileBirth
     private const uint BirthTime = 0x800; // STATX_BTIME
 
     /// <summary>
-    /// The time in words that are compared and shown; null if the file is not there, or the file system does not know.
+    /// Returns the creation time as an ISO 8601 string, or null if the file does not exist or the file system does not record
+    /// the time.
     /// </summary>
     public static string? Of(string path)
     {
@@ -22,7 +23,7 @@ internal static class FileBirth
             return null;
         }
 
-        // .NET makes a birth time up where Linux knows none, and that one changes with each write.
+        // On Linux, .NET substitutes another time if the birth time is unavailable, and that time changes with each write.
         return OperatingSystem.IsLinux() ? OfLinux(path)
             : File.GetCreationTimeUtc(path).ToString("yyyy-MM-dd'T'HH:mm:ss.fffffff'Z'", CultureInfo.InvariantCulture);
     }
@@ -41,7 +42,7 @@ internal static class FileBirth
         }
         catch (EntryPointNotFoundException)
         {
-            // A C library from before statx.
+            // The C library predates statx.
             return null;
         }
     }
@@ -50,7 +51,7 @@ internal static class FileBirth
     [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
     private static extern int statx(int directory, byte[] path, int flags, uint mask, out FileStatus status);
 
-    // struct statx of Linux, the same on every processor.
+    // Linux's struct statx, whose layout is the same on all architectures.
     [StructLayout(LayoutKind.Explicit, Size = 256)]
     private readonly struct FileStatus
     {

@@ -5,30 +5,33 @@ using Raft.Actors.Storage.Files;
 namespace Raft.Actors.Storage;
 
 /// <summary>
-/// The part that the package Raft.Sql adds: storage in databases. There is one for each <see cref="RaftStorage"/>.
+/// Database-backed storage, implemented by the optional package Raft.Sql. Each <see cref="RaftStorage"/> has its own
+/// instance.
 /// </summary>
 internal interface IDatabaseStorage
 {
-    /// <summary>How the plugins that were set up reach their databases.</summary>
+    /// <summary>The Akka setup with which the plugins connect to their databases.</summary>
     Setup Setup { get; }
 
-    /// <summary>The same, joined with what an application has set up of the kind.</summary>
+    /// <summary>
+    /// Adds <see cref="Setup"/> to an actor system's setup, merged with any existing setup of the same type.
+    /// </summary>
     ActorSystemSetup AddTo(ActorSystemSetup setup);
 
     /// <inheritdoc cref="RaftStorage.AddTo"/>
     void AddTo(ICollection<Setup> setups);
 
-    /// <summary>A journal in SQLite, in a server's directory. Nothing is made yet.</summary>
+    /// <summary>Returns the SQLite journal in a server's directory, without creating any files.</summary>
     IJournalFiles Journal(string directory, string persistenceId, bool isReadOnly);
 
-    /// <summary>Snapshots in a file of SQLite's. Nothing is made yet.</summary>
+    /// <summary>Returns the snapshot store in a SQLite file, without creating the file.</summary>
     ISnapshotFiles Snapshots(string file, bool isReadOnly);
 
     /// <summary>Opens a server's storage in PostgreSQL.</summary>
-    /// <param name="settings">Where it is.</param>
-    /// <param name="group">The group.</param>
-    /// <param name="server">The server.</param>
-    /// <param name="isToExist">Whether nothing may be made.</param>
+    /// <param name="settings">The storage settings.</param>
+    /// <param name="group">The group's name.</param>
+    /// <param name="server">The server's id.</param>
+    /// <param name="isToExist">Whether the storage must already exist, so that nothing is created.</param>
     GroupStorage OpenPostgres(RaftStorageSettings settings, string group, ServerId server, bool isToExist);
 }
 
@@ -40,8 +43,9 @@ internal sealed class Databases
     /// <inheritdoc cref="IDatabaseStorage.Setup"/>
     public Setup Setup => _loaded?.Setup ?? new NoSetup();
 
-    /// <param name="asker">The setting, with its value, or the file that needs it.</param>
-    /// <exception cref="Settings.RaftConfigurationException">The application does not have the package.</exception>
+    /// <summary>Returns the database storage, loading Raft.Sql on first use.</summary>
+    /// <param name="asker">The setting (with its value) or file that requires the package, for the error message.</param>
+    /// <exception cref="Settings.RaftConfigurationException">The application does not reference the package.</exception>
     public IDatabaseStorage For(string asker) =>
         _loaded ??= OptionalPackage.Require<IDatabaseStorage>("Raft.Sql", "SqlStorage", asker);
 

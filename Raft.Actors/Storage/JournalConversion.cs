@@ -3,14 +3,14 @@ using Raft.Actors.Storage.Files;
 namespace Raft.Actors.Storage;
 
 /// <summary>
-/// Turns the journal in a server's directory into one of another kind. The events keep their numbers, bytes and writers, and so
-/// the server keeps its term, vote, log and identity. The rest of the directory stays as it is.
+/// Converts the journal in a server's directory to another kind. Events keep their sequence numbers, bytes and writer ids, so
+/// the server keeps its term, vote, log and identity. Other files are not affected.
 /// </summary>
 /// <remarks>
-/// The new journal is written into the directory <c>converting</c>, synced, and compared with the old one. Then that directory
-/// is renamed to <c>converted-to-…</c>: until then the old journal counts, and from then on the new one. The last step removes
-/// the old files and moves the new ones to their place. It can be repeated, and a process that opens the directory to write does
-/// it first. So a crash at any moment leaves one whole journal, and it is clear which.
+/// The new journal is written to the subdirectory <c>converting</c>, synced, and compared with the old one. Renaming that
+/// subdirectory to <c>converted-to-…</c> is the commit point. The final step deletes the old files and moves the new ones
+/// into place. That step is idempotent, and runs whenever the directory is opened for writing. A crash at any point therefore
+/// leaves exactly one complete, authoritative journal.
 /// </remarks>
 internal static class JournalConversion
 {
@@ -19,11 +19,11 @@ internal static class JournalConversion
 
     private static readonly JournalKind[] Kinds = [JournalKind.Sql, JournalKind.Segments];
 
-    /// <summary>Writes the new journal, and puts it in the place of the old one.</summary>
-    /// <param name="directory">The server's directory, which is locked.</param>
+    /// <summary>Writes the new journal and replaces the old one with it.</summary>
+    /// <param name="directory">The server's directory, which must be locked.</param>
     /// <param name="kind">The new kind of journal.</param>
     /// <param name="old">The old journal.</param>
-    /// <param name="open">The new one, in the directory that it is given.</param>
+    /// <param name="open">Opens the new journal in the given directory.</param>
     /// <exception cref="InvalidDataException">The copy differs from the original.</exception>
     public static void Run(string directory, JournalKind kind, IJournalFiles old, Func<string, IJournalFiles> open)
     {
@@ -36,7 +36,8 @@ internal static class JournalConversion
             made.Write(deletedTo, old.Read());
         }
 
-        // The server must be able to write it, and to complete what is interrupted here, whoever runs this.
+        // Whichever user runs this command, the server must be able to write the files and to complete an interrupted
+        // conversion.
         var owner = KeptJournal.OwnerIn(directory);
         owner?.GiveTo(next);
         foreach (var file in Directory.GetFiles(next))
@@ -52,17 +53,20 @@ internal static class JournalConversion
             Compare(next, old.Read(), written.Read());
         }
 
-        // The new database is not the file that `origin` knows.
+        // The new database file will not have the creation time that `origin` records.
         new DataOrigin(directory, KeptJournal.Database).RecordWithoutJournal();
         Directory.Move(next, PathOf(directory, kind));
         DurableDirectory.Sync(directory);
         Complete(directory);
     }
 
-    /// <summary>Whether a conversion was interrupted after the new journal had become the one that counts.</summary>
+    /// <summary>Returns whether a conversion was interrupted after its commit point.</summary>
     public static bool IsToBeCompleted(string directory) => Kinds.Any(kind => Directory.Exists(PathOf(directory, kind)));
 
-    /// <summary>Completes an interrupted conversion, or takes away what it has left. The directory is locked.</summary>
+    /// <summary>
+    /// Completes a conversion that passed its commit point, or deletes the files of one that did not. The directory must be
+    /// locked.
+    /// </summary>
     public static void Complete(string directory)
     {
         Remove(Path.Combine(directory, Unfinished));
@@ -85,7 +89,7 @@ internal static class JournalConversion
                 File.Move(file, Path.Combine(directory, Path.GetFileName(file)));
             }
 
-            // It says that there is something to do until all of that has reached the disk.
+            // The subdirectory marks the conversion as incomplete, so delete it only after the moves are durable.
             DurableDirectory.Sync(directory);
             Directory.Delete(next);
             DurableDirectory.Sync(directory);

@@ -1,18 +1,22 @@
 namespace Raft.Actors.Storage;
 
 /// <summary>
-/// Another process, or another actor system of this one, runs the same server of the same group on the same storage. Two
-/// of them on one journal would be one server that votes twice, so the second is refused. The message says who holds it.
+/// The exception that is thrown when another process or actor system is already running the same server on the same storage.
+/// The message identifies the holder.
 /// </summary>
+/// <remarks>Two instances on one journal could vote twice in the same term, so the second instance is refused.</remarks>
 public sealed class JournalInUseException : Exception
 {
-    /// <summary>Makes one with its message.</summary>
+    /// <summary>Initializes a new instance with an error message.</summary>
+    /// <param name="message">The message that describes the error.</param>
     public JournalInUseException(string message)
         : base(message)
     {
     }
 
-    /// <summary>Makes one with its message and cause.</summary>
+    /// <summary>Initializes a new instance with an error message and an inner exception.</summary>
+    /// <param name="message">The message that describes the error.</param>
+    /// <param name="cause">The exception that caused this error.</param>
     public JournalInUseException(string message, Exception cause)
         : base(message, cause)
     {

@@ -4,19 +4,21 @@ using Raft.Actors.Storage.Segments;
 
 namespace Raft.Actors.Storage;
 
-/// <summary>Which kind of journal a server's directory holds, and which one the server is to go on with.</summary>
+/// <summary>Detects the kind of journal in a server's directory, and selects the kind to use.</summary>
 internal static class KeptJournal
 {
-    /// <summary>The database of a journal in SQLite.</summary>
+    /// <summary>The file name of a SQLite journal.</summary>
     public const string Database = "journal.db";
 
     /// <summary>
-    /// A server that has a journal of one kind must not begin an empty one of the other: it would forget its votes and its
-    /// entries.
+    /// Selects the journal kind. A server with a journal of one kind must not start an empty journal of another, because it
+    /// would lose its votes and entries.
     /// </summary>
     /// <param name="directory">The server's directory.</param>
-    /// <param name="wanted">The kind that its settings name.</param>
-    /// <exception cref="RaftConfigurationException">The directory holds another kind, or both.</exception>
+    /// <param name="wanted">The configured kind.</param>
+    /// <exception cref="RaftConfigurationException">
+    /// The directory contains a journal of another kind, or of both kinds.
+    /// </exception>
     public static JournalKind Choose(string directory, JournalKind wanted)
     {
         var (hasSql, hasSegments) = (Has(directory, JournalKind.Sql), Has(directory, JournalKind.Segments));
@@ -36,24 +38,26 @@ internal static class KeptJournal
         return wanted != JournalKind.Auto ? wanted : kept != JournalKind.Auto ? kept : JournalKind.Segments;
     }
 
-    /// <summary>Whether there is a journal of a kind, or what is left of one.</summary>
+    /// <summary>Returns whether the directory contains a journal of the given kind, or the remains of one.</summary>
     public static bool Has(string directory, JournalKind kind) =>
         FilesOf(directory, kind).Any(static file => !file.EndsWith("-shm", StringComparison.Ordinal));
 
-    /// <summary>All files of a journal of a kind.</summary>
+    /// <summary>Returns the paths of all files of a journal of the given kind.</summary>
     public static IEnumerable<string> FilesOf(string directory, JournalKind kind) => kind == JournalKind.Segments
         ? Directory.GetFiles(directory, Segment.Pattern)
         : new[] { Database, Database + "-wal", Database + "-shm" }
             .Select(name => Path.Combine(directory, name))
             .Where(File.Exists);
 
-    /// <summary>Whose the journal is, or else the directory; null on Windows.</summary>
+    /// <summary>
+    /// Returns the owner of the journal's files, or of the directory if there are none. Returns null on Windows.
+    /// </summary>
     public static FileOwner? OwnerIn(string directory) =>
         FilesOf(directory, JournalKind.Sql).Concat(FilesOf(directory, JournalKind.Segments)).Append(directory)
             .Select(FileOwner.Of).First();
 
 #pragma warning disable CA1308 // The settings write these names in small letters.
-    /// <summary>A kind as <c>raft.storage.journal</c> names it.</summary>
+    /// <summary>Returns the name of a kind as it is written in <c>raft.storage.journal</c>.</summary>
     public static string NameOf(JournalKind kind) => kind.ToString().ToLowerInvariant();
 #pragma warning restore CA1308
 }

@@ -2,13 +2,13 @@ using Raft.Actors.Settings;
 
 namespace Raft.Actors.Storage;
 
-/// <summary>An empty file in a server's directory, which says that the directory holds a map of partitions.</summary>
+/// <summary>An empty marker file that identifies a server's directory as holding a partition map.</summary>
 internal static class KindMark
 {
-    /// <summary>The file's name; an ordinary group has none.</summary>
+    /// <summary>Returns the name of the marker file for a kind of map. An ordinary group has no marker.</summary>
     public static string NameOf(GroupKind map) => map == GroupKind.FixedMap ? "map-of-fixed-partitions" : "map-of-partitions";
 
-    /// <summary>The kind of a directory's data; null if it has no journal and no mark.</summary>
+    /// <summary>Returns the kind of group stored in a directory, or null if it has neither a journal nor a marker.</summary>
     public static GroupKind? In(string directory) =>
         !Directory.Exists(directory) ? null
         : File.Exists(Path.Combine(directory, NameOf(GroupKind.Map))) ? GroupKind.Map
@@ -16,8 +16,11 @@ internal static class KindMark
         : KeptJournal.Has(directory, JournalKind.Segments) || KeptJournal.Has(directory, JournalKind.Sql) ? GroupKind.Ordinary
         : null;
 
-    /// <summary>A state machine of another kind would pass over the log, and compact it.</summary>
-    /// <exception cref="RaftConfigurationException">The server's directory holds another kind of group.</exception>
+    /// <summary>
+    /// Verifies that the server's directory holds the expected kind of group. A state machine of another kind would ignore
+    /// the log's entries and then compact them.
+    /// </summary>
+    /// <exception cref="RaftConfigurationException">The directory holds another kind of group.</exception>
     public static void Require(string root, RaftSettings server)
     {
         if (In(Path.Combine(root, server.Group, server.ServerId.Value)) is { } kept && kept != server.Kind)

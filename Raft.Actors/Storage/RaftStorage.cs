@@ -8,19 +8,26 @@ using Raft.Actors.Storage.Files;
 namespace Raft.Actors.Storage;
 
 /// <summary>
-/// The storage of a process's Raft groups: it makes and checks the files or tables, keeps every other process off them,
-/// and gives an actor system a journal plugin and a snapshot store plugin per group. Opened before the actor system
-/// starts and released when it has terminated:
-/// <code> var storage = RaftStorage.Open(config); var system = ActorSystem.Create("raft",
-/// storage.Apply(BootstrapSetup.Create().WithConfig(config))); storage.ReleaseWith(system);
-/// </code>
-/// With Akka.Hosting: <c>builder.AddHocon(storage.Config, HoconAddMode.Prepend).AddSetup(storage.Setup)</c>.
+/// Owns the storage of a process's Raft groups. It creates and validates the files or tables, locks them against other
+/// processes, and configures a journal plugin and a snapshot store plugin for each group (dissertation 3.8).
 /// </summary>
+/// <remarks>
+/// Open the storage before creating the actor system, and release it after the system has terminated. With Akka.Hosting, use
+/// <c>builder.AddHocon(storage.Config, HoconAddMode.Prepend).AddSetup(storage.Setup)</c>.
+/// </remarks>
+/// <example>
+/// Open the storage for an actor system:
+/// <code>
+/// var storage = RaftStorage.Open(config);
+/// var system = ActorSystem.Create("raft", storage.Apply(BootstrapSetup.Create().WithConfig(config)));
+/// storage.ReleaseWith(system);
+/// </code>
+/// </example>
 public sealed class RaftStorage : IDisposable
 {
     private const string Postgres = "raft.storage.provider = 'postgres'";
 
-    // With its own two threads a group never waits for another's disk. A thousand groups cannot have that.
+    // With two dedicated threads, a group never waits for another group's I/O. That does not scale to a thousand groups.
     private const int MostGroupsWithOwnThreads = 16;
 
     private static readonly ConditionalWeakTable<ActorSystem, ConcurrentQueue<RaftStorage>> BySystem = [];
@@ -37,37 +44,54 @@ public sealed class RaftStorage : IDisposable
     }
 
     /// <summary>
-    /// The plugins' configuration: what <see cref="JournalPlugin"/> and <see cref="SnapshotPlugin"/> name. It holds no secret.
+    /// The configuration of the plugins named by <see cref="JournalPlugin"/> and <see cref="SnapshotPlugin"/>. It contains no
+    /// secrets.
     /// </summary>
     public Config Config { get; }
 
-    /// <summary>How the plugins reach their databases; the actor system must be created with it.</summary>
+    /// <summary>
+    /// The Akka setup with which the plugins connect to their databases. The actor system must be created with it.
+    /// </summary>
     public Setup Setup { get; }
 
-    /// <summary>The id of a group's journal plugin, for <c>raft.journal.plugin</c>.</summary>
+    /// <summary>Returns the id of a group's journal plugin.</summary>
     /// <param name="group">The group's name.</param>
+    /// <returns>The plugin's configuration path, for use in <c>raft.journal.plugin</c>.</returns>
     public static string JournalPlugin(string group) => PluginId(group, "journal");
 
-    /// <summary>The id of a group's snapshot store plugin.</summary>
+    /// <summary>Returns the id of a group's snapshot store plugin.</summary>
     /// <param name="group">The group's name.</param>
+    /// <returns>The plugin's configuration path, for use in <c>raft.snapshots.plugin</c>.</returns>
     public static string SnapshotPlugin(string group) => PluginId(group, "snapshots");
 
     /// <summary>
-    /// Opens the storage of this process's server <c>raft.server-id</c> of the group <c>raft.group</c>, as <c>raft.storage</c>
-    /// says; or of all the groups in <c>raft.groups</c>, each as its own settings say.
+    /// Opens the storage of all groups in <c>raft.groups</c>, or of <c>raft.group</c> if there are none. Each group uses its
+    /// own <c>raft.server-id</c> and <c>raft.storage</c> settings.
     /// </summary>
-    /// <param name="config">A configuration with the section <c>raft</c>; reference.conf is behind it.</param>
-    /// <inheritdoc cref="Open(RaftStorageSettings, ServerId, IEnumerable{string})" path="/exception"/>
+    /// <param name="config">
+    /// A configuration with a <c>raft</c> section. The library's reference.conf is used as its fallback.
+    /// </param>
+    /// <returns>The open storage. Release it with <see cref="ReleaseWith"/> or <see cref="Dispose"/>.</returns>
+    /// <exception cref="RaftConfigurationException">
+    /// A setting is invalid, or the storage is unreachable, not writable or not durable across a power failure.
+    /// </exception>
+    /// <exception cref="JournalInUseException">The server is already running, in this or another process.</exception>
     public static RaftStorage Open(Config config)
     {
         ArgumentNullException.ThrowIfNull(config);
         return Open(config, GroupSections.Names(config));
     }
 
-    /// <summary>Opens the storage of some groups of a configuration, each as its own settings say.</summary>
-    /// <param name="config">A configuration with the section <c>raft</c>; reference.conf is behind it.</param>
-    /// <param name="groups">The groups' names, at least one.</param>
-    /// <inheritdoc cref="Open(RaftStorageSettings, ServerId, IEnumerable{string})" path="/exception"/>
+    /// <summary>Opens the storage of the specified groups, each with its own settings.</summary>
+    /// <param name="config">
+    /// A configuration with a <c>raft</c> section. The library's reference.conf is used as its fallback.
+    /// </param>
+    /// <param name="groups">The names of one or more groups.</param>
+    /// <returns>The open storage. Release it with <see cref="ReleaseWith"/> or <see cref="Dispose"/>.</returns>
+    /// <exception cref="RaftConfigurationException">
+    /// A setting is invalid, or the storage is unreachable, not writable or not durable across a power failure.
+    /// </exception>
+    /// <exception cref="JournalInUseException">The server is already running, in this or another process.</exception>
     public static RaftStorage Open(Config config, params IEnumerable<string> groups)
     {
         ArgumentNullException.ThrowIfNull(config);
@@ -83,15 +107,17 @@ public sealed class RaftStorage : IDisposable
         }));
     }
 
-    /// <summary>Opens the storage of one server of one or several groups. Blocks until the database has answered.</summary>
-    /// <param name="settings">Where it is.</param>
-    /// <param name="server">The server's id, the same in each of the groups.</param>
-    /// <param name="groups">The groups' names, at least one.</param>
+    /// <summary>
+    /// Opens one server's storage for one or more groups. Blocks until the database, if any, has responded.
+    /// </summary>
+    /// <param name="settings">The storage settings for all of the groups.</param>
+    /// <param name="server">The server's id, which is the same in each group.</param>
+    /// <param name="groups">The names of one or more groups.</param>
+    /// <returns>The open storage. Release it with <see cref="ReleaseWith"/> or <see cref="Dispose"/>.</returns>
     /// <exception cref="RaftConfigurationException">
-    /// A setting is wrong, or what it names cannot be reached, cannot be written, or would not keep what was written
-    /// through a power failure.
+    /// A setting is invalid, or the storage is unreachable, not writable or not durable across a power failure.
     /// </exception>
-    /// <exception cref="JournalInUseException">The server runs already, in another process or in this one.</exception>
+    /// <exception cref="JournalInUseException">The server is already running, in this or another process.</exception>
     public static RaftStorage Open(RaftStorageSettings settings, ServerId server, params IEnumerable<string> groups)
     {
         ArgumentNullException.ThrowIfNull(settings);
@@ -107,7 +133,7 @@ public sealed class RaftStorage : IDisposable
         });
     }
 
-    /// <summary>Opens the storage of a server that was stopped, and makes nothing that is not there.</summary>
+    /// <summary>Opens the existing storage of a stopped server, without creating anything.</summary>
     internal static RaftStorage OpenExisting(
         RaftStorageSettings settings, ServerId server, string group, bool isReadOnly, out GroupStorage opened)
     {
@@ -122,10 +148,14 @@ public sealed class RaftStorage : IDisposable
         return new RaftStorage([opened], databases);
     }
 
-    /// <summary>
-    /// Adds the plugins to an actor system's setup: <see cref="Config"/> goes in front of its configuration (that of the
-    /// application where it has none), and <see cref="Setup"/> joins what the application has set up of the kind.
-    /// </summary>
+    /// <summary>Adds the storage plugins to an actor system's setup.</summary>
+    /// <param name="setup">
+    /// The setup to extend. If it has no configuration, the application's default configuration is loaded.
+    /// </param>
+    /// <returns>
+    /// A setup in which <see cref="Config"/> takes precedence over the existing configuration, and <see cref="Setup"/> is
+    /// merged with any existing setup of the same type.
+    /// </returns>
     public ActorSystemSetup Apply(ActorSystemSetup setup)
     {
         ArgumentNullException.ThrowIfNull(setup);
@@ -141,10 +171,11 @@ public sealed class RaftStorage : IDisposable
         return Apply(ActorSystemSetup.Create(setup));
     }
 
-    /// <summary>
-    /// Adds <see cref="Setup"/> to the setups of an actor system, such as those of Akka.Hosting's builder. An actor system has
-    /// one of each kind, so that it is joined with one that is there, of the application or of another storage.
-    /// </summary>
+    /// <summary>Adds <see cref="Setup"/> to a collection of setups, such as that of Akka.Hosting's builder.</summary>
+    /// <param name="setups">
+    /// The collection to modify. An actor system uses one setup per type, so an existing setup of the same type, from the
+    /// application or another storage, is merged with this one.
+    /// </param>
     public void AddTo(ICollection<Setup> setups)
     {
         ArgumentNullException.ThrowIfNull(setups);
@@ -152,9 +183,12 @@ public sealed class RaftStorage : IDisposable
     }
 
     /// <summary>
-    /// Releases the storage after an actor system's actors have stopped, and before <see cref="ActorSystem.WhenTerminated"/>
-    /// completes. If the system has terminated already, it releases the storage at once.
+    /// Releases the storage when an actor system terminates: after its actors have stopped and before
+    /// <see cref="ActorSystem.WhenTerminated"/> completes.
     /// </summary>
+    /// <param name="system">
+    /// The actor system that uses the storage. If it has already terminated, the storage is released immediately.
+    /// </param>
     public void ReleaseWith(ActorSystem system)
     {
         ArgumentNullException.ThrowIfNull(system);
@@ -188,7 +222,7 @@ public sealed class RaftStorage : IDisposable
     }
 
     /// <summary>
-    /// Lets other processes have the storage; to be called when the actor system has terminated. Calling it again does nothing.
+    /// Closes the storage and releases its locks. Call it only after the actor system has terminated. Idempotent.
     /// </summary>
     public void Dispose()
     {
@@ -198,8 +232,8 @@ public sealed class RaftStorage : IDisposable
         }
     }
 
-    // A dot in a group's name would open a level of its own in the configuration, where it could meet another group's
-    // settings; no group name has a tilde.
+    // Replace dots, which would create nested HOCON sections that could collide with another group's. Group names cannot
+    // contain a tilde.
     internal static string PluginId(string group, string kind)
     {
         ArgumentException.ThrowIfNullOrEmpty(group);
@@ -207,19 +241,20 @@ public sealed class RaftStorage : IDisposable
     }
 
     /// <summary>
-    /// Makes <c>{directory}/{group}/{server}/state</c> for a state on disk. The directory is that of the group's storage; for a
-    /// group with plugins of its own it is <c>raft.storage.directory</c>.
+    /// Creates <c>{directory}/{group}/{server}/state</c> for a durable state machine. The root is the directory of the
+    /// group's storage, or <c>raft.storage.directory</c> if the group uses custom plugins.
     /// </summary>
     internal static string CreateStateDirectory(Config system, string group, ServerId server) =>
         DurableDirectory.Create(DirectoryOf(system, group), server.Value, "state");
 
-    /// <summary>Returns the directory in which each server of a group has its own. It need not exist.</summary>
+    /// <summary>Returns the group's directory, which contains one subdirectory per server. It may not exist yet.</summary>
     internal static string DirectoryOf(Config system, string group) => Path.Combine(
         Path.GetFullPath(system.GetString(PluginId(group, GroupStorage.StateRootKey), null)
             ?? GroupSections.Read(system, group, RaftStorageSettings.Read).Directory),
         group);
 
-    /// <exception cref="RaftConfigurationException">The system's storage holds another kind of group of that name.</exception>
+    /// <summary>Verifies that the stored group of this name is of the kind that the server runs.</summary>
+    /// <exception cref="RaftConfigurationException">The storage holds another kind of group under that name.</exception>
     internal static void RequireKind(Config system, RaftSettings server)
     {
         if (system.GetString(PluginId(server.Group, GroupStorage.StateRootKey), null) is { } root)
@@ -228,9 +263,9 @@ public sealed class RaftStorage : IDisposable
         }
     }
 
-    /// <summary>Opens one group after the other, and none if one fails.</summary>
+    /// <summary>Opens the groups in order. If one fails, closes those already opened.</summary>
     /// <param name="groups">The groups' names.</param>
-    /// <param name="open">Opens a group with the databases that all of them share.</param>
+    /// <param name="open">Opens one group, using the databases that all groups share.</param>
     private static RaftStorage OpenAll(IEnumerable<string> groups, Func<Databases, string, GroupStorage> open)
     {
         var databases = new Databases();

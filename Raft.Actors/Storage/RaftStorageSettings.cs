@@ -3,69 +3,83 @@ using Raft.Actors.Settings;
 
 namespace Raft.Actors.Storage;
 
-/// <summary>Where the journals and snapshots of a process are kept.</summary>
+/// <summary>Specifies where journals and snapshots are stored.</summary>
 public enum StorageProvider : byte
 {
-    /// <summary>
-    /// Files in a directory of the server's own. Data that such a directory already holds in SQLite stay there.
-    /// </summary>
+    /// <summary>Files in the server's directory. Existing SQLite data in that directory stays in SQLite.</summary>
     Files = 0,
 
-    /// <summary>The same, with the snapshots in SQLite. Needs the package Raft.Sql.</summary>
+    /// <summary>Files in the server's directory, with the snapshots in SQLite. Requires the Raft.Sql package.</summary>
     Sqlite = 1,
 
-    /// <summary>Tables of a PostgreSQL database. Needs the package Raft.Sql.</summary>
+    /// <summary>Tables in a PostgreSQL database. Requires the Raft.Sql package.</summary>
     Postgres = 2,
 }
 
-/// <summary>The kind of journal.</summary>
+/// <summary>Specifies the journal implementation.</summary>
 public enum JournalKind : byte
 {
     /// <summary>
-    /// The kind that the server has already. A server that has nothing yet begins with <see cref="Segments"/>, and with
-    /// <see cref="Sql"/> if its provider is PostgreSQL.
+    /// Keep the kind of the server's existing journal. A new server uses <see cref="Segments"/>, or <see cref="Sql"/> if the
+    /// provider is PostgreSQL.
     /// </summary>
     Auto = 0,
 
     /// <summary>
-    /// Akka.Persistence.Sql: in PostgreSQL if that is the provider, and otherwise in SQLite, which then has the snapshots too.
-    /// Needs the package Raft.Sql.
+    /// Akka.Persistence.Sql, on PostgreSQL if that is the provider, and otherwise on SQLite, which then also stores the
+    /// snapshots. Requires the Raft.Sql package.
     /// </summary>
     Sql = 1,
 
-    /// <summary>Append-only files of the library's own, about as fast as the disk.</summary>
+    /// <summary>The library's append-only segment files, whose throughput is close to that of the disk.</summary>
     Segments = 2,
 }
 
-/// <summary><c>raft.storage</c>: where the journals and snapshots of a process are kept.</summary>
+/// <summary>Settings for storing a process's journals and snapshots (<c>raft.storage</c>).</summary>
+/// <remarks>Instances are immutable.</remarks>
 public sealed record RaftStorageSettings
 {
-    /// <summary><c>raft.storage.provider</c>.</summary>
+    /// <summary>
+    /// The storage provider (<c>raft.storage.provider</c>). The default is <see cref="StorageProvider.Files"/>.
+    /// </summary>
     public StorageProvider Provider { get; init; }
 
-    /// <summary><c>raft.storage.journal</c>; <see cref="JournalKind.Auto"/> by default.</summary>
+    /// <summary>
+    /// The journal implementation (<c>raft.storage.journal</c>). The default is <see cref="JournalKind.Auto"/>.
+    /// </summary>
     public JournalKind Journal { get; init; }
 
-    /// <summary><c>raft.storage.segment-size</c>, in bytes: 64 KiB to 1 GiB.</summary>
+    /// <summary>
+    /// The size at which the journal starts a new segment file, in bytes (<c>raft.storage.segment-size</c>). Must be between
+    /// 64 KiB and 1 GiB. The default is 16 MiB.
+    /// </summary>
     public long SegmentSize { get; init; } = 16 * 1024 * 1024;
 
     /// <summary>
-    /// <c>raft.storage.directory</c>: a server's journal and snapshots are in <c>{directory}/{group}/{server}</c>. Missing
-    /// directories are made. It must be on a local disk: neither SQLite's write-ahead log nor the lock that keeps a second
-    /// process out works on a network file system.
+    /// The root data directory (<c>raft.storage.directory</c>). A server's journal and snapshots are stored in
+    /// <c>{directory}/{group}/{server}</c>, which is created if necessary. The default is <c>./data</c>.
     /// </summary>
+    /// <remarks>
+    /// The directory must be on a local disk. Neither SQLite's write-ahead log nor the lock against a second process works on
+    /// a network file system.
+    /// </remarks>
     public string Directory { get; init; } = "./data";
 
     /// <summary>
-    /// <c>raft.storage.connection-string</c>, in Npgsql's form, as in <c>Host=db;Database=raft;Username=raft;Password=…</c>.
+    /// The Npgsql connection string (<c>raft.storage.connection-string</c>), such as
+    /// <c>Host=db;Database=raft;Username=raft;Password=…</c>. Required for <see cref="StorageProvider.Postgres"/>.
     /// </summary>
     public string ConnectionString { get; init; } = string.Empty;
 
     /// <summary>
-    /// Reads the section <c>raft.storage</c> of a configuration, with reference.conf as its fallback. Of several groups
-    /// (<c>raft.groups</c>), it reads the settings of the one that <c>raft.group</c> names.
+    /// Reads and validates the <c>raft.storage</c> section of a configuration. If <c>raft.groups</c> defines several groups,
+    /// reads the settings of the one named by <c>raft.group</c>.
     /// </summary>
-    /// <exception cref="RaftConfigurationException">The provider is unknown, or what it needs is missing.</exception>
+    /// <param name="config">The configuration. The library's reference.conf is used as its fallback.</param>
+    /// <returns>The validated settings.</returns>
+    /// <exception cref="RaftConfigurationException">
+    /// A value is invalid, or a setting that the provider requires is missing.
+    /// </exception>
     public static RaftStorageSettings Create(Config config)
     {
         ArgumentNullException.ThrowIfNull(config);

@@ -8,8 +8,9 @@ using Raft.Actors.Storage.Segments;
 namespace Raft.Actors.Storage;
 
 /// <summary>
-/// The storage of groups that come and go. Akka.Persistence takes its plugins from the configuration, and never ends one. So
-/// these groups share two plugins, which pass each request on to the group's own journal or snapshot store.
+/// Storage for groups that are started and stopped at run time. Akka.Persistence creates plugins only from the configuration
+/// and never stops them, so these groups share two plugins that forward each request to the group's own journal or snapshot
+/// store.
 /// </summary>
 internal sealed class SharedStorage(ExtendedActorSystem system) : IExtension
 {
@@ -23,7 +24,9 @@ internal sealed class SharedStorage(ExtendedActorSystem system) : IExtension
 
     public static SharedStorage Of(ActorSystem system) => system.WithExtension<SharedStorage, SharedStorageProvider>();
 
-    /// <summary>Starts the actors of a group whose directory is open, with segments and chunks in it.</summary>
+    /// <summary>
+    /// Starts the journal and snapshot store actors of a group whose open directory uses segment and chunk files.
+    /// </summary>
     public void Add(GroupStorage storage)
     {
         var plugins = ConfigurationFactory.ParseString(storage.SetUpPlugins(sharesThreads: true));
@@ -33,7 +36,7 @@ internal sealed class SharedStorage(ExtendedActorSystem system) : IExtension
         _stores[SnapshotKeys.PersistenceIdOf(storage.PersistenceId)] = Start(snapshots, "snapshot");
     }
 
-    /// <summary>Stops them. Their files are closed when the task ends.</summary>
+    /// <summary>Stops a group's journal and snapshot store actors. The task completes when their files are closed.</summary>
     public Task RemoveAsync(GroupStorage storage) =>
         Task.WhenAll(StopAsync(storage.PersistenceId), StopAsync(SnapshotKeys.PersistenceIdOf(storage.PersistenceId)));
 
@@ -57,7 +60,9 @@ internal sealed class SharedStorageProvider : ExtensionIdProvider<SharedStorage>
     public override SharedStorage CreateExtension(ExtendedActorSystem system) => new(system);
 }
 
-/// <summary>Both plugins of <see cref="SharedStorage"/>.</summary>
+/// <summary>
+/// The journal and snapshot store plugin of <see cref="SharedStorage"/>. Forwards each request by its persistence id.
+/// </summary>
 internal sealed class SharedPlugin : UntypedActor
 {
     private readonly SharedStorage _storage = SharedStorage.Of(Context.System);

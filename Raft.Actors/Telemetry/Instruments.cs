@@ -3,14 +3,14 @@ using System.Diagnostics.Metrics;
 namespace Raft.Actors.Telemetry;
 
 /// <summary>
-/// The library's measurements. The process has one meter; tags say which server a value is of. Nothing is measured while nobody
-/// listens. Names are a promise to dashboards and alerts: Raft.Tests/Telemetry/Golden/metrics.txt has them all.
+/// The library's metric instruments. The process has one meter, and tags identify the server. Nothing is measured without a
+/// listener. Dashboards and alerts depend on the names, which are all listed in Raft.Tests/Telemetry/Golden/metrics.txt.
 /// </summary>
 internal static class Instruments
 {
     private static readonly Meter Meter = new(RaftTelemetry.MeterName, RaftTelemetry.Version);
 
-    // From what a sync to a fast disk takes up to what only a fault explains; the alerts' bounds are among them.
+    // The buckets range from an fsync on a fast disk to latencies that indicate a fault, and include the alert thresholds.
     private static readonly InstrumentAdvice<double> Moments = new()
     {
         HistogramBucketBoundaries =
@@ -144,11 +144,11 @@ internal static class Instruments
                 server.AgeOf(follower.LastContact) ?? 0, server.TagsWith("peer", follower.Id.Value)))),
         "s", "On the leader: the time since the latest heartbeat was sent that a follower has answered.");
 
-    /// <summary>The counters that have no tags but the server's.</summary>
+    /// <summary>The counters whose only tags are the group and the server.</summary>
     public static ImmutableArray<Counter<long>> Counters { get; } =
         [LeaderChanges, NodeRestarts, ProposalsCommitted, ProposalsLost, SnapshotFailures, Repairs];
 
-    /// <summary>A gauge of each server. One of which the value is null is left out.</summary>
+    /// <summary>Creates a gauge with one measurement per running server. Servers whose value is null are omitted.</summary>
     private static ObservableGauge<T> Gauge<T>(string name, string? unit, string description, Func<ServerMetrics, T?> read)
         where T : struct =>
         Meter.CreateObservableGauge(

@@ -1,6 +1,6 @@
 namespace Raft.Actors.Telemetry;
 
-/// <summary>The servers of this process that gauges tell of: those that run.</summary>
+/// <summary>The registry of this process's running servers, which the observable gauges report on.</summary>
 internal static class MeasuredServers
 {
     private static ImmutableList<ServerMetrics> _all = [];
@@ -13,7 +13,9 @@ internal static class MeasuredServers
     public static void Remove(ServerMetrics server) =>
         ImmutableInterlocked.Update(ref _all, static (all, one) => all.Remove(one), server);
 
-    /// <summary>How old a server's newest snapshot is; null if it has none, or does not run here.</summary>
+    /// <summary>
+    /// Returns the age of a server's newest snapshot, or null if it has none or is not running in this process.
+    /// </summary>
     public static TimeSpan? AgeOfSnapshot(string group, ServerId server)
     {
         var metrics = All.FirstOrDefault(one => one.State.Group == group && one.State.ServerId == server);

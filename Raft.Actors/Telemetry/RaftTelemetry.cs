@@ -1,18 +1,25 @@
 namespace Raft.Actors.Telemetry;
 
 /// <summary>
-/// By these names your application has the library's metrics and traces exported, for example with OpenTelemetry:
-/// <c>metrics.AddMeter(RaftTelemetry.MeterName)</c> and <c>traces.AddSource(RaftTelemetry.ActivitySourceName)</c>.
-/// docs/metrics.md lists what there is.
+/// The names under which the library publishes its metrics and traces. See docs/metrics.md for the list of instruments and
+/// spans.
 /// </summary>
+/// <example>
+/// Export both with OpenTelemetry:
+/// <code>
+/// services.AddOpenTelemetry()
+///     .WithMetrics(metrics => metrics.AddMeter(RaftTelemetry.MeterName))
+///     .WithTracing(traces => traces.AddSource(RaftTelemetry.ActivitySourceName));
+/// </code>
+/// </example>
 public static class RaftTelemetry
 {
-    /// <summary>The name of the meter.</summary>
+    /// <summary>The name of the library's <c>Meter</c>.</summary>
     public const string MeterName = "Raft.Actors";
 
-    /// <summary>The name of the source of spans.</summary>
+    /// <summary>The name of the library's <c>ActivitySource</c>.</summary>
     public const string ActivitySourceName = "Raft.Actors";
 
-    /// <summary>The version of the library, as the meter gives it.</summary>
+    /// <summary>The library version that the meter and the activity source report.</summary>
     internal static string Version { get; } = typeof(RaftTelemetry).Assembly.GetName().Version!.ToString(3);
 }

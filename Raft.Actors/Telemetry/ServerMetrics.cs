@@ -3,19 +3,21 @@ using System.Diagnostics;
 namespace Raft.Actors.Telemetry;
 
 /// <summary>
-/// One server's reports to the <see cref="Instruments"/>, through all lives of its node. Its actors write here what gauges show,
-/// and gauges read it from other threads: nobody is asked. Durations are of the scheduler's clock, as all of the node's time is.
-/// Of a commit, a write and a batch the time is taken at once, but it is recorded when nobody waits any more: the recording takes
-/// microseconds where caches are cold, and a single client would feel them in each process that its command goes through.
+/// Records one server's metrics in the <see cref="Instruments"/>, across all incarnations of its node. The server's actors
+/// write the gauge values here, and gauges read them from other threads without sending messages. Durations use the
+/// scheduler's clock, like all time in the node.
 /// </summary>
-/// <param name="group">The server's group.</param>
-/// <param name="server">The server.</param>
+/// <remarks>
+/// Commit, write and apply durations are measured immediately, but recorded only after the resulting messages are sent.
+/// Recording takes microseconds with cold caches, which would otherwise add to a command's latency in every process that it
+/// passes through.
+/// </remarks>
 internal sealed class ServerMetrics(string group, ServerId server)
 {
     private const string ElectionWon = "won";
     private const string ElectionLost = "lost";
 
-    // The reasons that Refused gives.
+    // The values of the `reason` tag for refused proposals.
     private static readonly string[] Reasons = ["overloaded", "timeout", "leader_changes", "invalid", "unavailable"];
 
     private readonly KeyValuePair<string, object?>[] _tags = [new("group", group), new("server", server.Value)];
@@ -25,50 +27,50 @@ internal sealed class ServerMetrics(string group, ServerId server)
     private TimeSpan _snapshotBegunAt;
     private FollowersSeen _followers = new(0, []);
 
-    // Of the message that the node handles.
+    // Measurements for the message that the node is handling, buffered until it has been handled.
     private (TimeSpan Took, int Count)? _committed;
     private (TimeSpan Took, int Entries)? _written;
 
-    /// <summary>The state that observers of the server are told, which outlives the node.</summary>
+    /// <summary>The state that was last published to the server's observers. It survives node restarts.</summary>
     public ObservedState State { get; private set; } = ObservedState.Unknown(group, server);
 
     public bool IsLeader => State.Role == RaftRole.Leader;
 
-    /// <summary>The voters that answer this server, which leads, and itself if it votes.</summary>
+    /// <summary>The number of voters that respond to this leader, including itself if it is a voter.</summary>
     public int ReachableVoters => State.Configuration.Voters.Count(voter => !State.Silent.Contains(voter));
 
-    /// <summary>The last entry that is known to be committed.</summary>
+    /// <summary>The index of the last entry that is known to be committed.</summary>
     public long CommitIndex { get; private set; }
 
-    /// <summary>The last entry that is applied.</summary>
+    /// <summary>The index of the last applied entry.</summary>
     public long LastApplied { get; set; }
 
-    /// <summary>Proposals that were taken in and are not applied yet.</summary>
+    /// <summary>The number of proposals that were accepted but are not yet applied.</summary>
     public int ProposalsPending { get; set; }
 
-    /// <summary>Messages that wait for the node.</summary>
+    /// <summary>The number of messages in the node's mailbox.</summary>
     public int MailboxLength => _mailboxLength?.Invoke() ?? 0;
 
-    /// <summary>The newest snapshot, and since when it is known; null where there is none.</summary>
+    /// <summary>The size and time of the newest snapshot, or null if there is none.</summary>
     public SnapshotSeen? Snapshot { get; private set; }
 
     /// <summary>The last consistency check, and any damage or divergence.</summary>
     public IntegrityStatus Integrity { get; private set; } = new();
 
-    /// <summary>How far the followers are, if this server leads.</summary>
+    /// <summary>The followers' replication progress. Empty unless this server is the leader.</summary>
     public ImmutableArray<FollowerSeen> Followers =>
         _followers is var seen && IsLeader && seen.Term == State.Term ? seen.All : [];
 
-    /// <summary>Whether anybody wants to know of followers.</summary>
+    /// <summary>Whether a listener is subscribed to any of the per-follower gauges.</summary>
     public static bool AreFollowersWatched => Instruments.FollowerLag.Enabled || Instruments.LastContact.Enabled;
 
     private TimeSpan Now => _clock?.HighResMonotonicClock ?? TimeSpan.Zero;
 
     /// <summary>
-    /// The server runs. A listener that is there by now sees each counter at zero, and so also the first event.
+    /// Starts reporting. Publishes each counter at zero, so that an existing listener sees the first increment as a change.
     /// </summary>
-    /// <param name="clock">The scheduler.</param>
-    /// <param name="hasGauges">Whether gauges tell of it until <see cref="End"/>.</param>
+    /// <param name="clock">The scheduler's clock.</param>
+    /// <param name="hasGauges">Whether the gauges report this server until <see cref="End"/> is called.</param>
     public void Begin(ITimeProvider clock, bool hasGauges)
     {
         _clock = clock;
@@ -86,10 +88,10 @@ internal sealed class ServerMetrics(string group, ServerId server)
         }
     }
 
-    /// <summary>The server has stopped.</summary>
+    /// <summary>Removes the stopped server from the gauges.</summary>
     public void End() => MeasuredServers.Remove(this);
 
-    /// <summary>The server's tags, with one of the value's own.</summary>
+    /// <summary>Returns the group and server tags, plus an optional additional tag.</summary>
     public TagList TagsWith(string? name = null, object? value = null)
     {
         var tags = new TagList(_tags);
@@ -101,12 +103,12 @@ internal sealed class ServerMetrics(string group, ServerId server)
         return tags;
     }
 
-    /// <summary>The time since then; null where there is no such time.</summary>
+    /// <summary>Returns the seconds elapsed since a time, or null if the time is null.</summary>
     public double? AgeOf(TimeSpan? time) => time is { } known ? Math.Max(0, (Now - known).TotalSeconds) : null;
 
-    /// <summary>Something happened that observers are told of.</summary>
+    /// <summary>Updates the metrics from an event that is published to observers.</summary>
     /// <param name="what">The event.</param>
-    /// <param name="state">The state after it.</param>
+    /// <param name="state">The server's state after the event.</param>
     public void Note(RaftObservation what, ObservedState state)
     {
         var before = State;
@@ -128,27 +130,27 @@ internal sealed class ServerMetrics(string group, ServerId server)
         }
     }
 
-    /// <summary>The node failed, and another life of it begins.</summary>
+    /// <summary>Counts a restart of the node after a failure.</summary>
     public void NodeRestarts() => Instruments.NodeRestarts.Add(1, _tags);
 
     /// <summary>Counts a repair of the state.</summary>
     public void Repaired() => Instruments.Repairs.Add(1, _tags);
 
-    /// <summary>Shows the integrity status in the gauges.</summary>
+    /// <summary>Sets the integrity status that the gauges report.</summary>
     public void Show(IntegrityStatus integrity) => Integrity = integrity;
 
-    /// <summary>The node has another mailbox.</summary>
+    /// <summary>Sets the callback that reads the length of the node's current mailbox.</summary>
     public void Measure(Func<int> mailboxLength) => _mailboxLength = mailboxLength;
 
-    /// <summary>A snapshot is the newest one now.</summary>
+    /// <summary>Records the size and time of a new snapshot.</summary>
     public void HasSnapshot(long bytes) => Snapshot = new SnapshotSeen(bytes, Now);
 
-    /// <summary>How far the followers are in a term of this leader.</summary>
+    /// <summary>Sets the followers' replication progress for a term in which this server is the leader.</summary>
     public void Show(long term, ImmutableArray<FollowerSeen> followers) => _followers = new FollowersSeen(term, followers);
 
-    /// <summary>Proposals are committed.</summary>
-    /// <param name="count">How many.</param>
-    /// <param name="since">When the oldest of them was appended.</param>
+    /// <summary>Buffers the count and latency of committed proposals until <see cref="Handled"/> is called.</summary>
+    /// <param name="count">The number of proposals.</param>
+    /// <param name="since">The time at which the oldest of them was appended.</param>
     public void Committed(int count, TimeSpan since)
     {
         var took = Now - since;
@@ -157,7 +159,7 @@ internal sealed class ServerMetrics(string group, ServerId server)
             : (took, count);
     }
 
-    /// <summary>Proposals are refused: they are certainly not applied.</summary>
+    /// <summary>Counts proposals that were refused, and so were definitely not applied.</summary>
     public void Refused(RaftFailure reason, int count = 1)
     {
         if (count > 0 && Instruments.ProposalsRefused.Enabled)
@@ -166,7 +168,7 @@ internal sealed class ServerMetrics(string group, ServerId server)
         }
     }
 
-    /// <summary>Nobody knows whether proposals will be applied.</summary>
+    /// <summary>Counts proposals whose outcome is unknown.</summary>
     public void Lost(int count)
     {
         if (count > 0)
@@ -175,13 +177,15 @@ internal sealed class ServerMetrics(string group, ServerId server)
         }
     }
 
-    /// <summary>A write to the journal is durable.</summary>
-    /// <param name="since">When it began.</param>
-    /// <param name="entries">How many log entries it had.</param>
+    /// <summary>Buffers the latency and size of a durable journal write until <see cref="Handled"/> is called.</summary>
+    /// <param name="since">The time at which the write started.</param>
+    /// <param name="entries">The number of log entries in the write.</param>
     public void Wrote(TimeSpan since, int entries) => _written = (Now - since, entries);
 
-    /// <summary>The node has handled a message, and has sent all that follows from it.</summary>
-    /// <param name="commitIndex">Its commit index.</param>
+    /// <summary>
+    /// Records the buffered measurements. Called after the node has handled a message and sent all resulting messages.
+    /// </summary>
+    /// <param name="commitIndex">The node's commit index.</param>
     public void Handled(long commitIndex)
     {
         CommitIndex = commitIndex;
@@ -203,18 +207,20 @@ internal sealed class ServerMetrics(string group, ServerId server)
         }
     }
 
-    /// <summary>The state machine begins a batch.</summary>
-    /// <returns>The time; null where nobody listens.</returns>
+    /// <summary>Starts timing a batch of commands.</summary>
+    /// <returns>The current time, or null if there is no listener.</returns>
     public TimeSpan? BeginApply() => Instruments.ApplyDuration.Enabled ? Now : null;
 
-    /// <summary>The state machine has applied a batch.</summary>
-    /// <param name="begunAt">The value that <see cref="BeginApply"/> gave.</param>
-    /// <returns>How long it took; null where nobody listens.</returns>
+    /// <summary>Stops timing a batch of commands.</summary>
+    /// <param name="begunAt">The value that <see cref="BeginApply"/> returned.</param>
+    /// <returns>The elapsed time, or null if there is no listener.</returns>
     public TimeSpan? EndApply(TimeSpan? begunAt) => begunAt is { } since ? Now - since : null;
 
-    /// <summary>The clients of a batch have their answers.</summary>
-    /// <param name="took">The value that <see cref="EndApply"/> gave.</param>
-    /// <param name="commands">How many commands it had.</param>
+    /// <summary>
+    /// Records the duration and size of an applied batch. Called after the responses were sent to the clients.
+    /// </summary>
+    /// <param name="took">The value that <see cref="EndApply"/> returned.</param>
+    /// <param name="commands">The number of commands in the batch.</param>
     public void Applied(TimeSpan? took, int commands)
     {
         if (commands > 0 && took is { } duration)
@@ -224,9 +230,9 @@ internal sealed class ServerMetrics(string group, ServerId server)
         }
     }
 
-    /// <summary>A follower has answered a heartbeat.</summary>
-    /// <param name="follower">The follower.</param>
-    /// <param name="sentAt">When the heartbeat was sent.</param>
+    /// <summary>Records the round-trip time of a heartbeat.</summary>
+    /// <param name="follower">The follower that responded.</param>
+    /// <param name="sentAt">The time at which the heartbeat was sent.</param>
     public void Answered(ServerId follower, TimeSpan sentAt)
     {
         if (Instruments.RoundTrip.Enabled)
@@ -235,11 +241,11 @@ internal sealed class ServerMetrics(string group, ServerId server)
         }
     }
 
-    /// <summary>A step of a command on its way is over: shows it as a span, if the command is followed.</summary>
+    /// <summary>Emits a span for a completed processing step of a command, if the command is traced.</summary>
     /// <param name="step">The span's name.</param>
-    /// <param name="cause">The <c>traceparent</c> that came with the command; null: it is not followed.</param>
-    /// <param name="since">When the step began.</param>
-    /// <returns>When the next step begins, if the command is followed.</returns>
+    /// <param name="cause">The command's <c>traceparent</c>, or null if it is not traced.</param>
+    /// <param name="since">The time at which the step started.</param>
+    /// <returns>The start time of the next step if the command is traced; otherwise <paramref name="since"/>.</returns>
     public TimeSpan Trace(string step, string? cause, TimeSpan since)
     {
         if (cause is not null && Traces.Source.HasListeners()
@@ -285,13 +291,15 @@ internal sealed class ServerMetrics(string group, ServerId server)
     private sealed record FollowersSeen(long Term, ImmutableArray<FollowerSeen> All);
 }
 
-/// <summary>How far a follower is, as its leader knew when it last looked.</summary>
-/// <param name="Id">The follower.</param>
-/// <param name="Lag">How many of the leader's entries it does not hold durably yet.</param>
-/// <param name="LastContact">When the latest heartbeat was sent that it has answered; null while it rests.</param>
+/// <summary>A follower's replication progress, as last sampled by the leader.</summary>
+/// <param name="Id">The follower's id.</param>
+/// <param name="Lag">The number of the leader's entries that the follower has not yet stored durably.</param>
+/// <param name="LastContact">
+/// The send time of the last heartbeat that the follower acknowledged, or null while it is quiescent.
+/// </param>
 internal readonly record struct FollowerSeen(ServerId Id, long Lag, TimeSpan? LastContact);
 
-/// <summary>A server's newest snapshot.</summary>
-/// <param name="Bytes">Its size.</param>
-/// <param name="At">Since when it is known.</param>
+/// <summary>The gauge values for a server's newest snapshot.</summary>
+/// <param name="Bytes">The snapshot's size, in bytes.</param>
+/// <param name="At">The time at which the snapshot was completed or recovered.</param>
 internal sealed record SnapshotSeen(long Bytes, TimeSpan At);

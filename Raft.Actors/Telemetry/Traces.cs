@@ -3,8 +3,8 @@ using System.Diagnostics;
 namespace Raft.Actors.Telemetry;
 
 /// <summary>
-/// Follows a command through processes. Its cause travels with it, as W3C's <c>traceparent</c>: in messages, and beside its entry
-/// in memory, but never in the log.
+/// Traces a command across processes. Its W3C <c>traceparent</c> is propagated in messages and on the in-memory log entry,
+/// but is never persisted.
 /// </summary>
 internal static class Traces
 {
@@ -13,17 +13,19 @@ internal static class Traces
 
     public static ActivitySource Source { get; } = new(RaftTelemetry.ActivitySourceName, RaftTelemetry.Version);
 
-    /// <summary>The span that the caller is in; null where there is none that anybody keeps.</summary>
+    /// <summary>The <c>traceparent</c> of the current activity, or null if there is no sampled W3C activity.</summary>
     public static string? Current =>
         Activity.Current is { Recorded: true, IdFormat: ActivityIdFormat.W3C } span ? span.Id : null;
 
     /// <summary>
-    /// The cause of a command, for as long as it is in memory; null where nobody listens. It goes into messages to followers,
-    /// which have no room for whatever else a client may send.
+    /// Returns the <c>traceparent</c> to keep on a command's in-memory entry, or null if there is no listener or its length
+    /// is invalid. The length is checked because messages to followers have no room for an arbitrary string from a client.
     /// </summary>
     public static string? Kept(string? cause) => cause is { Length: CauseLength } && Source.HasListeners() ? cause : null;
 
-    /// <summary>The cause of the last of some entries that is followed; null where none is, or nobody listens.</summary>
+    /// <summary>
+    /// Returns the <c>traceparent</c> of the last traced entry, or null if no entry is traced or there is no listener.
+    /// </summary>
     public static string? CauseOf(ImmutableArray<LogEntry> entries)
     {
         if (Source.HasListeners())

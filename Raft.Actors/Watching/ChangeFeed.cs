@@ -1,28 +1,28 @@
 namespace Raft.Actors.Watching;
 
-/// <summary>How a look at the feed went.</summary>
+/// <summary>The outcome of a read from a <see cref="ChangeFeed"/>.</summary>
 public enum FeedState
 {
-    /// <summary>There may be changes; if there are none, none is there yet.</summary>
+    /// <summary>The read succeeded. It may have returned no changes, if there are none yet.</summary>
     Current,
 
-    /// <summary>The wanted changes are forgotten, or were never seen here.</summary>
+    /// <summary>The requested changes were compacted, or this server never saw them because it restored a snapshot.</summary>
     Forgotten,
 }
 
 /// <summary>
-/// The last committed changes of this server's keys, in order and without gaps, for watchers (etcd's watch, of a bounded
-/// history). It remembers a bounded number of bytes for all of them together. A watcher holds only its place, so a slow one
-/// costs no memory: at some point it is too late, and is told so.
+/// A bounded, ordered and gap-free history of a server's committed key changes, which serves watchers like etcd's watch.
 /// </summary>
+/// <param name="maxBytes">The maximum size of the history, in bytes. Pass the value of <c>raft.watch.max-bytes</c>.</param>
 /// <remarks>
-/// A state machine whose changes may be watched tells it of each command (<see cref="Applied"/>) and, as an
-/// <see cref="StateMachine.IRestoreObserver"/>, of each state that replaced its own (<see cref="Restored"/>). One thread
-/// writes, the state machine's; any number of threads read. Make one per server of a group, outside the state machine's
-/// factory: it outlives the state machines of a node that starts anew, which tell it again what it knows. Give it to
-/// <see cref="RaftExtension.Start"/>, which answers <see cref="Protocol.ReadChanges"/> from it.
+/// All watchers share the history. A watcher holds only its position, so a slow watcher uses no extra memory. If it falls
+/// behind the history, it is notified that its changes were compacted.
+/// <para>The state machine reports each command by calling <see cref="Applied"/> and, as an
+/// <see cref="StateMachine.IRestoreObserver"/>, each restore by calling <see cref="Restored"/>. The class is thread-safe for
+/// one writer, the state machine, and any number of readers.</para>
+/// <para>Create one feed per server, outside the state machine factory. The feed outlives node restarts and ignores replayed
+/// commands. Pass it to <see cref="RaftExtension.Start"/>, which uses it to serve <see cref="Protocol.ReadChanges"/>.</para>
 /// </remarks>
-/// <param name="maxBytes">How many bytes of changes it remembers; <c>raft.watch.max-bytes</c>.</param>
 public sealed class ChangeFeed(long maxBytes)
 {
     private const int MaxTaken = 100;
@@ -37,7 +37,7 @@ public sealed class ChangeFeed(long maxBytes)
     private TaskCompletionSource _more = NewSource();
     private Action? _onMore;
 
-    /// <summary>Everything after this index is remembered.</summary>
+    /// <summary>The highest log index whose changes are no longer available. All later changes are retained.</summary>
     public long Forgotten
     {
         get
@@ -49,7 +49,7 @@ public sealed class ChangeFeed(long maxBytes)
         }
     }
 
-    /// <summary>Up to this index everything has been seen.</summary>
+    /// <summary>The index of the last command or restore that was reported to the feed.</summary>
     public long Last
     {
         get
@@ -61,20 +61,29 @@ public sealed class ChangeFeed(long maxBytes)
         }
     }
 
-    /// <summary>The state machine has applied a command; with a change, or without one.</summary>
+    /// <summary>
+    /// Records an applied command that changed at most one key. A call for an index at or below <see cref="Last"/> is
+    /// ignored.
+    /// </summary>
+    /// <param name="index">The command's log index.</param>
+    /// <param name="change">The change, or <see langword="null"/> if the command changed no key.</param>
     public void Applied(long index, KeyChange? change) => AppliedTogether(index, change is null ? [] : [change]);
 
     /// <summary>
-    /// The state machine has applied a command that changed any number of keys. A watcher gets them in one answer, so together
-    /// they must fit into a frame of Akka.Remote.
+    /// Records an applied command that changed any number of keys. A call for an index at or below <see cref="Last"/> is
+    /// ignored.
     /// </summary>
+    /// <param name="index">The command's log index.</param>
+    /// <param name="changes">
+    /// The changes. A watcher receives them in one response, so together they must fit into an Akka.Remote frame.
+    /// </param>
     public void AppliedTogether(long index, ReadOnlySpan<KeyChange> changes)
     {
         lock (_lock)
         {
             if (index <= _last)
             {
-                // A state machine that begins anew.
+                // A restarted state machine is replaying the log.
                 return;
             }
 
@@ -100,8 +109,10 @@ public sealed class ChangeFeed(long maxBytes)
     }
 
     /// <summary>
-    /// The state was replaced by that of an index: the changes that led to it were not seen here, unless all of them were.
+    /// Records that the state was replaced by a snapshot. If the index is above <see cref="Last"/>, the feed has missed
+    /// changes and discards its history.
     /// </summary>
+    /// <param name="index">The log index of the restored state.</param>
     public void Restored(long index)
     {
         lock (_lock)
@@ -117,14 +128,24 @@ public sealed class ChangeFeed(long maxBytes)
         }
     }
 
-    /// <summary>Takes changes from an index on, some at a time. It never parts those of one command.</summary>
-    /// <param name="from">The lowest index that is wanted.</param>
-    /// <param name="prefix">The prefix of the wanted keys.</param>
-    /// <param name="maxBytes">How many bytes of changes are enough; a command that has more is taken alone.</param>
-    /// <param name="taken">Where they are put.</param>
-    /// <param name="more">Completes when there may be something after <paramref name="next"/>, or something was
-    /// forgotten.</param>
-    /// <param name="next">From where to go on.</param>
+    /// <summary>
+    /// Reads a bounded batch of changes, starting at an index. The changes of one command are never split across batches.
+    /// </summary>
+    /// <param name="from">The lowest log index to read.</param>
+    /// <param name="prefix">The prefix of the keys to include.</param>
+    /// <param name="maxBytes">
+    /// The size limit of the batch, in bytes. A command whose changes exceed it is returned in a batch of its own.
+    /// </param>
+    /// <param name="taken">The list to which the changes are appended.</param>
+    /// <param name="more">
+    /// A task that completes when there may be changes at or after <paramref name="next"/>, or when the history was
+    /// discarded.
+    /// </param>
+    /// <param name="next">The index at which to continue reading.</param>
+    /// <returns>
+    /// <see cref="FeedState.Forgotten"/> if <paramref name="from"/> is no longer in the history; otherwise
+    /// <see cref="FeedState.Current"/>.
+    /// </returns>
     public FeedState Take(long from, ReadOnlySpan<byte> prefix, int maxBytes, List<KeyChange> taken, out Task more, out long next)
     {
         lock (_lock)
@@ -166,8 +187,8 @@ public sealed class ChangeFeed(long maxBytes)
     }
 
     /// <summary>
-    /// Runs a callback once when a task of <see cref="Take"/> completes, on the writer's thread. A continuation of the task
-    /// would run on the thread pool, which the simulation does not have.
+    /// Runs a callback once, on the writer's thread, when a task returned by <see cref="Take"/> completes. A task
+    /// continuation would run on the thread pool, which the deterministic simulation does not have.
     /// </summary>
     internal void WhenMore(Task more, Action callback)
     {

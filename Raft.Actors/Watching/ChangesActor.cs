@@ -3,16 +3,17 @@ using Raft.Actors.Settings;
 namespace Raft.Actors.Watching;
 
 /// <summary>
-/// Answers <see cref="ReadChanges"/> of an index from a server's feed, at <c>/user/raft-{group}/changes</c>. It keeps only the
-/// questions that wait for a change, each for a bounded time. It watches no remote actor, and a watcher that has gone is
-/// forgotten by itself.
+/// Serves <see cref="ReadChanges"/> requests from a server's change feed, at <c>/user/raft-{group}/changes</c>. Its only
+/// state is the pending long polls, each of which times out. It therefore needs no remote death watch to clean up after a
+/// client that has disconnected.
 /// </summary>
 internal sealed class ChangesActor(ChangeFeed feed, WatchSettings settings) : UntypedActor, IWithTimers
 {
-    /// <summary>Its name below the supervisor.</summary>
+    /// <summary>The actor's name under the group's supervisor.</summary>
     public const string Name = "changes";
 
-    // As large as other messages that must not hold up the connection; and far below Akka.Remote's maximum-frame-size.
+    // The same limit as for other messages that must not block the connection, and far below Akka.Remote's
+    // maximum-frame-size.
     private const int MaxBytesPerAnswer = 64 * 1024;
 
     private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(1);
@@ -25,7 +26,6 @@ internal sealed class ChangesActor(ChangeFeed feed, WatchSettings settings) : Un
     /// <inheritdoc />
     public ITimerScheduler Timers { get; set; } = null!;
 
-    /// <summary>The props of one.</summary>
     public static Props Props(ChangeFeed feed, WatchSettings settings) =>
         Akka.Actor.Props.Create(() => new ChangesActor(feed, settings));
 
@@ -48,7 +48,7 @@ internal sealed class ChangesActor(ChangeFeed feed, WatchSettings settings) : Un
                 RefuseBeyond(Math.Max(end.Next, feed.Last + 1));
                 break;
             case RaftFailure:
-                // Nobody knows now where the log ends. The next reader asks again.
+                // The end of the log cannot be determined now. The next reader triggers another request.
                 _asksForEnd = false;
                 break;
             case Patience over:
@@ -61,7 +61,7 @@ internal sealed class ChangesActor(ChangeFeed feed, WatchSettings settings) : Un
         }
     }
 
-    /// <summary>The waiting clients ask another server.</summary>
+    /// <summary>Fails the pending reads, so that their clients retry on another server.</summary>
     protected override void PostStop()
     {
         foreach (var waiting in _waiting)
@@ -110,7 +110,10 @@ internal sealed class ChangesActor(ChangeFeed feed, WatchSettings settings) : Un
         }
     }
 
-    /// <summary>The answer says nothing about a reader that comes later: the log may have grown by then.</summary>
+    /// <summary>
+    /// Requests the end of the group's log. The response applies only to reads that are already pending, because the log may
+    /// have grown before a later read arrives.
+    /// </summary>
     private void AskForEnd()
     {
         _asksForEnd = true;
@@ -123,8 +126,9 @@ internal sealed class ChangesActor(ChangeFeed feed, WatchSettings settings) : Un
     }
 
     /// <summary>
-    /// A watcher that waits beyond the end of the group's log knows a log that is no more: the group was lost and has begun anew.
-    /// It would miss all changes until that place is reached. A server that is behind the others is another matter.
+    /// Fails pending reads that start beyond the end of the group's log. Their index refers to a previous log: the group was
+    /// lost and bootstrapped again, so they would miss every change until the new log reaches that index. A server that
+    /// merely lags behind the leader does not cause this.
     /// </summary>
     private void RefuseBeyond(long end)
     {
@@ -160,7 +164,7 @@ internal sealed class ChangesActor(ChangeFeed feed, WatchSettings settings) : Un
             }
             else
             {
-                // The first that is seen is the one that completes first.
+                // Subscribing to the first task is enough, because it is also the first to complete.
                 Arm(more);
             }
 
@@ -192,7 +196,9 @@ internal sealed class ChangesActor(ChangeFeed feed, WatchSettings settings) : Un
         return _taken.Count > 0;
     }
 
-    /// <summary>Has this actor told, once, when the feed has more.</summary>
+    /// <summary>
+    /// Subscribes once to the feed, so that this actor receives <see cref="MoreChanges"/> when the feed grows.
+    /// </summary>
     private void Arm(Task more)
     {
         if (!_isArmed)
@@ -222,5 +228,5 @@ internal sealed class ChangesActor(ChangeFeed feed, WatchSettings settings) : Un
     private sealed record Patience(LinkedListNode<Waiting> Place);
 }
 
-/// <summary>A request for changes that has arrived while the server knows no leader.</summary>
+/// <summary>A request for changes that arrived while the server had no known leader.</summary>
 internal sealed record ReadWithoutLeader(ReadChanges Read) : INoSerializationVerificationNeeded;

@@ -3,21 +3,21 @@ using Raft.AspNetCore.Requests;
 
 namespace Raft.Host.Access;
 
-/// <summary>Decides whether a request may be done.</summary>
-/// <param name="users">The users and their roles.</param>
+/// <summary>Authenticates and authorizes HTTP requests against the configured users.</summary>
 internal sealed class AccessCheck(UserList users)
 {
     private const string Scheme = "Bearer ";
 
-    /// <summary>Why a request is refused.</summary>
-    /// <param name="IsKnown">Whether the user is known, and may not do this.</param>
-    /// <param name="Reason">The reason, and what to do.</param>
+    /// <summary>The reason why a request was denied.</summary>
+    /// <param name="IsKnown">Whether the user was authenticated but lacks the required role.</param>
+    /// <param name="Reason">The error message, including the remedy.</param>
     public sealed record Refusal(bool IsKnown, string Reason);
 
-    /// <summary>Why a request is refused; null if it is not.</summary>
-    /// <param name="needed">The role that it needs.</param>
-    /// <param name="authorization">Its header Authorization; empty if it has none.</param>
-    /// <param name="certificate">The client's certificate; null if it has shown none.</param>
+    /// <summary>Checks a request's credentials against a required role.</summary>
+    /// <param name="needed">The role that the request requires.</param>
+    /// <param name="authorization">The Authorization header, or an empty string if there is none.</param>
+    /// <param name="certificate">The client certificate, or null if none was presented.</param>
+    /// <returns>The reason for denying the request, or null if it is allowed.</returns>
     public Refusal? Of(Role needed, string authorization, X509Certificate2? certificate)
     {
         if (needed == Role.None || users.IsOpen)

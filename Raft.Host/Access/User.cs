@@ -3,9 +3,11 @@ using Raft.AspNetCore.Requests;
 
 namespace Raft.Host.Access;
 
-/// <summary>Somebody who may use this server over HTTP.</summary>
-/// <param name="Name">The name.</param>
-/// <param name="Role">The user's rights.</param>
-/// <param name="TokenHash">The SHA-256 of the token that proves who it is; empty: a client certificate of that name
-/// does.</param>
+/// <summary>A user of this server's HTTP API.</summary>
+/// <param name="Name">The user name.</param>
+/// <param name="Role">The user's role.</param>
+/// <param name="TokenHash">
+/// The SHA-256 hash of the user's bearer token. If empty, the user authenticates with a client certificate issued to the user
+/// name.
+/// </param>
 internal sealed record User(string Name, Role Role, ImmutableArray<byte> TokenHash);

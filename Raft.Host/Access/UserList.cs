@@ -12,39 +12,41 @@ using Raft.AspNetCore.Requests;
 
 namespace Raft.Host.Access;
 
-/// <summary>The section <c>host.http.users</c>: who may do what over HTTP.</summary>
-/// <param name="users">The users; none: anybody who reaches the port may do everything.</param>
+/// <summary>The HTTP users and their roles, from the section <c>host.http.users</c>.</summary>
+/// <param name="users">The users. If there are none, every client that can reach the port has full access.</param>
 internal sealed class UserList(ImmutableArray<User> users)
 {
     private const string Section = "host.http.users";
     private const string HashPrefix = "sha256:";
     private const int ShortestToken = 16;
 
-    // A connection has one certificate and many requests.
+    // Caches the lookup, because a connection presents one certificate for many requests.
     private readonly ConditionalWeakTable<X509Certificate2, StrongBox<User?>> _holders = [];
 
-    /// <summary>Whether nobody needs to say who it is.</summary>
+    /// <summary>Whether authentication is disabled because no users are configured.</summary>
     public bool IsOpen => users.IsEmpty;
 
-    /// <summary>Whether a client certificate proves who some user is.</summary>
+    /// <summary>Whether any user authenticates with a client certificate.</summary>
     public bool TakesCertificates => users.Any(static user => user.TokenHash.IsEmpty);
 
-    /// <summary>Reads the section.</summary>
-    /// <exception cref="RaftConfigurationException">A user makes no sense; the message names it.</exception>
+    /// <summary>Reads the users from the configuration.</summary>
+    /// <exception cref="RaftConfigurationException">A user entry is invalid; the message names it.</exception>
     public static UserList Create(Config config)
     {
         var section = config.GetConfig(Section);
         return new UserList([.. (section is null ? [] : section.AsEnumerable()).Select(static one => Read(one.Key, one.Value))]);
     }
 
-    /// <summary>The user of a token; null if there is none.</summary>
+    /// <summary>Returns the user that owns a token, or null.</summary>
     public User? ByToken(string token)
     {
         var hash = Hash(token);
         return users.FirstOrDefault(user => CryptographicOperations.FixedTimeEquals(user.TokenHash.AsSpan(), hash.AsSpan()));
     }
 
-    /// <summary>The user whom a client certificate names; null if it names none. Its authority has been checked.</summary>
+    /// <summary>
+    /// Returns the user named in a client certificate, or null. The certificate's chain must already have been validated.
+    /// </summary>
     public User? ByCertificate(X509Certificate2 certificate) =>
         _holders.GetValue(certificate, shown => new StrongBox<User?>(HolderOf(shown))).Value;
 

@@ -6,28 +6,28 @@ using Raft.Host.Hosting;
 namespace Raft.Host.Certificates;
 
 /// <summary>
-/// The files of a group's certificates: <c>authority.pem</c> for all, and a directory for each server and client with its own
-/// files. The authority and its key are kept in a directory of their own.
+/// The on-disk layout of a group's certificates: a shared <c>authority.pem</c>, and one subdirectory per server and client.
+/// The certificate authority (CA) and its private key are stored in a separate directory.
 /// </summary>
-/// <param name="directory">The directory of the certificates.</param>
-/// <param name="authorityDirectory">The directory of the authority's key.</param>
+/// <param name="directory">The output directory for certificates.</param>
+/// <param name="authorityDirectory">The directory that holds the CA's private key.</param>
 internal sealed class CertificateDirectory(string directory, string authorityDirectory)
 {
     private const UnixFileMode OwnersFile = UnixFileMode.UserRead | UnixFileMode.UserWrite;
     private const UnixFileMode OwnersDirectory = OwnersFile | UnixFileMode.UserExecute;
 
-    /// <summary>The authority's certificate, which all servers and clients get.</summary>
+    /// <summary>The path of the CA certificate that is distributed to all servers and clients.</summary>
     public string AuthorityFile { get; } = Path.Combine(directory, "authority.pem");
 
     private string AuthorityCertificate { get; } = Path.Combine(authorityDirectory, "authority.pem");
 
     private string AuthorityKey { get; } = Path.Combine(authorityDirectory, "authority.key");
 
-    /// <summary>Reads the authority, or makes it if there is none.</summary>
-    /// <param name="make">Makes an authority.</param>
-    /// <param name="isNew">Whether it was made.</param>
+    /// <summary>Loads the CA, or creates it if it does not exist.</summary>
+    /// <param name="make">Creates a new CA.</param>
+    /// <param name="isNew">Whether the CA was created by this call.</param>
     /// <exception cref="HostStartException">
-    /// Half of an authority exists, or another one; the message names the file.
+    /// The CA's key or certificate is missing, or the output directory belongs to a different CA; the message names the file.
     /// </exception>
     public X509Certificate2 Authority(Func<X509Certificate2> make, out bool isNew)
     {
@@ -76,13 +76,13 @@ internal sealed class CertificateDirectory(string directory, string authorityDir
         return authority;
     }
 
-    /// <summary>A server's or client's file that holds its certificate and its key.</summary>
+    /// <summary>Returns the path of the .pfx file with an owner's certificate and private key.</summary>
     public string Pfx(CertificateOwner owner) => Path.Combine(directory, owner.Name, owner.Name + ".pfx");
 
-    /// <summary>Whether the owner has a certificate.</summary>
+    /// <summary>Returns whether a certificate has been issued to the owner.</summary>
     public bool Has(CertificateOwner owner) => File.Exists(Pfx(owner));
 
-    /// <summary>Writes a certificate with its key, as .pfx and as PEM. A file gets its name only when it is complete.</summary>
+    /// <summary>Writes a certificate and its private key in .pfx and PEM format. Each file is replaced atomically.</summary>
     public void Write(CertificateOwner owner, X509Certificate2 certificate)
     {
         var place = Path.Combine(directory, owner.Name);
@@ -91,7 +91,7 @@ internal sealed class CertificateDirectory(string directory, string authorityDir
         Write(Path.Combine(place, owner.Name + ".key"), key, isSecret: true);
         Write(Path.Combine(place, owner.Name + ".pem"), certificate.ExportCertificatePem(), isSecret: false);
 
-        // Last, because this file says that the certificate was made, and a running host watches it.
+        // The .pfx file is written last, because its existence marks the certificate as issued and a running host watches it.
         Write(Pfx(owner), certificate.ExportPkcs12(Pkcs12ExportPbeParameters.Pbes2Aes256Sha256, password: null), isSecret: true);
     }
 

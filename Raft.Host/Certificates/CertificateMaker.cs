@@ -6,7 +6,7 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace Raft.Host.Certificates;
 
-/// <summary>Makes a group's authority and the certificates that it signs: ECDSA on P-256.</summary>
+/// <summary>Creates a group's certificate authority (CA) and issues certificates from it, using ECDSA on P-256.</summary>
 internal static class CertificateMaker
 {
     private const int AuthorityDays = 3650;
@@ -14,10 +14,10 @@ internal static class CertificateMaker
     private static readonly Oid ServerAuthentication = new("1.3.6.1.5.5.7.3.1");
     private static readonly Oid ClientAuthentication = new("1.3.6.1.5.5.7.3.2");
 
-    // Clocks differ: a certificate that is valid from now on is not yet valid on a machine whose clock is behind.
+    // Certificates are backdated, because a machine whose clock is behind would otherwise reject them as not yet valid.
     private static readonly TimeSpan Lead = TimeSpan.FromHours(1);
 
-    /// <summary>Makes an authority that can sign certificates of servers and clients, but not of other authorities.</summary>
+    /// <summary>Creates a CA that can sign server and client certificates, but not intermediate CAs.</summary>
     public static X509Certificate2 Authority(string group, DateTimeOffset now)
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
@@ -29,7 +29,7 @@ internal static class CertificateMaker
         return request.CreateSelfSigned(now - Lead, now.AddDays(AuthorityDays));
     }
 
-    /// <summary>Makes a certificate with a new key. It expires no later than its authority's certificate.</summary>
+    /// <summary>Issues a certificate with a new key. It expires no later than the CA certificate.</summary>
     public static X509Certificate2 Sign(
         X509Certificate2 authority, ImmutableArray<string> groups, CertificateOwner owner, int days, DateTimeOffset now)
     {
@@ -41,7 +41,7 @@ internal static class CertificateMaker
         request.CertificateExtensions.Add(X509AuthorityKeyIdentifierExtension.CreateFromCertificate(
             authority, includeKeyIdentifier: true, includeIssuerAndSerial: false));
 
-        // Each side of Akka.Remote connects to the other, clients too.
+        // Akka.Remote connects in both directions, even to clients, so every certificate needs both usages.
         request.CertificateExtensions.Add(
             new X509EnhancedKeyUsageExtension([ServerAuthentication, ClientAuthentication], critical: false));
         request.CertificateExtensions.Add(new X509Extension(AlternativeNames, Names(owner, groups), critical: false));
@@ -51,7 +51,8 @@ internal static class CertificateMaker
     }
 
     /// <summary>
-    /// Written by hand, because .NET's builder writes the group in a URI in small letters, and groups may differ only by case.
+    /// Encodes the subject alternative names by hand. .NET's builder converts the group name in a URI to lowercase, but group
+    /// names are case-sensitive.
     /// </summary>
     private static byte[] Names(CertificateOwner owner, ImmutableArray<string> groups)
     {

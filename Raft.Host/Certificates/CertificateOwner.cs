@@ -5,18 +5,21 @@ using Raft.Actors.Remoting.Identity;
 
 namespace Raft.Host.Certificates;
 
-/// <summary>A server or client that gets a certificate.</summary>
-/// <param name="Name">A server's id, or a client's name.</param>
-/// <param name="IsServer">Whether it is a server.</param>
-/// <param name="Hosts">The names and addresses by which the others reach it.</param>
+/// <summary>A server or client to which a certificate is issued.</summary>
+/// <param name="Name">The server id or client name.</param>
+/// <param name="IsServer">Whether the owner is a server.</param>
+/// <param name="Hosts">The host names and IP addresses at which peers reach the owner.</param>
 internal sealed record CertificateOwner(string Name, bool IsServer, ImmutableArray<string> Hosts)
 {
-    /// <summary>The URI by which the certificate names its owner.</summary>
+    /// <summary>Returns the URI that identifies the owner in its certificate.</summary>
     public string Uri(string group) =>
         IsServer ? CertificateUri.OfServer(group, new ServerId(Name)) : CertificateUri.OfClient(group, Name);
 
-    /// <summary>Reads <c>n1=host,n2=host+10.0.0.2,n3</c>. Without a host, the name is the host's name too.</summary>
-    /// <exception cref="FormatException">The text has another form; the message says what is wrong.</exception>
+    /// <summary>
+    /// Parses a list such as <c>n1=host,n2=host+10.0.0.2,n3</c>. If an item has no host, its name is also used as the host
+    /// name.
+    /// </summary>
+    /// <exception cref="FormatException">The list is malformed; the message describes the problem.</exception>
     public static ImmutableArray<CertificateOwner> Parse(string option, string text, bool isServer) =>
         [.. text.Split(',', StringSplitOptions.TrimEntries).Select(item => ParseOne(option, item, isServer))];
 

@@ -5,26 +5,27 @@ using System.Text.Json.Nodes;
 namespace Raft.Host.CommandLine;
 
 /// <summary>
-/// <c>--all-groups</c>: makes one change of members in each group of a process. A group that refuses holds up no other, and one
-/// that has the change already counts as done. So the command may be repeated until it succeeds.
+/// Implements <c>--all-groups</c>: applies one membership change to every group of a process. A group that rejects the change
+/// does not block the others, and a group that already has it counts as done, so the command can be repeated until it
+/// succeeds.
 /// </summary>
-/// <param name="urls">Servers of the groups.</param>
-/// <param name="patience">How long one group may take.</param>
+/// <param name="urls">The URLs of servers that host the groups.</param>
+/// <param name="patience">The timeout for each group.</param>
 internal sealed class AllGroups(ImmutableArray<Uri> urls, TimeSpan patience) : IDisposable
 {
     private const string NoMember = "wasNoMember";
 
-    // A new server is filled up by so many groups at a time.
+    // Limits how many groups replicate their state to a new server at the same time.
     private const int SideBySide = 4;
 
     private readonly Servers _servers = new(urls, patience);
 
-    /// <summary>Sends a request to each group, and prints a line for each.</summary>
-    /// <param name="parsed">Has the writers.</param>
-    /// <param name="request">The request, with a path below that of a group.</param>
-    /// <param name="isNoMember">Whether a leader's refusal says that the server to remove is no member.</param>
-    /// <param name="asJson">Whether to print one JSON object in the end, and no lines.</param>
-    /// <param name="cancellation">Ends the waiting.</param>
+    /// <summary>Sends a request to each group, and prints one line per group.</summary>
+    /// <param name="parsed">The parsed command line, which provides the output writers.</param>
+    /// <param name="request">The request, with a path relative to a group.</param>
+    /// <param name="isNoMember">Tests whether a leader's error means that the server to remove is not a member.</param>
+    /// <param name="asJson">Whether to print a single JSON object at the end instead of one line per group.</param>
+    /// <param name="cancellation">Cancels the requests.</param>
     public async Task<int> ChangeAsync(
         ParseResult parsed, (HttpMethod Method, string Path) request, Func<string, bool> isNoMember, bool asJson,
         CancellationToken cancellation)

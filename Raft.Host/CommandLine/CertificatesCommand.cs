@@ -10,8 +10,8 @@ using Raft.Host.Certificates;
 namespace Raft.Host.CommandLine;
 
 /// <summary>
-/// Makes the certificates of a group: its authority, and one for each server and client. It overwrites a certificate only
-/// to renew it.
+/// The <c>certificates</c> command: creates a group's certificate authority (CA), and a certificate for each server and
+/// client. Existing certificates are overwritten only with <c>--renew</c>.
 /// </summary>
 internal static class CertificatesCommand
 {
@@ -78,7 +78,7 @@ internal static class CertificatesCommand
         }
     }
 
-    /// <summary>Makes the missing certificates, and says which exist.</summary>
+    /// <summary>Issues the missing certificates, and reports those that already exist.</summary>
     private static async Task<int> RunAsync(Arguments arguments, TextWriter output, TextWriter error)
     {
         try

@@ -3,10 +3,10 @@ using System.Globalization;
 
 namespace Raft.Host.CommandLine;
 
-/// <summary>The command line makes no sense; the message says why.</summary>
+/// <summary>The command line is invalid; the message describes the problem.</summary>
 internal sealed class UsageException(string message, Exception? cause = null) : Exception(message, cause);
 
-/// <summary>The options and small steps that several commands share.</summary>
+/// <summary>Options and helpers shared by several commands.</summary>
 internal static class CommandParts
 {
     public static Option<string[]> ConfigFiles() =>
@@ -14,7 +14,7 @@ internal static class CommandParts
 
     public static Option<bool> Yes() => new("--yes") { Description = "Do it; without it, only say what it would do" };
 
-    /// <summary>An option that refuses an empty value, which an unset variable of the shell would give it.</summary>
+    /// <summary>Creates an option that rejects an empty value, which is what an unset shell variable expands to.</summary>
     public static Option<T> Filled<T>(string name, string description)
     {
         var option = new Option<T>(name) { Description = description };
@@ -28,7 +28,7 @@ internal static class CommandParts
         return option;
     }
 
-    /// <summary>An option whose value is a whole number within bounds.</summary>
+    /// <summary>Creates an option whose value is an integer within a range.</summary>
     public static Option<long?> Number(string name, string description, long least, long most = long.MaxValue) => new(name)
     {
         Description = description,
@@ -44,7 +44,7 @@ internal static class CommandParts
         },
     };
 
-    /// <summary>Gives a command its action, which returns the exit code.</summary>
+    /// <summary>Sets a command's action, which returns the exit code.</summary>
     public static Command Does(this Command command, Func<ParseResult, Task<int>> action)
     {
         command.SetAction((parsed, _) => action(parsed));
@@ -55,10 +55,10 @@ internal static class CommandParts
 
     public static TextWriter Error(this ParseResult parsed) => parsed.InvocationConfiguration.Error;
 
-    /// <summary>All values of an option, in their order.</summary>
+    /// <summary>Returns all values of an option, in command-line order.</summary>
     public static string[] All(this ParseResult parsed, Option<string[]> option) => parsed.GetValue(option) ?? [];
 
-    /// <summary>An argument as a part of a URL.</summary>
+    /// <summary>Returns an argument, escaped for use in a URL.</summary>
     public static string Escaped(this ParseResult parsed, Argument<string> argument) =>
         Uri.EscapeDataString(parsed.GetRequiredValue(argument));
 }

@@ -10,18 +10,18 @@ using Raft.Host.Hosting;
 namespace Raft.Host.CommandLine;
 
 /// <summary>
-/// The commands of an executable. <c>Raft.Host</c> and <c>raftctl</c> have the same ones for operators, and only the host runs
-/// servers. A mistake from outside ends as one line on standard error, never as a stack trace.
+/// The commands of an executable. <c>Raft.Host</c> and <c>raftctl</c> share the operator commands; only the host can run
+/// servers. Usage and environment errors are reported as one line on standard error, never as a stack trace.
 /// </summary>
 internal sealed class CommandSet
 {
     private readonly RootCommand _root;
     private readonly ServerOptions _options;
 
-    // The commands that work on this machine, and so have no --url.
+    // The commands that operate on the local machine and therefore have no --url.
     private readonly Command[] _local;
 
-    /// <summary>Makes the operators' commands, after the executable's own.</summary>
+    /// <summary>Creates the command set from the executable's own commands, followed by the operator commands.</summary>
     public CommandSet(string description, IReadOnlyDictionary<string, string> environment, params Command[] own)
     {
         _options = new ServerOptions(environment);
@@ -51,10 +51,10 @@ internal sealed class CommandSet
         Array.ForEach([.. _local, .. forRunningServers], _root.Add);
     }
 
-    /// <summary>The lines that follow the list of commands in the help.</summary>
+    /// <summary>Additional help text, printed after the list of commands.</summary>
     public IEnumerable<string> MoreHelp { get; init; } = [];
 
-    /// <summary>The version, without the commit that follows it.</summary>
+    /// <summary>The product version without the commit hash.</summary>
     private static string Version => typeof(CommandSet).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()
         ?.InformationalVersion.Split('+')[0] ?? "unknown";
 
@@ -89,7 +89,7 @@ internal sealed class CommandSet
 
     private ParseResult Parse(string[] arguments)
     {
-        // A value may begin with @ and means itself: no file is read for it.
+        // Disable response files, so that a value that begins with @ is taken literally.
         var parsed = _root.Parse(arguments, new ParserConfiguration { ResponseFileTokenReplacer = null });
         if (parsed.Errors.Count > 0)
         {
@@ -101,7 +101,7 @@ internal sealed class CommandSet
             throw new UsageException("--version goes with nothing else");
         }
 
-        // The parser takes an unknown option for an argument: "snapshot export --yes" would write a file of that name.
+        // The parser treats an unknown option as an argument, so "snapshot export --yes" would write a file of that name.
         var unknown = parsed.CommandResult.Children.OfType<ArgumentResult>()
             .SelectMany(static argument => argument.Tokens.Select(static token => token.Value))
             .Intersect(arguments.TakeWhile(static argument => argument != "--"))
@@ -120,7 +120,8 @@ internal sealed class CommandSet
         var invocation = new InvocationConfiguration { EnableDefaultExceptionHandler = false, Output = output, Error = error };
         if (_local.Contains(command) || command.Name == LockCommand.Name)
         {
-            // The parser would end the process two seconds after a signal. Servers and guarded commands take the time they need.
+            // By default the parser ends the process two seconds after a signal. Servers and commands run under a lock need
+            // longer to shut down.
             invocation.ProcessTerminationTimeout = null;
         }
 

@@ -5,7 +5,9 @@ using Raft.Actors.Storage;
 
 namespace Raft.Host.CommandLine;
 
-/// <summary>Has a stopped server keep its journal in another way. Nothing in the journal changes.</summary>
+/// <summary>
+/// The <c>convert</c> command: converts a stopped server's journal to another storage format without changing its content.
+/// </summary>
 internal static class ConvertCommand
 {
     public static Command Create(IReadOnlyDictionary<string, string> environment)

@@ -1,9 +1,11 @@
 namespace Raft.Host.CommandLine;
 
-/// <summary>Tells how much of another stream has been read or written. Disposing it leaves the other one open.</summary>
-/// <param name="inner">The other stream.</param>
-/// <param name="all">How many bytes there are in all; null if that is not known.</param>
-/// <param name="progress">Hears how many are done, and of how many; null: nobody.</param>
+/// <summary>
+/// Reports how many bytes have been read from or written to a stream. Disposing it leaves the inner stream open.
+/// </summary>
+/// <param name="inner">The stream to wrap.</param>
+/// <param name="all">The total number of bytes, or null if unknown.</param>
+/// <param name="progress">An optional callback that receives the bytes transferred so far and the total.</param>
 internal sealed class CountedStream(Stream inner, long? all, Action<long, long?>? progress) : Stream
 {
     private long _done;

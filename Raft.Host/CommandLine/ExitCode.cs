@@ -3,17 +3,17 @@ namespace Raft.Host.CommandLine;
 /// <summary>The exit codes of the process.</summary>
 internal static class ExitCode
 {
-    /// <summary>Done as asked.</summary>
+    /// <summary>The command succeeded.</summary>
     public const int Success = 0;
 
-    /// <summary>Could not start, or failed.</summary>
+    /// <summary>The command failed, or the server could not start.</summary>
     public const int Failure = 1;
 
-    /// <summary>The command line makes no sense.</summary>
+    /// <summary>The command line is invalid.</summary>
     public const int Usage = 2;
 }
 
-/// <summary>Puts any message on one line.</summary>
+/// <summary>Collapses a message into a single line.</summary>
 internal static class OneLine
 {
     public static string Of(string message) =>

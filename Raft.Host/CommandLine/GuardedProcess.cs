@@ -5,8 +5,8 @@ using System.Runtime.InteropServices;
 namespace Raft.Host.CommandLine;
 
 /// <summary>
-/// A process that ends with this one, and so does all that it has started. It gets the signals that ask this one to end. If
-/// this one is killed, a shell beside it (on Unix) reads the end of its input, and kills the other.
+/// A child process that cannot outlive this process, together with its descendants. Termination signals are forwarded to it.
+/// On Unix, a watchdog shell sees end-of-file on its standard input if this process is killed, and then kills the child.
 /// </summary>
 internal sealed class GuardedProcess : IDisposable
 {
@@ -15,8 +15,8 @@ internal sealed class GuardedProcess : IDisposable
     private const string MarkVariable = "RAFT_LOCK_GUARDIAN";
 
     /// <summary>
-    /// It stops each process before it asks for its children, so that nobody starts more of them. If this process is killed
-    /// before it has named the other one, the shell finds that by a mark in its environment.
+    /// The watchdog script. It suspends each process before listing its children, so that no new ones can be started. If this
+    /// process is killed before it has sent the child's id, the script finds the child by a marker in its environment.
     /// </summary>
     private const string Watch = """
         trap '' HUP INT QUIT TERM
@@ -46,7 +46,7 @@ internal sealed class GuardedProcess : IDisposable
         _process = new Process { StartInfo = start };
         _signals =
         [
-            // A terminal sends Ctrl-C to the process too.
+            // The terminal already delivers Ctrl-C to the child.
             PosixSignalRegistration.Create(PosixSignal.SIGINT, static signal => signal.Cancel = true),
             PosixSignalRegistration.Create(PosixSignal.SIGHUP, signal => PassOn(signal, 1)),
             PosixSignalRegistration.Create(PosixSignal.SIGQUIT, signal => PassOn(signal, 3)),
@@ -54,7 +54,8 @@ internal sealed class GuardedProcess : IDisposable
         ];
     }
 
-    /// <exception cref="System.ComponentModel.Win32Exception">It cannot be started.</exception>
+    /// <summary>Starts the watchdog and the child process.</summary>
+    /// <exception cref="System.ComponentModel.Win32Exception">The process cannot be started.</exception>
     public void Start()
     {
         lock (_lock)
@@ -68,7 +69,7 @@ internal sealed class GuardedProcess : IDisposable
                     RedirectStandardOutput = true,
                 })!;
 
-                // From now on no signal to the terminal's processes ends it.
+                // Wait until the watchdog ignores signals sent to the terminal's process group.
                 _watcher.StandardOutput.ReadLine();
             }
 
@@ -78,8 +79,8 @@ internal sealed class GuardedProcess : IDisposable
         }
     }
 
-    /// <summary>Waits for its end, and for the end of all that got a signal with it.</summary>
-    /// <returns>Its exit code.</returns>
+    /// <summary>Waits until the child, and every descendant that received a forwarded signal, has exited.</summary>
+    /// <returns>The child's exit code.</returns>
     public async Task<int> ExitAsync()
     {
         await _process.WaitForExitAsync(CancellationToken.None);
@@ -91,7 +92,7 @@ internal sealed class GuardedProcess : IDisposable
         return _process.ExitCode;
     }
 
-    /// <summary>Ends it at once.</summary>
+    /// <summary>Kills the child and its descendants immediately.</summary>
     public void Kill()
     {
         _process.Kill(entireProcessTree: true);
@@ -114,20 +115,23 @@ internal sealed class GuardedProcess : IDisposable
     {
         lock (_lock)
         {
-            // The id of a process that has ended may become another one's.
+            // Drop processes that have exited, because their ids may be reused.
             Guard(ProcessTree.Running(_signalled));
             return !_signalled.IsEmpty;
         }
     }
 
-    /// <summary>A signal may end the process by which the watcher would find the others.</summary>
+    /// <summary>
+    /// Records the signalled processes and sends them to the watchdog. The signal may end the parent through which the
+    /// watchdog would otherwise find them.
+    /// </summary>
     private void Guard(ImmutableArray<ProcessTree.Member> signalled)
     {
         _signalled = signalled;
         TellWatcher(signalled.Select(static member => member.Id));
     }
 
-    /// <summary>The last line says whom it kills.</summary>
+    /// <summary>Sends process ids to the watchdog, which kills those in the last line that it received.</summary>
     private void TellWatcher(IEnumerable<int> processes)
     {
         if (_watcher is { HasExited: false })

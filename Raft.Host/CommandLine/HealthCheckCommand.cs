@@ -4,7 +4,7 @@ using Raft.Host.Hosting;
 
 namespace Raft.Host.CommandLine;
 
-/// <summary>Asks a server whether it is ready, for containers whose image has no curl.</summary>
+/// <summary>The <c>healthcheck</c> command: a readiness probe for container images that have no curl.</summary>
 internal static class HealthCheckCommand
 {
     private const string ReadyPath = "/health/ready";
@@ -30,7 +30,8 @@ internal static class HealthCheckCommand
         var target = Target(url, environment);
         try
         {
-            // It asks the container's own server, by an address that its certificate need not name, and tells it nothing.
+            // Skip certificate validation: the probe sends no secrets, and reaches the container's own server at an address
+            // that the certificate need not cover.
             using var handler = new HttpClientHandler
             {
                 ServerCertificateCustomValidationCallback = HttpClientHandler.DangerousAcceptAnyServerCertificateValidator,
@@ -53,7 +54,10 @@ internal static class HealthCheckCommand
         return ExitCode.Failure;
     }
 
-    /// <summary>The URL to ask, completed by the path. Without a URL: the server that the same environment starts.</summary>
+    /// <summary>
+    /// Returns the probe URL, adding the readiness path if needed. Without a URL, it targets the server that the same
+    /// environment variables configure.
+    /// </summary>
     internal static Uri Target(Uri? url, IReadOnlyDictionary<string, string> environment)
     {
         if (url is not null)

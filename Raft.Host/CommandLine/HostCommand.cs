@@ -6,7 +6,7 @@ using Raft.Host.Running;
 
 namespace Raft.Host.CommandLine;
 
-/// <summary>Runs servers until a signal stops them.</summary>
+/// <summary>The <c>dev</c> and <c>node</c> commands, which run servers until a signal stops them.</summary>
 internal static class HostCommand
 {
     private static readonly TimeSpan LeaderPollInterval = TimeSpan.FromMilliseconds(100);
@@ -96,11 +96,11 @@ internal static class HostCommand
 
     private static void StopOn(PosixSignalContext signal, TaskCompletionSource stop)
     {
-        // The first signal stops the servers in good order. The second keeps its default effect and ends the process.
+        // The first signal starts a graceful shutdown. The second keeps its default effect and terminates the process.
         signal.Cancel = stop.TrySetResult();
     }
 
-    /// <summary>Says what runs where, once every server knows a leader.</summary>
+    /// <summary>Prints the servers' addresses once every server has a known leader.</summary>
     private static async Task AnnounceAsync(List<RunningNode> nodes, string? welcome, Task end)
     {
         var patience = Task.Delay(LeaderPatience);

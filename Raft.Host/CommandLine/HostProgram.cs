@@ -3,10 +3,10 @@ using Raft.Host.Hosting;
 
 namespace Raft.Host.CommandLine;
 
-/// <summary>The command line of <c>Raft.Host</c>: the commands that run servers, and the operators'.</summary>
+/// <summary>The command line of <c>Raft.Host</c>: the commands that run servers, and the operator commands.</summary>
 internal static class HostProgram
 {
-    /// <summary>The environment variables of this process.</summary>
+    /// <summary>Returns this process's environment variables.</summary>
     public static Dictionary<string, string> Variables() => Environment.GetEnvironmentVariables().Cast<DictionaryEntry>()
         .ToDictionary(static entry => (string)entry.Key, static entry => (string?)entry.Value ?? "", StringComparer.Ordinal);
 

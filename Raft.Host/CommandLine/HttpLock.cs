@@ -7,11 +7,11 @@ using Raft.Coordination.Client;
 
 namespace Raft.Host.CommandLine;
 
-/// <summary>A lock that is held over HTTP, through whichever server answers.</summary>
-/// <param name="client">Sends the requests. Its timeout is infinite.</param>
-/// <param name="urls">The servers.</param>
+/// <summary>A distributed lock held through the HTTP API, with failover between servers.</summary>
+/// <param name="client">The HTTP client. Its timeout must be infinite.</param>
+/// <param name="urls">The servers' URLs.</param>
 /// <param name="name">The lock's name.</param>
-/// <param name="timeToLive">When others get it after this process has died.</param>
+/// <param name="timeToLive">How long the lock stays held after this process dies.</param>
 internal sealed class HttpLock(HttpClient client, ImmutableArray<Uri> urls, string name, TimeSpan timeToLive)
 {
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(200);
@@ -28,8 +28,8 @@ internal sealed class HttpLock(HttpClient client, ImmutableArray<Uri> urls, stri
     private string TokenQuery => string.Create(CultureInfo.InvariantCulture, $"&token={Token}");
 
     /// <summary>
-    /// How long this process counts on the lock yet. When others get it, what it guards must be dead, and on a busy machine that
-    /// takes a while.
+    /// How much longer this process may rely on the lock. It includes a safety margin, because the child process must be dead
+    /// before another owner acquires the lock, and killing it takes time on a busy machine.
     /// </summary>
     private TimeSpan Left
     {
@@ -40,9 +40,9 @@ internal sealed class HttpLock(HttpClient client, ImmutableArray<Uri> urls, stri
         }
     }
 
-    /// <summary>Takes the lock.</summary>
-    /// <param name="wait">How long to wait for it. Each server is asked at least once.</param>
-    /// <returns>Null if it is held; otherwise the reason why not.</returns>
+    /// <summary>Acquires the lock.</summary>
+    /// <param name="wait">How long to wait for the lock. Each server is tried at least once.</param>
+    /// <returns>Null if the lock was acquired; otherwise the reason for the failure.</returns>
     public async Task<string?> TryAcquireAsync(TimeSpan wait)
     {
         var begun = Stopwatch.GetTimestamp();
@@ -76,15 +76,15 @@ internal sealed class HttpLock(HttpClient client, ImmutableArray<Uri> urls, stri
     }
 
     /// <summary>Renews the lock until it is lost.</summary>
-    /// <param name="ended">Ends it before.</param>
-    /// <returns>Why it is lost.</returns>
+    /// <param name="ended">Stops the renewals.</param>
+    /// <returns>The reason why the lock was lost.</returns>
     public async Task<string> RenewAsync(CancellationToken ended)
     {
         var pause = _settings.RenewEvery;
         var reason = "nobody answered in time";
         while (Left > TimeSpan.Zero && !ended.IsCancellationRequested)
         {
-            // It ends without an exception when it is cancelled.
+            // WhenAny completes without throwing if the delay is cancelled.
             await Task.WhenAny(Task.Delay(pause < Left ? pause : Left, ended));
             if (ended.IsCancellationRequested || Left == TimeSpan.Zero)
             {
@@ -103,14 +103,17 @@ internal sealed class HttpLock(HttpClient client, ImmutableArray<Uri> urls, stri
         return $"the lock '{name}' could not be renewed: {reason}";
     }
 
-    /// <summary>Gives it back, or leaves the line. If no server answers, others get it when its time is over.</summary>
+    /// <summary>
+    /// Releases the lock, or leaves the wait queue. If no server responds, the lock expires after its time to live.
+    /// </summary>
     public async Task ReleaseAsync()
     {
         for (var i = 0; i < urls.Length; i++)
         {
             var (status, _) = await SendAsync(HttpMethod.Delete, Token > 0 ? TokenQuery : string.Empty, _settings.RenewEvery);
 
-            // The lock was granted, but that response was lost. Only a token ends a hold, and a holder that asks again gets one.
+            // The lock was granted, but the response was lost. Releasing requires a token, which the holder gets by acquiring
+            // again.
             if (status == HttpStatusCode.BadRequest && Token == 0
                 && await SendAsync(HttpMethod.Post, string.Empty, _settings.RenewEvery) is (HttpStatusCode.OK, var body))
             {
@@ -131,7 +134,7 @@ internal sealed class HttpLock(HttpClient client, ImmutableArray<Uri> urls, stri
         return json.RootElement.GetProperty("token").GetInt64();
     }
 
-    /// <summary>Sends a request to the server that answered last, or to the next one if that does not answer.</summary>
+    /// <summary>Sends a request to the current server. If that server fails, the next request goes to the next one.</summary>
     private async Task<(HttpStatusCode? Status, string Body)> SendAsync(HttpMethod method, string query, TimeSpan timeout)
     {
         var path = $"locks/{Uri.EscapeDataString(name)}?owner={Uri.EscapeDataString(_owner)}{query}";
@@ -170,7 +173,7 @@ internal sealed class HttpLock(HttpClient client, ImmutableArray<Uri> urls, stri
         }
         catch (Exception foreign) when (foreign is JsonException or KeyNotFoundException or InvalidOperationException)
         {
-            // Something else answers at this address.
+            // The response did not come from a Raft server.
             return body;
         }
     }

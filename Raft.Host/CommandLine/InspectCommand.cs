@@ -5,7 +5,7 @@ using Raft.Actors.Maintenance;
 
 namespace Raft.Host.CommandLine;
 
-/// <summary>Prints the journal of a stopped server, and changes nothing.</summary>
+/// <summary>The <c>inspect</c> command: prints a stopped server's journal without modifying it.</summary>
 internal static class InspectCommand
 {
     public static Command Create(IReadOnlyDictionary<string, string> environment, Option<bool> asJson)

@@ -6,7 +6,7 @@ using Raft.Actors.Model;
 
 namespace Raft.Host.CommandLine;
 
-/// <summary>A journal's report as text and as JSON.</summary>
+/// <summary>Formats a journal report as text or JSON.</summary>
 internal static class InspectionText
 {
     private static readonly JsonSerializerOptions Options = new(JsonSerializerDefaults.Web)
@@ -123,7 +123,7 @@ internal static class InspectionText
     private static string Kind(EntryKind kind) => kind.ToString().ToLowerInvariant();
 #pragma warning restore CA1308
 
-    // No content of a journal may stop the listing.
+    // A corrupt timestamp must not abort the listing.
     private static string? Time(StoredEntry entry) =>
         entry.Timestamp > 0 && entry.Timestamp <= DateTimeOffset.MaxValue.ToUnixTimeMilliseconds()
             ? DateTimeOffset.FromUnixTimeMilliseconds(entry.Timestamp)

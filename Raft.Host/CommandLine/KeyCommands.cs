@@ -5,7 +5,7 @@ using System.Text.Json;
 
 namespace Raft.Host.CommandLine;
 
-/// <summary><c>get</c>, <c>put</c>, <c>delete</c>, <c>list</c>, <c>watch</c> and <c>locks</c>: what a group keeps.</summary>
+/// <summary>The data commands: <c>get</c>, <c>put</c>, <c>delete</c>, <c>list</c>, <c>watch</c> and <c>locks</c>.</summary>
 internal static class KeyCommands
 {
     private const string Event = "event: ";
@@ -67,7 +67,9 @@ internal static class KeyCommands
         return memory.ToArray();
     }
 
-    /// <summary>Prints all keys. Each value is read for itself, so another client may change one meanwhile.</summary>
+    /// <summary>
+    /// Prints the matching keys with their values. Each value is read separately, so the listing is not an atomic snapshot.
+    /// </summary>
     private static async Task<int> ListAsync(
         ServerOptions options, ParseResult parsed, string prefix, CancellationToken cancellation)
     {
@@ -110,7 +112,7 @@ internal static class KeyCommands
         return ExitCode.Success;
     }
 
-    /// <summary>Prints changes as they come: server-sent events, whose parts are lines.</summary>
+    /// <summary>Reads the stream of server-sent events line by line, and prints each change as it arrives.</summary>
     private static async Task<int> WatchAsync(
         ServerOptions options, ParseResult parsed, string prefix, CancellationToken cancellation)
     {
@@ -152,7 +154,7 @@ internal static class KeyCommands
         }
         catch (OperationCanceledException)
         {
-            // Ctrl-C is how a watch ends.
+            // Ctrl-C is the normal way to end a watch.
             return ExitCode.Success;
         }
 
@@ -162,7 +164,7 @@ internal static class KeyCommands
 
     private static string TextIn(JsonElement element, string name) => element.GetProperty(name).GetString()!;
 
-    /// <summary>A value on a line of its own; one that is no text, or has several lines, by its length.</summary>
+    /// <summary>Formats a value for a single line. A binary or multi-line value is shown as its length.</summary>
     private static string InText(byte[] value)
     {
         try
@@ -182,7 +184,7 @@ internal static class KeyCommands
         return ExitCode.Failure;
     }
 
-    /// <summary>Prints a value's bytes as they are.</summary>
+    /// <summary>Copies a value's raw bytes to standard output.</summary>
     private static async Task<int> CopyAsync(
         ServerOptions options, ParseResult parsed, string path, CancellationToken cancellation)
     {

@@ -5,7 +5,7 @@ using System.Globalization;
 
 namespace Raft.Host.CommandLine;
 
-/// <summary>Runs a command while this machine has a lock: <c>lock NAME -- COMMAND</c>.</summary>
+/// <summary>The <c>lock NAME -- COMMAND</c> command: runs a command while holding a distributed lock.</summary>
 internal static class LockCommand
 {
     public const string Name = "lock";
@@ -29,7 +29,7 @@ internal static class LockCommand
         };
         return command.Does(async parsed =>
         {
-            // Before --, the parser would take the guarded command's options for ours.
+            // Require --, because the parser would otherwise treat the child command's options as our own.
             var words = parsed.GetRequiredValue(guarded);
             if (parsed.Tokens.SkipWhile(static token => token.Type != TokenType.DoubleDash).Count() != words.Length + 1)
             {
@@ -66,13 +66,13 @@ internal static class LockCommand
             return ExitCode.Failure;
         }
 
-        // The lock is given back when the command has ended, whoever asks this process to end.
+        // Even if this process is asked to terminate, the lock is released only after the command has exited.
         using var ended = new CancellationTokenSource();
         var lost = held.RenewAsync(ended.Token);
         var exit = process.ExitAsync();
         if (await Task.WhenAny(exit, lost) == lost)
         {
-            // Without the lock it may do harm, so it gets no time to finish.
+            // The command is unsafe to run without the lock, so it gets no grace period.
             process.Kill();
             await exit;
             await error.WriteLineAsync(OneLine.Of($"{command[0]} was killed: {await lost}"));

@@ -3,7 +3,7 @@ using Raft.Actors.Membership;
 
 namespace Raft.Host.CommandLine;
 
-/// <summary><c>member</c> and <c>transfer</c>: who is in the group, and who leads it.</summary>
+/// <summary>The <c>member</c> and <c>transfer</c> commands, for membership changes and leadership transfer.</summary>
 internal static class MemberCommands
 {
     public static IEnumerable<Command> Create(ServerOptions options)

@@ -5,7 +5,7 @@ using Spectre.Console;
 
 namespace Raft.Host.CommandLine;
 
-/// <summary><c>partitions</c>: an application's partitioned state.</summary>
+/// <summary>The <c>partitions</c> command, which shows and changes an application's partitions.</summary>
 internal static class PartitionCommands
 {
     public static Command Create(ServerOptions options)

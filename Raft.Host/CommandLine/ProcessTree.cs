@@ -4,7 +4,7 @@ using System.Runtime.InteropServices;
 
 namespace Raft.Host.CommandLine;
 
-/// <summary>Processes on Unix, and whom they have started.</summary>
+/// <summary>Finds and signals Unix processes together with their descendants.</summary>
 internal static class ProcessTree
 {
     private const int KillNow = 9;
@@ -12,12 +12,12 @@ internal static class ProcessTree
     private const int Stop = 19;
 
     /// <summary>
-    /// Sends a signal to a process and to all that it has started; <c>/proc</c> tells who that is, so elsewhere than on Linux
-    /// only the process itself gets it.
+    /// Sends a signal to a process and all its descendants. Descendants are found through <c>/proc</c>, so outside Linux only
+    /// the process itself is signalled.
     /// </summary>
-    /// <param name="root">The process.</param>
-    /// <param name="signal">The signal's number.</param>
-    /// <param name="before">On Linux it is told who gets the signal, before they do.</param>
+    /// <param name="root">The id of the root process.</param>
+    /// <param name="signal">The signal number.</param>
+    /// <param name="before">On Linux, called with the target processes before they are signalled.</param>
     public static void Signal(int root, int signal, Action<IEnumerable<Member>> before)
     {
         if (!OperatingSystem.IsLinux())
@@ -26,7 +26,7 @@ internal static class ProcessTree
             return;
         }
 
-        // A stopped process starts no other meanwhile.
+        // Suspend each process first, so that it cannot start children during the traversal.
         var members = new Dictionary<int, Member>();
         for (var found = Read().Where(member => member.Id == root).ToList(); found.Count > 0;)
         {
@@ -51,12 +51,12 @@ internal static class ProcessTree
         }
     }
 
-    /// <summary>Those of the members that still run.</summary>
+    /// <summary>Returns the given processes that are still running.</summary>
     public static ImmutableArray<Member> Running(ImmutableArray<Member> members) => members.IsEmpty
         ? []
         : [.. Read().Where(now => members.Any(then => (then.Id, then.Started) == (now.Id, now.Started)))];
 
-    /// <summary>Kills those of the members that still run.</summary>
+    /// <summary>Kills the given processes that are still running.</summary>
     public static void Kill(ImmutableArray<Member> members)
     {
         foreach (var member in Running(members))
@@ -81,11 +81,11 @@ internal static class ProcessTree
             }
             catch (IOException)
             {
-                // It has ended meanwhile.
+                // The process has exited in the meantime.
                 continue;
             }
 
-            // The name before it may have spaces and brackets: proc(5).
+            // The command name before these fields may contain spaces and parentheses; see proc(5).
             var fields = text[(text.LastIndexOf(')') + 2)..].Split(' ');
             if (fields[0] is not ("Z" or "X"))
             {
@@ -99,9 +99,9 @@ internal static class ProcessTree
     [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
     private static extern int Send(int process, int signal);
 
-    /// <summary>A process.</summary>
-    /// <param name="Id">Its id, which another process may have later.</param>
-    /// <param name="Parent">The process that has started it, or has taken it over.</param>
-    /// <param name="Started">When it was started, in ticks since the machine was.</param>
+    /// <summary>A process in the tree.</summary>
+    /// <param name="Id">The process id, which may be reused later.</param>
+    /// <param name="Parent">The id of the parent, or of the process that adopted it.</param>
+    /// <param name="Started">The start time, in clock ticks since boot.</param>
     public readonly record struct Member(int Id, int Parent, long Started);
 }

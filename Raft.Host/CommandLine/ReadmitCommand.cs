@@ -3,7 +3,9 @@ using Akka.Configuration;
 
 namespace Raft.Host.CommandLine;
 
-/// <summary>Readmits a stopped server that has found the group's safety broken, so that it takes part again.</summary>
+/// <summary>
+/// The <c>readmit</c> command: lets a stopped server that detected a safety violation participate in its group again.
+/// </summary>
 internal static class ReadmitCommand
 {
     private const string Warning = """

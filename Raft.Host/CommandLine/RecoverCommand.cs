@@ -10,7 +10,10 @@ using Raft.Host.Hosting;
 
 namespace Raft.Host.CommandLine;
 
-/// <summary>Gives a stopped server another configuration, after a majority of the voters was lost for good.</summary>
+/// <summary>
+/// The <c>recover</c> command: forces a new configuration on a stopped server after a majority of the voters was permanently
+/// lost.
+/// </summary>
 internal static class RecoverCommand
 {
     private const string Warning = """

@@ -7,8 +7,9 @@ using Raft.Host.Hosting;
 namespace Raft.Host.CommandLine;
 
 /// <summary>
-/// The way of the commands to running servers. The environment says which authority to trust and who asks, with the same
-/// variables as a server's, and <see cref="EnvironmentOverrides.TokenVariable"/>.
+/// Creates the HTTP client with which commands contact running servers. The trusted CA and the client certificate come from
+/// the same environment variables that a server uses; the bearer token comes from
+/// <see cref="EnvironmentOverrides.TokenVariable"/>.
 /// </summary>
 internal static class ServerClient
 {
@@ -16,10 +17,10 @@ internal static class ServerClient
     private const string CertificateVariable = "RAFT_TLS_CERTIFICATE";
     private const string PasswordVariable = "RAFT_TLS_PASSWORD";
 
-    /// <summary>Makes a client.</summary>
-    /// <param name="timeout">How long a request may take.</param>
-    /// <param name="environment">Gives a variable's value; null: this process's environment.</param>
-    /// <exception cref="HttpRequestException">A file cannot be used; the message names its variable.</exception>
+    /// <summary>Creates an HTTP client.</summary>
+    /// <param name="timeout">The request timeout.</param>
+    /// <param name="environment">Looks up an environment variable; null to use this process's environment.</param>
+    /// <exception cref="HttpRequestException">A certificate file is unusable; the message names its variable.</exception>
     public static HttpClient Create(TimeSpan timeout, Func<string, string?>? environment = null)
     {
         environment ??= Environment.GetEnvironmentVariable;
@@ -64,8 +65,8 @@ internal static class ServerClient
     }
 
     /// <summary>
-    /// Refuses answers of the application around the endpoints. Its login page, or its page for all unknown paths, comes with
-    /// 200, and a command would report as done what nobody did.
+    /// Rejects responses that come from the surrounding application rather than from the Raft endpoints. A login page or
+    /// fallback page has status 200, so a command would otherwise report success although nothing was done.
     /// </summary>
     private sealed class OwnAnswers(HttpMessageHandler inner) : DelegatingHandler(inner)
     {

@@ -5,16 +5,16 @@ using Raft.Host.Hosting;
 
 namespace Raft.Host.CommandLine;
 
-/// <summary>The options of every command that asks running servers.</summary>
+/// <summary>The options shared by all commands that contact running servers.</summary>
 internal sealed class ServerOptions(IReadOnlyDictionary<string, string> environment)
 {
     private const string Variable = EnvironmentOverrides.UrlVariable;
     private const string Here = "http://127.0.0.1:8080";
 
-    // A server that gives up says why, so the command waits a little longer than the server.
+    // The command waits slightly longer than the server, so that it receives the server's own timeout error with its reason.
     private static readonly TimeSpan Margin = TimeSpan.FromSeconds(5);
 
-    /// <summary>How long a command waits for a change of members.</summary>
+    /// <summary>The client-side timeout for a membership change.</summary>
     public static TimeSpan ChangeTime => MemberEndpoints.Patience + Margin;
 
     public Option<string[]> Urls { get; } = new("--url", "-u")
@@ -26,7 +26,7 @@ internal sealed class ServerOptions(IReadOnlyDictionary<string, string> environm
 
     public Option<bool> AsJson { get; } = new("--json") { Description = "Print JSON, for programs" };
 
-    /// <summary>Gives the options to a command, and to the commands that it has by now.</summary>
+    /// <summary>Adds the options to a command and to its existing subcommands.</summary>
     public void AddTo(Command command)
     {
         command.Add(Urls);
@@ -37,8 +37,8 @@ internal sealed class ServerOptions(IReadOnlyDictionary<string, string> environm
         }
     }
 
-    /// <summary>The URLs of servers, or of a group of each, to which the paths of requests are added.</summary>
-    /// <exception cref="UsageException">One of them is no URL.</exception>
+    /// <summary>Returns the base URLs for requests, each of a server or of one of its groups.</summary>
+    /// <exception cref="UsageException">A value is not a valid URL.</exception>
     public ImmutableArray<Uri> UrlsOf(ParseResult parsed)
     {
         var (source, texts) = parsed.All(Urls) is [_, ..] given
@@ -55,10 +55,10 @@ internal sealed class ServerOptions(IReadOnlyDictionary<string, string> environm
 
     public Servers ServersOf(ParseResult parsed) => new(UrlsOf(parsed));
 
-    /// <summary>Has a command send one request, and print the answer.</summary>
+    /// <summary>Sets a command's action to send one request and print the response.</summary>
     /// <param name="command">The command, with its arguments and options.</param>
-    /// <param name="request">Makes the request of them.</param>
-    /// <param name="patience">How long the server may work on it; null: as long as on a change of members.</param>
+    /// <param name="request">Builds the request from the parsed command line.</param>
+    /// <param name="patience">The server-side timeout; null for that of a membership change.</param>
     public Command Requesting(
         Command command, Func<ParseResult, (HttpMethod Method, string Path)> request, TimeSpan? patience = null)
     {
@@ -66,7 +66,7 @@ internal sealed class ServerOptions(IReadOnlyDictionary<string, string> environm
         return command;
     }
 
-    /// <summary>Sends the one request of a command, and prints the answer.</summary>
+    /// <summary>Sends a single request, and prints the response.</summary>
     public async Task<int> RequestAsync(
         ParseResult parsed, (HttpMethod Method, string Path) request, TimeSpan? patience, CancellationToken cancellation)
     {

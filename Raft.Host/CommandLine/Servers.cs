@@ -4,23 +4,25 @@ using System.Text.Json;
 
 namespace Raft.Host.CommandLine;
 
-/// <summary>Servers of a group. Each request goes to the first one that can be reached.</summary>
-/// <param name="urls">The servers.</param>
-/// <param name="patience">How long to wait for the beginning of an answer; null: without end.</param>
+/// <summary>An HTTP client for a list of servers. Each request goes to the first reachable server.</summary>
+/// <param name="urls">The servers' URLs.</param>
+/// <param name="patience">The timeout for receiving the response headers; null for no timeout.</param>
 internal sealed class Servers(ImmutableArray<Uri> urls, TimeSpan? patience = null) : IDisposable
 {
     private readonly HttpClient _client = ServerClient.Create(patience ?? Timeout.InfiniteTimeSpan);
 
-    /// <summary>The first server that answers.</summary>
-    /// <exception cref="HttpRequestException">None does.</exception>
+    /// <summary>Returns the URL of the first server that responds.</summary>
+    /// <exception cref="HttpRequestException">No server responded.</exception>
     public async Task<Uri> ReachableAsync()
     {
         using var answer = await SendAsync(HttpMethod.Get, "health/live");
         return new Uri(answer.RequestMessage!.RequestUri!, "..");
     }
 
-    /// <summary>Sends a request. One that changes something goes to another server only if it was not sent.</summary>
-    /// <exception cref="HttpRequestException">No server could be reached; the message names each.</exception>
+    /// <summary>
+    /// Sends a request. A request other than GET fails over to the next server only if it was certainly not sent.
+    /// </summary>
+    /// <exception cref="HttpRequestException">No server could be reached; the message lists each failure.</exception>
     public async Task<HttpResponseMessage> SendAsync(
         HttpMethod method, string path, byte[]? body = null, CancellationToken cancellation = default)
     {
@@ -48,13 +50,13 @@ internal sealed class Servers(ImmutableArray<Uri> urls, TimeSpan? patience = nul
         throw new HttpRequestException(string.Join("; ", reasons));
     }
 
-    /// <summary>Sends a request, and prints what is answered; an error goes to standard error.</summary>
-    /// <param name="parsed">Has the writers.</param>
-    /// <param name="method">The method.</param>
-    /// <param name="path">The path with its parameters.</param>
-    /// <param name="show">Prints a success; null: as it is.</param>
-    /// <param name="body">The body.</param>
-    /// <param name="cancellation">Ends the waiting.</param>
+    /// <summary>Sends a request and prints the response. An error response goes to standard error.</summary>
+    /// <param name="parsed">The parsed command line, which provides the output writers.</param>
+    /// <param name="method">The HTTP method.</param>
+    /// <param name="path">The path and query string.</param>
+    /// <param name="show">Prints a successful response; null to print it verbatim.</param>
+    /// <param name="body">The request body.</param>
+    /// <param name="cancellation">Cancels the request.</param>
     public async Task<int> ShowAsync(
         ParseResult parsed,
         HttpMethod method,
@@ -88,8 +90,8 @@ internal sealed class Servers(ImmutableArray<Uri> urls, TimeSpan? patience = nul
     public void Dispose() => _client.Dispose();
 
     /// <summary>
-    /// A path with a leading slash is the process's and no group's. It stays below an application's prefix: the same path at the
-    /// root may be the application's own.
+    /// Resolves a path against a base URL. A path with a leading slash addresses the process rather than a group. It stays
+    /// under the application's prefix, because the same path at the root may belong to the application.
     /// </summary>
     private static Uri Locate(Uri url, string path) =>
         new(url, !path.StartsWith('/') ? path : (url.Segments is [.., "groups/", _] ? "../.." : ".") + path);

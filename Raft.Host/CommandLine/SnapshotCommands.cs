@@ -8,7 +8,7 @@ using Spectre.Console;
 
 namespace Raft.Host.CommandLine;
 
-/// <summary><c>snapshot</c>: takes them, and copies the group's state into files and back.</summary>
+/// <summary>The <c>snapshot</c> command, which takes, exports, imports and verifies snapshots.</summary>
 internal static class SnapshotCommands
 {
     // A partition map's snapshot has only client sessions before the map, and their cached results contain the map too.
@@ -38,7 +38,7 @@ internal static class SnapshotCommands
         };
     }
 
-    /// <summary>Gives a command a file as its argument, and names the file in its errors.</summary>
+    /// <summary>Adds a file argument to a command, and prefixes its I/O errors with the file name.</summary>
     private static Command WithFile(Command command, Func<ParseResult, string, Task<int>> run)
     {
         var file = new Argument<string>("file");
@@ -89,7 +89,9 @@ internal static class SnapshotCommands
                 + "export a partitioned state's data by queries (docs/partitions.md, Limits)");
     }
 
-    /// <summary>Copies from or to the first server that answers. A terminal shows the progress.</summary>
+    /// <summary>
+    /// Runs a transfer against the first reachable server, with a progress bar if the output is a terminal.
+    /// </summary>
     private static async Task<int> CopyAsync(
         ServerOptions options, ParseResult parsed, Func<HttpClient, Action<long, long?>?, Task<int>> copy)
     {
@@ -115,7 +117,7 @@ internal static class SnapshotCommands
     }
 
     /// <summary>
-    /// Takes a snapshot, writes it under another name, checks all of it, and only then gives it the file's name.
+    /// Takes a snapshot, downloads it to a temporary file, verifies it, and only then renames it to the target name.
     /// </summary>
     private static async Task<int> ExportAsync(
         HttpClient client, string file, bool allowsStale, ParseResult parsed, Action<long, long?>? progress)
@@ -131,7 +133,7 @@ internal static class SnapshotCommands
             return await FailAsync(response, parsed);
         }
 
-        // Deleted and created anew, so that a link of that name is not followed.
+        // Delete and recreate the file, so that an existing symbolic link is not followed.
         var part = $"{file}.part";
         File.Delete(part);
         try

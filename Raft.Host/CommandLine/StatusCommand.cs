@@ -5,7 +5,7 @@ using Spectre.Console;
 
 namespace Raft.Host.CommandLine;
 
-/// <summary><c>status</c>: all servers of a group in one table.</summary>
+/// <summary>The <c>status</c> command, which shows all servers of a group in one table.</summary>
 internal static class StatusCommand
 {
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
@@ -30,7 +30,7 @@ internal static class StatusCommand
         return command;
     }
 
-    /// <summary>A console that writes where the command writes.</summary>
+    /// <summary>Returns a console that writes to the command's output.</summary>
     public static IAnsiConsole ConsoleOf(ParseResult parsed) => parsed.Output() is var output
         && output == Console.Out
             ? AnsiConsole.Console

@@ -9,11 +9,12 @@ using Raft.Host.Hosting;
 namespace Raft.Host.CommandLine;
 
 /// <summary>
-/// Shared by the commands for a stopped server: finds its journal by the files and variables that the server starts from.
+/// Shared code of the offline commands. Locates a stopped server's journal from the same configuration files and environment
+/// variables that the server uses.
 /// </summary>
 internal static class StoppedServerCommand
 {
-    /// <summary>Gives a command <c>--config</c>, and runs it with the configuration that <c>node</c> would start from.</summary>
+    /// <summary>Adds <c>--config</c> to a command, and runs it with the configuration that <c>node</c> would use.</summary>
     public static Command Create(
         Command command, IReadOnlyDictionary<string, string> environment, Func<ParseResult, Config, Task<int>> run)
     {
@@ -26,19 +27,22 @@ internal static class StoppedServerCommand
         });
     }
 
-    /// <summary>Opens the journal that a configuration names.</summary>
-    /// <exception cref="JournalInUseException">The server runs.</exception>
-    /// <exception cref="RaftConfigurationException">There is no such journal, or the configuration is wrong.</exception>
+    /// <summary>Opens the configured journal.</summary>
+    /// <exception cref="JournalInUseException">The server is running.</exception>
+    /// <exception cref="RaftConfigurationException">The journal does not exist, or the configuration is invalid.</exception>
     public static StoppedServer Open(Config config) =>
         StoppedServer.Open(RaftStorageSettings.Create(config), Server(config), Group(config));
 
-    /// <summary>Opens the journal, whatever kind <c>raft.storage.journal</c> says that it is.</summary>
-    /// <inheritdoc cref="Open" path="/exception"/>
+    /// <summary>
+    /// Opens the journal in its actual format, ignoring <c>raft.storage.journal</c>. <inheritdoc cref="Open"
+    /// path="/exception"/>
+    /// </summary>
     public static StoppedServer OpenAnyKind(Config config) => StoppedServer.Open(
         RaftStorageSettings.Create(config) with { Journal = JournalKind.Auto }, Server(config), Group(config));
 
-    /// <summary>Opens the journal only to read it, and writes nothing to its directory.</summary>
-    /// <inheritdoc cref="Open" path="/exception"/>
+    /// <summary>
+    /// Opens the journal read-only, without writing to its directory. <inheritdoc cref="Open" path="/exception"/>
+    /// </summary>
     public static StoppedServer OpenReadOnly(Config config) =>
         StoppedServer.OpenReadOnly(RaftStorageSettings.Create(config), Server(config), Group(config));
 

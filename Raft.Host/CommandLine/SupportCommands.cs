@@ -4,7 +4,7 @@ using System.Text.Json.Nodes;
 
 namespace Raft.Host.CommandLine;
 
-/// <summary><c>log</c>, <c>settings</c>, <c>bundle</c> and <c>entry</c>: finds out what is wrong, and mends it.</summary>
+/// <summary>The diagnostic and repair commands: <c>log</c>, <c>settings</c>, <c>bundle</c> and <c>entry</c>.</summary>
 internal static class SupportCommands
 {
     // A load balancer that picks one of three servers at random passes this many probes once in 2,187 times.
@@ -70,7 +70,7 @@ internal static class SupportCommands
                 }
                 catch (HttpRequestException silence)
                 {
-                    // That a server is down belongs into the report.
+                    // Record the failure, because an unreachable server is relevant to the bug report.
                     await text.WriteLineAsync(silence.Message);
                 }
             }

@@ -3,7 +3,9 @@ using System.Text.Json.Nodes;
 
 namespace Raft.Host.CommandLine;
 
-/// <summary><c>verify</c> compares the replicas of a group, or of a partition map and all its partitions.</summary>
+/// <summary>
+/// The <c>verify</c> command, which compares the replicas of a group, or of a partition map and all its partitions.
+/// </summary>
 internal static class VerifyCommand
 {
     public static Command Create(ServerOptions options)
@@ -45,7 +47,7 @@ internal static class VerifyCommand
         return command;
     }
 
-    /// <summary>Returns why a result is not what was asked for, or null.</summary>
+    /// <summary>Returns the reason why a check counts as failed, or null if it succeeded.</summary>
     private static string? FailureOf(JsonObject result, string? source)
     {
         if (result["replicas"] is not JsonArray replicas)

@@ -8,13 +8,17 @@ using Raft.Actors.Settings;
 
 namespace Raft.Host.Hosting;
 
-/// <summary>The environment variables, meant for containers; they win over the configuration files.</summary>
+/// <summary>
+/// Maps environment variables, intended for containers, to settings. They override the configuration files.
+/// </summary>
 internal static class EnvironmentOverrides
 {
-    /// <summary>With it a command says who asks (<c>host.http.users</c>). No setting of a server.</summary>
+    /// <summary>
+    /// The variable with the bearer token that commands authenticate with (<c>host.http.users</c>). Servers ignore it.
+    /// </summary>
     public const string TokenVariable = "RAFT_HTTP_TOKEN";
 
-    /// <summary>The servers that the commands ask. A server does not read it.</summary>
+    /// <summary>The variable with the URLs that commands contact. Servers ignore it.</summary>
     public const string UrlVariable = "RAFT_URL";
 
     private const string Prefix = "RAFT_";
@@ -24,7 +28,7 @@ internal static class EnvironmentOverrides
     private const string BootstrapHelp = "with discovery: begin with exactly this many servers; 0: wait to be added";
     private const string HostHelp = "where this server listens and is known; default: its entry in the servers";
 
-    /// <summary>All of them, in the order of <c>--help</c>.</summary>
+    /// <summary>All supported variables, in the order in which <c>--help</c> lists them.</summary>
     public static readonly ImmutableArray<EnvironmentVariable> Table =
     [
         TextOf("RAFT_SERVER_ID", "raft.server-id", "this server's id, such as n1"),
@@ -54,13 +58,13 @@ internal static class EnvironmentOverrides
         new("RAFT_LOG_LEVEL", "akka.loglevel", "debug, info, warning or error", LogLevel),
     ];
 
-    /// <summary>Lays the settings of the environment over a configuration.</summary>
+    /// <summary>Applies the environment variables on top of a configuration.</summary>
     /// <exception cref="RaftConfigurationException">A variable is malformed; the message names it.</exception>
     public static Config Apply(Config config, IReadOnlyDictionary<string, string> environment)
     {
         foreach (var variable in Table)
         {
-            // docker-compose passes on a variable that is not set as an empty one.
+            // docker-compose passes an unset variable as an empty string.
             if (environment.TryGetValue(variable.Name, out var value) && value.Length > 0)
             {
                 var hocon = variable.ToHocon(new EnvironmentValue(variable.Name, value, config));
@@ -71,13 +75,15 @@ internal static class EnvironmentOverrides
         return config;
     }
 
-    /// <summary>Variables that look like ours and are not: most likely misspelt.</summary>
+    /// <summary>
+    /// Returns the variables that start with <c>RAFT_</c> but are not supported, and are probably misspelled.
+    /// </summary>
     public static IEnumerable<string> Unknown(IReadOnlyDictionary<string, string> environment) => environment.Keys
         .Where(static name => name.StartsWith(Prefix, StringComparison.Ordinal)
             && name is not (TokenVariable or UrlVariable) && Table.All(variable => variable.Name != name))
         .Order(StringComparer.Ordinal);
 
-    /// <summary>A variable whose value becomes the setting's value as it is.</summary>
+    /// <summary>Defines a variable whose value is used verbatim as the setting's value.</summary>
     private static EnvironmentVariable TextOf(string name, string setting, string help) =>
         new(name, setting, help, value => $"{setting} = {HoconText.Quote(value.Text)}");
 
@@ -114,7 +120,7 @@ internal static class EnvironmentOverrides
 
     private static string Servers(EnvironmentValue value)
     {
-        // Without the commas, HOCON would join neighbouring objects into one.
+        // Without the commas, HOCON would merge adjacent objects into one.
         var servers = new StringBuilder("raft.servers = [");
         foreach (var item in value.Text.Split(',', StringSplitOptions.TrimEntries))
         {
@@ -147,7 +153,7 @@ internal static class EnvironmentOverrides
             ? $"raft.discovery.bootstrap-expect = {count}"
             : throw value.Wrong("use a number of servers");
 
-    /// <summary>An actor system's address. The rest of the configuration decides its name and scheme.</summary>
+    /// <summary>Builds an actor system address. The system name and scheme come from the configuration.</summary>
     private static string AddressOf(EnvironmentValue value, string host, string port)
     {
         var scheme = value.Config.GetBoolean($"{Tcp}.enable-ssl", false) ? "akka.ssl.tcp" : "akka.tcp";
@@ -178,7 +184,7 @@ internal static class EnvironmentOverrides
 
     private static string Users(EnvironmentValue value)
     {
-        // A token is not for the log, so the message does not quote the value.
+        // The error message omits the value, to keep tokens out of the log.
         var users = value.Text.Split(',', StringSplitOptions.TrimEntries).Select(item =>
             item.Split(':', 3) is [var name, var role, var token] && ServerId.IsValid(name)
                 ? $"{HoconText.Quote(name)} {{ role = {HoconText.Quote(role)}, token = {HoconText.Quote(token)} }}"
@@ -192,16 +198,16 @@ internal static class EnvironmentOverrides
             : throw value.Wrong($"'{text}' is not a port; use 1 to {IPEndPoint.MaxPort}");
 }
 
-/// <summary>An environment variable of the host.</summary>
-/// <param name="Name">Its name.</param>
-/// <param name="Setting">The setting that it sets.</param>
-/// <param name="Help">Its description in <c>--help</c>.</param>
-/// <param name="ToHocon">Turns its value into HOCON.</param>
+/// <summary>The definition of an environment variable that the host supports.</summary>
+/// <param name="Name">The variable's name.</param>
+/// <param name="Setting">The setting that it overrides.</param>
+/// <param name="Help">The description in <c>--help</c>.</param>
+/// <param name="ToHocon">Converts the variable's value to HOCON.</param>
 internal sealed record EnvironmentVariable(string Name, string Setting, string Help, Func<EnvironmentValue, string> ToHocon);
 
-/// <summary>A variable's value.</summary>
+/// <summary>The value of an environment variable.</summary>
 /// <param name="Name">The variable's name.</param>
-/// <param name="Text">Its value.</param>
+/// <param name="Text">The variable's value.</param>
 /// <param name="Config">The configuration that the value overrides.</param>
 internal readonly record struct EnvironmentValue(string Name, string Text, Config Config)
 {

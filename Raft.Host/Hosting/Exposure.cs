@@ -3,27 +3,31 @@ using Raft.Actors.Remoting;
 
 namespace Raft.Host.Hosting;
 
-/// <summary>The traffic that a host may take from beyond this machine without protection.</summary>
+/// <summary>The unprotected traffic that a host may accept on non-loopback addresses (<c>host.insecure</c>).</summary>
 internal enum Insecurity
 {
-    /// <summary>Nothing.</summary>
+    /// <summary>No unprotected traffic is allowed.</summary>
     Off,
 
-    /// <summary>Serve HTTP without TLS or without users.</summary>
+    /// <summary>HTTP may be served without TLS or without authentication.</summary>
     Http,
 
-    /// <summary>That, and talk to the other servers without mutual TLS.</summary>
+    /// <summary>As <see cref="Http"/>, and peer traffic may also run without mutual TLS.</summary>
     On,
 }
 
-/// <summary>Keeps a host from listening beyond this machine without protection, unless host.insecure allows it.</summary>
+/// <summary>
+/// Prevents a host from listening unprotected on a non-loopback address, unless <c>host.insecure</c> allows it.
+/// </summary>
 internal static class Exposure
 {
-    /// <summary>
-    /// Checks where the hosts will listen. Returns a warning if one listens beyond this machine without protection and
-    /// host.insecure allows it; null if none does.
-    /// </summary>
-    /// <exception cref="HostStartException">One would listen beyond this machine, which host.insecure does not allow.</exception>
+    /// <summary>Checks the addresses that the hosts will listen on.</summary>
+    /// <returns>
+    /// A warning if <c>host.insecure</c> allows an unprotected listener; null if there is no such listener.
+    /// </returns>
+    /// <exception cref="HostStartException">
+    /// A listener is unprotected, and <c>host.insecure</c> does not allow it.
+    /// </exception>
     public static string? Require(IReadOnlyList<NodeConfiguration> configurations)
     {
         var open = configurations.SelectMany(static one => Of(one).Select(place => (Place: place, one.Host.Insecure))).ToArray();

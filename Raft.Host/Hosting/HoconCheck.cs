@@ -3,9 +3,9 @@ using Raft.Actors.Settings;
 namespace Raft.Host.Hosting;
 
 /// <summary>
-/// Checks that a text has the form of HOCON, and names the line where it does not. Akka's parser reports nothing: it takes
-/// what it understands, leaves out the rest, and runs for ever if a list is not closed. A text that it reads otherwise than HOCON
-/// says is refused too, with advice.
+/// Validates HOCON syntax and reports the line of the first error. Akka's parser reports no errors: it silently drops what it
+/// cannot parse, and loops forever on an unclosed list. Valid HOCON that Akka's parser would misinterpret is rejected too,
+/// with a suggested alternative.
 /// </summary>
 internal sealed class HoconCheck
 {
@@ -14,7 +14,7 @@ internal sealed class HoconCheck
     private readonly string _text;
     private readonly string _file;
 
-    // The names of the settings that are being read, the outermost first.
+    // The path of the setting that is being parsed, outermost name first.
     private readonly List<string> _names = [];
     private int _at;
     private int _line = 1;
@@ -26,9 +26,9 @@ internal sealed class HoconCheck
 
     private char Next => _text[_at];
 
-    /// <summary>Checks a file's text.</summary>
+    /// <summary>Validates the contents of a configuration file.</summary>
     /// <exception cref="RaftConfigurationException">
-    /// It is not HOCON; the message names the file, the line, and what is wrong there.
+    /// The text is not valid HOCON; the message gives the file, the line and the problem.
     /// </exception>
     public static void Require(string text, string file)
     {
@@ -49,7 +49,9 @@ internal sealed class HoconCheck
         }
     }
 
-    /// <summary>Settings, up to the brace that closes them, or up to the end of the file if no brace has opened them.</summary>
+    /// <summary>
+    /// Parses an object's members up to its closing brace, or up to the end of the file for a root object without braces.
+    /// </summary>
     private void Members(int opening)
     {
         while (true)
@@ -133,7 +135,7 @@ internal sealed class HoconCheck
         }
     }
 
-    /// <summary>A value, which may consist of several pieces on its line.</summary>
+    /// <summary>Parses a value, which may be a concatenation of several parts on one line.</summary>
     private void Value(string name)
     {
         while (!IsAtEnd && Next is not ('\n' or ',' or '}' or ']') && !IsComment())
@@ -205,7 +207,7 @@ internal sealed class HoconCheck
             throw Wrong(_line, $"Akka.NET empties a setting that has '${{{path}}}'; write its value, or leave the line out");
         }
 
-        // A section may be extended so.
+        // A self-reference is allowed when it extends an object.
         var isExtended = _text.AsSpan(end + 1).TrimStart(' ') is ['{', ..] || _text.AsSpan(0, _at).TrimEnd(' ') is [.., '}'];
         if (!isExtended && path == string.Join('.', _names))
         {
@@ -229,7 +231,7 @@ internal sealed class HoconCheck
 
         for (_at++; !IsAtEnd && Next is not ('"' or '\n'); _at++)
         {
-            // An escaped quote does not end the text.
+            // An escaped quote does not end the string.
             _at += Next == '\\' ? 1 : 0;
         }
 

@@ -8,7 +8,7 @@ using Raft.Host.Access;
 
 namespace Raft.Host.Hosting;
 
-/// <summary>The section <c>host</c>; hocon/defaults.conf describes each setting.</summary>
+/// <summary>The settings of the <c>host</c> section, each of which is documented in hocon/defaults.conf.</summary>
 internal sealed record HostSettings
 {
     private const string Tcp = "akka.remote.dot-netty.tcp";
@@ -46,7 +46,9 @@ internal sealed record HostSettings
     /// <summary><c>host.shutdown-timeout</c>.</summary>
     public required TimeSpan ShutdownTimeout { get; init; }
 
-    /// <summary>Reads the section; <see cref="NodeConfiguration"/> has laid the defaults below it.</summary>
+    /// <summary>
+    /// Reads the section from a configuration to which <see cref="NodeConfiguration"/> has added the defaults.
+    /// </summary>
     /// <exception cref="RaftConfigurationException">A setting is malformed; the message names it.</exception>
     public static HostSettings Create(Config config)
     {
@@ -146,7 +148,7 @@ internal sealed record HostSettings
 
     private static ImmutableArray<string> List(Config config, string setting, string rule) =>
         config.GetValue(setting).IsArray() ? [.. config.GetStringList(setting)]
-        // Akka's parser reads an empty list as nothing.
+        // Akka's parser reads an empty list as an empty value, not as an array.
         : string.IsNullOrEmpty(config.GetString(setting)) ? []
         : throw Wrong(setting, config.GetString(setting), rule);
 

@@ -1,7 +1,8 @@
 namespace Raft.Host.Hosting;
 
 /// <summary>
-/// The host cannot start, for a reason outside its configuration. The message is one line that says what to do.
+/// The host failed to start for a reason other than invalid configuration. The message is a single line that includes the
+/// remedy.
 /// </summary>
 internal sealed class HostStartException : Exception
 {

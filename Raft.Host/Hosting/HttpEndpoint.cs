@@ -4,10 +4,10 @@ using System.Net;
 
 namespace Raft.Host.Hosting;
 
-/// <summary>Where HTTP is served.</summary>
-/// <param name="Address">The address to listen at; null for all addresses of the machine.</param>
+/// <summary>The address and port that the HTTP server listens on.</summary>
+/// <param name="Address">The IP address, or null for all interfaces.</param>
 /// <param name="Port">The port; 0 lets the operating system choose one.</param>
-/// <param name="IsSecure">Whether it speaks TLS.</param>
+/// <param name="IsSecure">Whether the endpoint uses TLS.</param>
 internal sealed record HttpEndpoint(IPAddress? Address, int Port, bool IsSecure = false)
 {
     private const string Plain = "http://";
@@ -15,8 +15,9 @@ internal sealed record HttpEndpoint(IPAddress? Address, int Port, bool IsSecure 
 
     private string Scheme => IsSecure ? Secure : Plain;
 
-    /// <summary>Reads <c>http://address:port</c> or <c>https://address:port</c>, where the address is an IP address, localhost
-    /// or *.</summary>
+    /// <summary>
+    /// Parses <c>http://address:port</c> or <c>https://address:port</c>, where the address is an IP address, localhost or *.
+    /// </summary>
     public static bool TryParse(string text, [NotNullWhen(true)] out HttpEndpoint? endpoint)
     {
         endpoint = null;
@@ -53,7 +54,7 @@ internal sealed record HttpEndpoint(IPAddress? Address, int Port, bool IsSecure 
         return endpoint is not null;
     }
 
-    /// <summary>The same address with another port.</summary>
+    /// <summary>Returns a copy with a different port.</summary>
     public HttpEndpoint WithPort(int port) => this with { Port = port };
 
     /// <inheritdoc />

@@ -3,7 +3,7 @@ using Raft.Actors.Settings;
 
 namespace Raft.Host.Hosting;
 
-/// <summary>How much of a server HTTP clients may use: the section <c>host.http</c> of hocon/defaults.conf.</summary>
+/// <summary>The resource limits for HTTP clients, from the section <c>host.http</c> (see hocon/defaults.conf).</summary>
 internal sealed record HttpLimits
 {
     private const long LeastMemory = 32 * 1024 * 1024;
@@ -35,7 +35,7 @@ internal sealed record HttpLimits
             ? count
             : throw new RaftConfigurationException($"{setting} = '{config.GetString(setting)}': must be a number, 1 or more");
 
-    /// <summary>There must be room for the largest possible request with the longest key.</summary>
+    /// <summary>Reads the memory limit, which must accommodate the largest possible request with the longest key.</summary>
     private static long Memory(Config config, string setting)
     {
         var rule = $"{setting} = '{config.GetString(setting)}': "

@@ -5,16 +5,16 @@ using Raft.Actors.LogLines;
 
 namespace Raft.Host.Hosting;
 
-/// <summary>A log event as one line of JSON, for programs that collect logs (<c>host.log-format = json</c>).</summary>
+/// <summary>Formats a log event as one line of JSON, for log collectors (<c>host.log-format = json</c>).</summary>
 internal static class JsonLine
 {
     private static readonly JsonSerializerOptions Options = new(JsonSerializerDefaults.Web)
     {
-        // The line goes to a file or a collector, and never into a web page.
+        // Relaxed escaping is safe, because the line goes to a file or a collector and never into a web page.
         Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
     };
 
-    /// <summary>Writes an event. Its template is the same for all events of a kind, and its values are what differs.</summary>
+    /// <summary>Formats an event, including its message template and the template's values as separate fields.</summary>
     public static string Of(LogEvent log, string server)
     {
         var fields = new Dictionary<string, object>
@@ -40,6 +40,6 @@ internal static class JsonLine
         return JsonSerializer.Serialize(fields, Options);
     }
 
-    // It may be text that somebody else wrote.
+    // The text may be untrusted input of any length.
     private static string Cut(string text) => text.Length <= LineLogger.MaxLength ? text : text[..LineLogger.MaxLength] + "…";
 }

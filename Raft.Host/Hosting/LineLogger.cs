@@ -9,13 +9,13 @@ using LogLevel = Akka.Event.LogLevel;
 namespace Raft.Host.Hosting;
 
 /// <summary>
-/// Writes the log events of actors to standard output, one line each, with the server's id in it, as text or as JSON. It leaves
-/// out information of Akka.Remote and of the shutdown. It paces Akka.Remote's warnings, because Akka.Remote warns of an absent
-/// peer at each attempt, twice a second.
+/// Writes Akka log events to standard output as text or JSON, one line each, including the server id. It drops informational
+/// events from Akka.Remote and from the shutdown. It rate-limits Akka.Remote's warnings, which are otherwise logged twice a
+/// second for an unreachable peer.
 /// </summary>
 internal sealed class LineLogger : ReceiveActor, IRequiresMessageQueue<ILoggerMessageQueueSemantics>
 {
-    /// <summary>A longer line is cut, because it may hold text that somebody else wrote.</summary>
+    /// <summary>The length at which a line is truncated, because it may contain untrusted input.</summary>
     public const int MaxLength = 8192;
 
     private readonly string _server = Context.System.Settings.Config.GetString("raft.server-id", "-");
@@ -38,7 +38,7 @@ internal sealed class LineLogger : ReceiveActor, IRequiresMessageQueue<ILoggerMe
         });
     }
 
-    /// <summary>An event as exactly one line, whatever it contains.</summary>
+    /// <summary>Formats an event as exactly one line, regardless of its content.</summary>
     public static string Line(LogEvent log, string server)
     {
         var line = new StringBuilder()
@@ -56,7 +56,10 @@ internal sealed class LineLogger : ReceiveActor, IRequiresMessageQueue<ILoggerMe
         return Clean(line.Replace("\r", string.Empty).Replace("\n", " | "));
     }
 
-    /// <summary>Shows control characters as question marks, so that text written by others cannot harm a terminal.</summary>
+    /// <summary>
+    /// Truncates a line, and replaces control characters with question marks so that untrusted input cannot manipulate a
+    /// terminal.
+    /// </summary>
     private static string Clean(StringBuilder line)
     {
         if (line.Length > MaxLength)
@@ -87,7 +90,7 @@ internal sealed class LineLogger : ReceiveActor, IRequiresMessageQueue<ILoggerMe
             return "remoting";
         }
 
-        // "[akka://raft/user/raft-kv/node#123]" says no more than "/user/raft-kv/node", and "tls (akka://raft)" than "tls".
+        // Shorten "[akka://raft/user/raft-kv/node#123]" to "/user/raft-kv/node", and "tls (akka://raft)" to "tls".
         var path = log.LogSource.Trim('[', ']').Split(" (", 2)[0];
         var scheme = path.IndexOf("://", StringComparison.Ordinal);
         var slash = scheme < 0 ? -1 : path.IndexOf('/', scheme + 3);
@@ -97,8 +100,8 @@ internal sealed class LineLogger : ReceiveActor, IRequiresMessageQueue<ILoggerMe
 }
 
 /// <summary>
-/// The logger that Akka uses before its loggers run and after they have stopped, in place of its own format of many lines.
-/// It writes only errors: the user learns of a failed start by one line on standard error.
+/// Replaces the multi-line output that Akka uses before its loggers start and after they stop. It writes only errors, because
+/// a failed start is already reported as one line on standard error.
 /// </summary>
 internal sealed class EarlyLogger : MinimalLogger
 {

@@ -4,14 +4,16 @@ using Akka.Actor;
 
 namespace Raft.Host.Hosting;
 
-/// <summary>The last lines of an actor system's log, for those who cannot see the process's output.</summary>
+/// <summary>
+/// Buffers an actor system's most recent log lines, for operators who have no access to the process's output.
+/// </summary>
 internal sealed class LogTail : IExtension
 {
     private const int MostLines = 1000;
 
     private readonly ConcurrentQueue<string> _lines = new();
 
-    /// <summary>The oldest first.</summary>
+    /// <summary>The buffered lines, oldest first.</summary>
     public ImmutableArray<string> Lines => [.. _lines];
 
     public static LogTail Of(ActorSystem system) => system.WithExtension<LogTail, Provider>();

@@ -11,32 +11,34 @@ using Raft.AspNetCore.Requests;
 
 namespace Raft.Host.Hosting;
 
-/// <summary>Everything that one node needs to start, read and checked as a whole before anything runs.</summary>
+/// <summary>The complete configuration of one node, parsed and validated before anything starts.</summary>
 /// <param name="System">The actor system's configuration.</param>
-/// <param name="Groups">The section <c>raft</c>: the settings of each of this server's groups, <c>raft.group</c> first.</param>
-/// <param name="Host">The section <c>host</c>.</param>
-/// <param name="RemoteHost">Where Akka.Remote listens.</param>
-/// <param name="RemotePort">The port at which Akka.Remote listens.</param>
+/// <param name="Groups">
+/// The settings of each of this server's groups (section <c>raft</c>), with <c>raft.group</c> first.
+/// </param>
+/// <param name="Host">The settings of the section <c>host</c>.</param>
+/// <param name="RemoteHost">The address that Akka.Remote listens on.</param>
+/// <param name="RemotePort">The port that Akka.Remote listens on.</param>
 internal sealed record NodeConfiguration(
     Config System, ImmutableArray<RaftSettings> Groups, HostSettings Host, string RemoteHost, int RemotePort)
 {
     private const string Tcp = "akka.remote.dot-netty.tcp";
     private const int DefaultRemotePort = 4053;
 
-    /// <summary>The settings of the group <c>raft.group</c>, as a rule the only one.</summary>
+    /// <summary>The settings of the default group, <c>raft.group</c>, which is usually the only one.</summary>
     public RaftSettings Raft => Groups[0];
 
-    /// <summary>The name or address that the other servers know this one by.</summary>
+    /// <summary>The host name or address that this server advertises to its peers.</summary>
     public string PublicHost => System.GetString($"{Tcp}.public-hostname");
 
-    /// <summary>The host's defaults: hocon/defaults.conf and <see cref="RaftRemoting.Defaults"/>.</summary>
+    /// <summary>Returns the host's defaults: hocon/defaults.conf and <see cref="RaftRemoting.Defaults"/>.</summary>
     public static Config Defaults() => Resource("Raft.Host.defaults.conf").WithFallback(RaftRemoting.Defaults);
 
-    /// <summary>The development group's file: hocon/dev.conf.</summary>
+    /// <summary>Returns the development group's configuration, hocon/dev.conf.</summary>
     public static Config Development() => Resource("Raft.Host.dev.conf");
 
-    /// <summary>Reads configuration files. Each wins over the files before it and over <paramref name="below"/>.</summary>
-    /// <exception cref="RaftConfigurationException">A file cannot be read; the message names it.</exception>
+    /// <summary>Loads configuration files. Each overrides the files before it and <paramref name="below"/>.</summary>
+    /// <exception cref="RaftConfigurationException">A file cannot be read or parsed; the message names it.</exception>
     public static Config WithFiles(Config below, IEnumerable<string> files)
     {
         foreach (var file in files)
@@ -63,26 +65,29 @@ internal sealed record NodeConfiguration(
         return below;
     }
 
-    /// <summary>Reads the settings out of a configuration and checks them against each other.</summary>
-    /// <exception cref="RaftConfigurationException">A setting is missing, malformed or does not fit the others.</exception>
+    /// <summary>Reads the settings from a configuration, and validates them against each other.</summary>
+    /// <exception cref="RaftConfigurationException">
+    /// A setting is missing, malformed or inconsistent with the others.
+    /// </exception>
     public static NodeConfiguration Create(Config config)
     {
         RequireKnownKeys(config);
         var host = HostSettings.Create(config);
         config = WithMachineName(config);
 
-        // The main group first. The paths without a group are its own, so that there must be one.
+        // The default group comes first. It must exist, because it serves the HTTP routes without a group prefix.
         var main = RaftSettings.Create(config).Group;
         var names = RaftSettings.GroupsOf(config).OrderBy(group => group != main).ToList();
 
-        // The host decides these two for every group: it follows host.writes-on-follower, and always uses its own storage.
+        // The host overrides two settings of every group: forwarding follows host.writes-on-follower, and the journal is
+        // always the host's own.
         var fixedByHost = $$"""
             apply-on-follower = {{(host.WritesOnFollower == WritesOnFollower.Forward ? "forward" : "redirect")}}
             journal.plugin = ""
             """;
         var sections = names.Select(name => $"raft.groups {{ {HoconText.Quote(name)} {{\n{fixedByHost}\n}} }}");
 
-        // Read without the sections first, so that an error names the path that the operator has written.
+        // Validate before adding the overrides, so that an error names the path that the operator wrote.
         names.ForEach(name => RaftSettings.Create(config, name));
         config = ConfigurationFactory.ParseString(string.Join('\n', sections)).WithFallback(config);
         var groups = names.Select(name => RaftSettings.Create(config, name)).ToImmutableArray();
@@ -101,24 +106,24 @@ internal sealed record NodeConfiguration(
             FrameSizeCheck.Validate(remote, group);
         }
 
-        // The host has already refused or reported what the library would warn of (Exposure).
+        // Suppress the library's warning about unprotected listeners, which ExposureCheck already rejects or reports.
         config = config.WithFallback(SecondFence(groups))
             .WithFallback(ConfigurationFactory.ParseString("raft.tls.insecure = on"));
 
-        // A phase of the shutdown may take a little longer than the host allows, so that the host cuts off first.
+        // The shutdown phase timeout is slightly longer than the host's own timeout, so that the host's expires first.
         config = ConfigurationFactory.ParseString(
             $"akka.coordinated-shutdown.default-phase-timeout = {(long)host.ShutdownTimeout.TotalMilliseconds + 1000}ms")
             .WithFallback(config);
 
-        // The library adds its defaults only when it starts. Akka.Remote listens earlier, and would drop the first messages
-        // of peers because it lacks the serializer, with a warning that looks like a mistake.
+        // The library adds its defaults only when it starts, but Akka.Remote listens earlier. Without the serializer it would
+        // drop the first messages from peers and log a misleading warning.
         return new NodeConfiguration(config.WithFallback(RaftSettings.DefaultConfig()), groups, host, bindHost, port);
     }
 
     /// <summary>
-    /// Akka.Remote's own fence, a second one after the door (<c>raft.door</c>): no remote deployment, PoisonPill or stop from
-    /// outside, and only the selections that the group and Akka.Cluster use. It needs whole paths, and only the host knows
-    /// those of its group.
+    /// Enables Akka.Remote's untrusted mode, a second line of defense behind the inbound filter (<c>raft.inbound-filter</c>).
+    /// It blocks remote deployment, PoisonPill and stop messages, and all actor selections except those that the groups and
+    /// Akka.Cluster use. It needs full actor paths, which only the host knows.
     /// </summary>
     private static Config SecondFence(ImmutableArray<RaftSettings> groups) => ConfigurationFactory.ParseString($$"""
         akka.remote {
@@ -131,14 +136,14 @@ internal sealed record NodeConfiguration(
         }
         """);
 
-    // Akka's parser counts characters from the start of the file.
+    // Converts the character offset that Akka's parser reports into a line number.
     private static string Place(string text, Exception malformed) =>
         Regex.Match(malformed.Message, @"\bposition (\d+)") is { Success: true } match
         && int.TryParse(match.Groups[1].ValueSpan, CultureInfo.InvariantCulture, out var position) && position <= text.Length
             ? $"line {text.AsSpan(0, position).Count('\n') + 1}: "
             : string.Empty;
 
-    /// <summary>Refuses unknown keys. Otherwise the default of a misspelt setting would count in silence.</summary>
+    /// <summary>Rejects unknown keys, because a misspelled setting would otherwise silently keep its default.</summary>
     private static void RequireKnownKeys(Config config)
     {
         var reference = Resource("Raft.Host.defaults.conf").WithFallback(Development());
@@ -151,7 +156,7 @@ internal sealed record NodeConfiguration(
     }
 
     /// <summary>
-    /// With discovery, a server without an id or a public host name takes its machine's (or container's) name for both.
+    /// With discovery enabled, defaults the server id and the public host name to the name of the machine or container.
     /// </summary>
     private static Config WithMachineName(Config config)
     {
@@ -174,8 +179,8 @@ internal sealed record NodeConfiguration(
     }
 
     /// <summary>
-    /// Takes the address to listen at from the server's own entry in the group's configuration, unless it is set. Refuses
-    /// settings that differ from that entry, because Akka.Remote drops messages to any address but its own.
+    /// Defaults the listen address to this server's entry in the group's configuration. Rejects settings that differ from
+    /// that entry, because Akka.Remote drops messages sent to any address but its own.
     /// </summary>
     private static Config WithOwnAddress(
         Config config, ImmutableArray<RaftSettings> groups, HostSettings host, out string bindHost, out int port)
@@ -216,8 +221,8 @@ internal sealed record NodeConfiguration(
     }
 
     /// <summary>
-    /// Refuses seed nodes of Akka.Cluster that speak another protocol, as when TLS is laid over hocon/cluster.conf. The server
-    /// would try to join them for ever, and Raft would go on without a cluster.
+    /// Rejects Akka.Cluster seed nodes with a different protocol or system name, as happens when TLS is enabled on top of
+    /// hocon/cluster.conf. The server would retry joining forever, while Raft ran without a cluster.
     /// </summary>
     private static void RequireReachableSeeds(Config config, Address own)
     {

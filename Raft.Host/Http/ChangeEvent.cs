@@ -7,12 +7,15 @@ using Raft.Actors.Model;
 namespace Raft.Host.Http;
 
 /// <summary>
-/// Writes changes as server-sent events, one piece at a time. A change may have megabytes, and a client that does not read
-/// must not make the server hold them. Between two pieces it holds only two numbers.
+/// Writes a change as a server-sent event, one chunk at a time. A change can be megabytes in size, and a slow client must not
+/// force the server to buffer it. Between chunks, the writer stores only its position.
 /// </summary>
 internal sealed class ChangeEvent
 {
-    /// <summary>The bytes of a piece of a key or value. A multiple of three, so that pieces of base64 fit together.</summary>
+    /// <summary>
+    /// The size of one chunk of a key or value, in bytes. It is a multiple of three, so that base64 chunks can be
+    /// concatenated.
+    /// </summary>
     public const int PieceBytes = 12 * 1024;
 
     private Part _part;
@@ -25,14 +28,17 @@ internal sealed class ChangeEvent
         Value,
     }
 
-    /// <summary>Whether a change is partly written.</summary>
+    /// <summary>Whether an event has been partially written.</summary>
     public bool IsInside => _part != Part.Head;
 
-    /// <summary>Writes the next piece of a change; true if it was the last.</summary>
-    /// <param name="output">Takes the piece.</param>
+    /// <summary>Writes the next chunk of a change.</summary>
+    /// <param name="output">The destination buffer.</param>
     /// <param name="change">The change.</param>
-    /// <param name="endsCommand">False if the command has more changes. The event's id is one lower then, so that a client
-    /// that is cut off goes on with this command, and not behind it.</param>
+    /// <param name="endsCommand">
+    /// Whether this is the command's last change. If not, the event id is the index minus one, so that a client that
+    /// reconnects resumes with this command instead of skipping its remaining changes.
+    /// </param>
+    /// <returns><see langword="true"/> if the event is complete.</returns>
     public bool Write(IBufferWriter<byte> output, KeyChange change, bool endsCommand = true)
     {
         if (_part == Part.Head)

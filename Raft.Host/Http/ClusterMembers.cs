@@ -6,7 +6,8 @@ using AkkaCluster = Akka.Cluster.Cluster;
 namespace Raft.Host.Http;
 
 /// <summary>
-/// The members of the Akka.Cluster, if the actor system's provider is cluster. Shown to operators; Raft does not use them.
+/// Exposes the Akka.Cluster membership to operators, if the actor system uses the cluster provider. Raft itself does not use
+/// this view.
 /// </summary>
 internal sealed class ClusterMembers
 {
@@ -15,8 +16,8 @@ internal sealed class ClusterMembers
     private ClusterMembers(AkkaCluster cluster) => _cluster = cluster;
 
     /// <summary>
-    /// The cluster of an actor system; null if it has none. From now on, the log shows its changes. To be called once: all groups
-    /// of a host share it.
+    /// Creates the view and starts logging membership changes, or returns null if the actor system is not clustered. Call it
+    /// only once: all groups of a host share the instance.
     /// </summary>
     public static ClusterMembers? Of(ActorSystem system)
     {
@@ -30,7 +31,7 @@ internal sealed class ClusterMembers
         return new ClusterMembers(cluster);
     }
 
-    /// <summary>The members as they are now, for <c>/status</c>.</summary>
+    /// <summary>Returns the current members, for <c>/status</c>.</summary>
     public object View()
     {
         var state = _cluster.State;
@@ -48,7 +49,7 @@ internal sealed class ClusterMembers
         };
     }
 
-    /// <summary>Writes a line for each change of a member.</summary>
+    /// <summary>Logs every change of a member's status or reachability.</summary>
     private sealed class ChangeLog : ReceiveActor
     {
         private readonly ILoggingAdapter _log = Context.GetLogger();

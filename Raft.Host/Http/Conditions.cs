@@ -5,12 +5,15 @@ using Raft.Collections.KeyValue;
 
 namespace Raft.Host.Http;
 
-/// <summary>Reads the condition of a compare-and-set: If-Match, If-None-Match or the parameter expect.</summary>
+/// <summary>
+/// Parses the condition of a compare-and-set from If-Match, If-None-Match or the <c>expect</c> query parameter.
+/// </summary>
 internal static class Conditions
 {
     public const string ExpectParameter = "expect";
 
-    /// <exception cref="RequestRefusedException">The condition cannot be read, or there are two.</exception>
+    /// <summary>Returns the request's condition.</summary>
+    /// <exception cref="RequestRefusedException">The condition is malformed, or there is more than one.</exception>
     public static KeyValueCondition Read(IHeaderDictionary headers, RequestTarget target)
     {
         var found = new List<KeyValueCondition>(1);

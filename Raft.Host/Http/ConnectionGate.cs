@@ -4,12 +4,14 @@ using Raft.AspNetCore.Requests;
 
 namespace Raft.Host.Http;
 
-/// <summary>Lets in a bounded number of connections. Each counts the bytes that it holds of unfinished requests.</summary>
+/// <summary>
+/// Limits the number of concurrent connections, and charges each one's buffered request headers to the memory budget.
+/// </summary>
 internal sealed class ConnectionGate(int maxConnections, MemoryBudget budget, LimitedLog log)
 {
     private int _open;
 
-    /// <summary>Serves a connection, or closes it if there are too many.</summary>
+    /// <summary>Serves a connection, or closes it if the limit has been reached.</summary>
     public async Task ServeAsync(ConnectionContext connection, ConnectionDelegate next)
     {
         if (Interlocked.Increment(ref _open) > maxConnections)

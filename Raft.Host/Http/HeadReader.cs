@@ -6,29 +6,36 @@ using Raft.AspNetCore.Requests;
 namespace Raft.Host.Http;
 
 /// <summary>
-/// Counts the bytes that a connection holds of a request whose line and headers are not complete. Kestrel keeps all of them
-/// until then, so without this count many connections with long lines could hold any amount.
+/// Charges a connection's incomplete request line and headers to the memory budget. Kestrel buffers them until they are
+/// complete, so many connections with long request lines could otherwise use unbounded memory.
 /// </summary>
+/// <param name="connection">The connection's input.</param>
+/// <param name="budget">The memory budget to charge.</param>
 /// <remarks>
-/// A long line takes room as it arrives and keeps it until the request ends (<see cref="Release"/>), because the texts made
-/// of it live that long. A client cannot be answered in the middle of a line: without room the connection ends.
+/// A long line reserves memory as it arrives and holds it until the request ends (<see cref="Release"/>), because the strings
+/// parsed from it live that long. No response can be sent in the middle of a line, so the connection is aborted if the budget
+/// is exhausted.
 /// </remarks>
-/// <param name="connection">The connection's bytes.</param>
-/// <param name="budget">The budget that gives room.</param>
 internal sealed class HeadReader(PipeReader connection, MemoryBudget budget) : PipeReader
 {
-    /// <summary>How many bytes of a body Kestrel may read ahead.</summary>
+    /// <summary>The number of body bytes that Kestrel may read ahead.</summary>
     public const int ReadAheadBytes = 32 * 1024;
 
-    /// <summary>A head up to this size is free. More than is read ahead, so that a body never counts as a head.</summary>
+    /// <summary>
+    /// The size up to which a request's line and headers are not charged. It exceeds the read-ahead, so that a buffered body
+    /// is never counted as headers.
+    /// </summary>
     public const int FreeBytes = ReadAheadBytes + (8 * 1024);
 
-    /// <summary>How many bytes a byte of the line takes: itself, two in each of three texts, and one in a key.</summary>
+    /// <summary>
+    /// The memory cost of one byte of the request line: the byte itself, two bytes in each of three strings, and one byte in
+    /// the decoded key.
+    /// </summary>
     public const int Factor = 8;
 
     private long _held;
 
-    /// <summary>Gives the room back, when the request or the connection has ended.</summary>
+    /// <summary>Returns the reserved memory to the budget when the request or the connection ends.</summary>
     public void Release() => budget.Return(Interlocked.Exchange(ref _held, 0));
 
     /// <inheritdoc />

@@ -13,30 +13,33 @@ using Raft.Host.Access;
 
 namespace Raft.Host.Http;
 
-/// <summary>Puts HTTP in front of one node.</summary>
+/// <summary>Builds the HTTP API of one node.</summary>
 internal static class HttpFront
 {
-    /// <summary>Room for a key of 1 MiB, each byte percent-encoded, and for the rest of the line.</summary>
+    /// <summary>
+    /// The maximum length of a request line: a fully percent-encoded key of 1 MiB, plus the remainder of the line.
+    /// </summary>
     public const int MaxRequestLineBytes = (3 * KeyValueLimits.MaxKeyBytes) + (256 * 1024);
 
-    // After a grace period, a client that takes an answer more slowly is cut off. It would hold the answer for hours.
+    // After a grace period, a client that reads more slowly is disconnected. It would otherwise keep the response in memory
+    // for hours.
     private static readonly MinDataRate SlowestReader = new(bytesPerSecond: 4096, gracePeriod: TimeSpan.FromSeconds(10));
 
     /// <summary>
-    /// Larger than a value may be, so that the host itself refuses a body above the value's limit, with a reason. It reads
-    /// and discards the excess, so that the client sees the reason and not a broken connection.
+    /// Kestrel's body size limit. It exceeds the maximum value size, so that the host rejects an oversized value with its own
+    /// error message. The excess is read and discarded, so that the client sees that message instead of a connection reset.
     /// </summary>
     public const int MaxRequestBodyBytes = 8 * 1024 * 1024;
 
-    /// <summary>Builds the web application; it serves once it is started.</summary>
-    /// <param name="system">The actor system, to reach the leader through.</param>
-    /// <param name="settings">The settings.</param>
+    /// <summary>Builds the web application without starting it.</summary>
+    /// <param name="system">The actor system through which the leader is reached.</param>
+    /// <param name="settings">The HTTP settings.</param>
     /// <param name="groups">
-    /// This server's groups. The first has the paths without a group, and each has its own below <c>/groups/</c>.
+    /// This server's groups. Each is served under <c>/groups/</c>, and the first also at the root.
     /// </param>
     public static WebApplication Build(ActorSystem system, HttpFrontSettings settings, params IReadOnlyList<ServedGroup> groups)
     {
-        // Empty: no appsettings.json, no ASPNETCORE_ variables. All settings come from the HOCON files.
+        // The empty builder ignores appsettings.json and ASPNETCORE_ variables. All settings come from the HOCON files.
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
         AddConsole(builder.Logging, settings.LogsJson);
         builder.Logging.SetMinimumLevel(Microsoft.Extensions.Logging.LogLevel.Warning);
@@ -83,7 +86,7 @@ internal static class HttpFront
                 ? KeyEndpoints(group, feed, gateway, settings, application)
                 : [routes => LockEndpoints.Map(routes, _ => new LockEndpoints(gateway, settings))];
 
-            // The short paths of what only one kind of group has are those of the first group of that kind.
+            // Routes that exist for only one kind of group are mapped at the root for the first group of that kind.
             foreach (var place in Places(group == groups.First(other => other.Feed is null == group.Feed is null)))
             {
                 Array.ForEach(data, map => map(place.Needing(Role.Read, Role.Write)));
@@ -119,7 +122,7 @@ internal static class HttpFront
         }
     }
 
-    /// <summary>Makes what answers for the keys of a group.</summary>
+    /// <summary>Creates the endpoints of a key-value group.</summary>
     private static Action<IEndpointRouteBuilder>[] KeyEndpoints(
         ServedGroup group, ChangeFeed feed, RaftGateway gateway, HttpFrontSettings settings, WebApplication application)
     {
@@ -141,7 +144,8 @@ internal static class HttpFront
         var gate = new ConnectionGate(settings.Limits.MaxConnections, budget, LogOf(kestrel.ApplicationServices));
         kestrel.AddServerHeader = false;
 
-        // The gate counts connections after their TLS handshake. This bounds those that never finish one.
+        // ConnectionLimiter counts connections only after their TLS handshake. This limit bounds those that never complete
+        // it.
         kestrel.Limits.MaxConcurrentConnections = settings.Endpoint.IsSecure ? 2 * settings.Limits.MaxConnections : null;
         kestrel.Limits.MaxRequestLineSize = MaxRequestLineBytes;
         kestrel.Limits.MaxRequestBufferSize = MaxRequestLineBytes;
@@ -164,8 +168,8 @@ internal static class HttpFront
     }
 
     /// <summary>
-    /// Sends requests with a key to one route. Routing never sees the key, because its bytes need not be text and may look
-    /// like another path.
+    /// Rewrites requests for a key to a single route. Routing never sees the key, because its bytes need not be valid text
+    /// and may resemble another path.
     /// </summary>
     private static Task RouteKeys(HttpContext context, RequestDelegate next)
     {
@@ -180,7 +184,7 @@ internal static class HttpFront
         return next(context);
     }
 
-    /// <summary>Counts the memory that a request holds, and releases it at the request's end.</summary>
+    /// <summary>Tracks a request's memory reservation, and releases it when the request ends.</summary>
     private static async Task WithMemoryAsync(HttpContext context, RequestDelegate next, MemoryBudget budget)
     {
         var memory = new RequestMemory(budget);

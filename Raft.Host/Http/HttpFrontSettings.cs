@@ -6,27 +6,29 @@ using Raft.Host.Hosting;
 
 namespace Raft.Host.Http;
 
-/// <summary>The settings of one node's HTTP front.</summary>
+/// <summary>The settings of one node's HTTP API.</summary>
 internal sealed record HttpFrontSettings : EndpointSettings
 {
     public override int ReadAheadBytes => HttpFront.MaxRequestLineBytes;
 
-    /// <summary>Where it listens.</summary>
+    /// <summary>The address and port to listen on.</summary>
     public required HttpEndpoint Endpoint { get; init; }
 
-    /// <summary>The names by which clients reach this server, besides loopback names and addresses.</summary>
+    /// <summary>The allowed host names, in addition to localhost and IP addresses.</summary>
     public ImmutableArray<string> Names { get; init; } = [];
 
-    /// <summary>Whether the log is JSON; otherwise text.</summary>
+    /// <summary>Whether the log is written as JSON rather than text.</summary>
     public bool LogsJson { get; init; }
 
     /// <summary>The users and their roles.</summary>
     public UserList Users { get; init; } = new([]);
 
-    /// <summary>How much of this server clients may use.</summary>
+    /// <summary>The resource limits for clients.</summary>
     public HttpLimits Limits { get; init; } = new();
 
-    /// <summary>After this time without a change, a watcher gets a comment and the server checks that it has a leader.</summary>
+    /// <summary>
+    /// The idle time after which a watcher receives a keep-alive comment and the server checks that it still has a leader.
+    /// </summary>
     public TimeSpan WatchKeepAlive { get; init; } = TimeSpan.FromSeconds(10);
 
     public static HttpFrontSettings Create(NodeConfiguration configuration) => new()

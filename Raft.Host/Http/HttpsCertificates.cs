@@ -9,18 +9,18 @@ using Raft.Actors.Remoting.Sockets.Tls;
 namespace Raft.Host.Http;
 
 /// <summary>
-/// TLS of HTTP: the certificate that this server also shows to the other servers, and clients' certificates by the group's
-/// authority. New files count from the next connection on.
+/// Configures HTTPS with the certificate that this server also presents to its peers, and validates client certificates
+/// against the group's CA. Replaced certificate files take effect for new connections.
 /// </summary>
 internal sealed class HttpsCertificates : IDisposable
 {
     private readonly OwnCertificate _own;
     private readonly Authorities? _authorities;
 
-    /// <summary>Reads the files.</summary>
-    /// <param name="system">The actor system, whose settings name them.</param>
-    /// <param name="takesClients">Whether a client may show a certificate.</param>
-    /// <exception cref="Akka.Configuration.ConfigurationException">One cannot be used; the message names it.</exception>
+    /// <summary>Loads the certificate files.</summary>
+    /// <param name="system">The actor system, whose settings specify the files.</param>
+    /// <param name="takesClients">Whether client certificates are accepted.</param>
+    /// <exception cref="Akka.Configuration.ConfigurationException">A file is unusable; the message names it.</exception>
     public HttpsCertificates(ActorSystem system, bool takesClients)
     {
         var log = Logging.GetLogger(system, "https");
@@ -31,7 +31,7 @@ internal sealed class HttpsCertificates : IDisposable
             : null;
     }
 
-    /// <summary>Has an endpoint speak TLS.</summary>
+    /// <summary>Enables TLS on an endpoint.</summary>
     public void Use(ListenOptions listen) => listen.UseHttps(new TlsHandshakeCallbackOptions
     {
         OnConnection = _ => ValueTask.FromResult(new SslServerAuthenticationOptions
@@ -40,7 +40,8 @@ internal sealed class HttpsCertificates : IDisposable
             ClientCertificateRequired = _authorities is not null,
             CertificateChainPolicy = _authorities?.Policy,
 
-            // A client may have a token instead. A certificate of a foreign authority ends the connection.
+            // The certificate is optional, because a client may use a token instead. A certificate from an untrusted CA fails
+            // the handshake.
             RemoteCertificateValidationCallback = static (_, certificate, _, errors) =>
                 certificate is null || errors == SslPolicyErrors.None,
         }),

@@ -6,19 +6,21 @@ using Raft.Collections.KeyValue;
 
 namespace Raft.Host.Http;
 
-/// <summary>The key-value store: <c>/kv/{key}</c>, and <c>/kv</c> for lists.</summary>
+/// <summary>The endpoints of the key-value store: <c>/kv/{key}</c>, and <c>/kv</c> for listing keys.</summary>
 internal sealed class KeyValueEndpoints(RaftGateway gateway, HttpFrontSettings settings, SessionShares shares)
 {
-    /// <summary>The route of every request with a key; it does not contain the key's bytes.</summary>
+    /// <summary>The internal route of every request for a key. It does not contain the key itself.</summary>
     public const string KeyRoute = "/kv/key";
 
     /// <summary>The header with the log index of the entry that wrote the value.</summary>
     public const string IndexHeader = "X-Raft-Index";
 
-    /// <summary>The header with the log index up to which the answering state had applied the log.</summary>
+    /// <summary>The header with the applied index of the replica that served the read.</summary>
     public const string AppliedHeader = "X-Raft-Applied-Index";
 
-    /// <summary>With consistency=bounded, the header that says how many milliseconds the answering state may be behind.</summary>
+    /// <summary>
+    /// The header with the maximum staleness of the result in milliseconds, sent with <c>consistency=bounded</c>.
+    /// </summary>
     public const string StalenessHeader = "X-Raft-Staleness-Ms";
 
     private const string ConsistencyParameter = "consistency";
@@ -29,7 +31,7 @@ internal sealed class KeyValueEndpoints(RaftGateway gateway, HttpFrontSettings s
     private const int DefaultListLimit = 100;
     private const int PieceBytes = 64 * 1024;
 
-    // A byte of a key may take three characters of two bytes, and then three bytes of JSON.
+    // One byte of a key can expand to three UTF-16 characters (six bytes) when percent-encoded, plus three bytes of JSON.
     private const int ListFactor = 9;
 
     private readonly ReadTurns _turns = new();
@@ -98,7 +100,9 @@ internal sealed class KeyValueEndpoints(RaftGateway gateway, HttpFrontSettings s
 
     private static string Text(long number) => number.ToString(CultureInfo.InvariantCulture);
 
-    /// <summary>Waits for a turn, reads, and keeps the turn until there is room for the answer.</summary>
+    /// <summary>
+    /// Runs a read under the concurrency limit, and holds its permit until memory for the result has been reserved.
+    /// </summary>
     private async Task<GatewayAnswer> ReadAsync(HttpContext context, Read read, Deadline deadline, int factor)
     {
         using var turn = await _turns.WaitAsync(read.Consistency, deadline, context.RequestAborted);
@@ -145,7 +149,7 @@ internal sealed class KeyValueEndpoints(RaftGateway gateway, HttpFrontSettings s
         context.Response.ContentLength = value.Bytes.Length;
         if (!HttpMethods.IsHead(context.Request.Method))
         {
-            // In pieces: otherwise the whole value would be copied for a client that does not read.
+            // Write in chunks; otherwise the whole value would be copied into the buffer of a client that is not reading.
             for (var offset = 0; offset < value.Bytes.Length; offset += PieceBytes)
             {
                 var piece = value.Bytes.Slice(offset, Math.Min(PieceBytes, value.Bytes.Length - offset));
@@ -182,7 +186,7 @@ internal sealed class KeyValueEndpoints(RaftGateway gateway, HttpFrontSettings s
             ShowState(context, carried);
             await JsonAnswer.WriteAsync(context, StatusCodes.Status200OK, new
             {
-                // Percent-encoded, as in a URL, because a key need not be text.
+                // Keys are percent-encoded as in a URL, because they need not be valid text.
                 Keys = list.Entries.Select(static entry => new { Key = PercentEncoding.Encode(entry.Key.Span), entry.Version }),
                 list.Truncated,
             });

@@ -2,7 +2,7 @@ using Raft.Actors.LogLines;
 
 namespace Raft.Host.Http;
 
-/// <summary>Logs warnings that strangers can cause at will, at most one a minute.</summary>
+/// <summary>Rate-limits warnings that untrusted clients can trigger, to one per minute.</summary>
 internal sealed partial class LimitedLog(ILogger logger)
 {
     private readonly LineLimit<ILogger> _limit = new(TimeProvider.System);

@@ -6,26 +6,23 @@ using Raft.Host.Hosting;
 namespace Raft.Host.Http;
 
 /// <summary>
-/// Refuses requests that a foreign web page makes a browser send. A browser reaches everything that its user's machine
-/// reaches, and a form or a script of any page may send requests there. Two headers that no page can omit or choose give
-/// such a request away: Origin and Sec-Fetch-Site. A page whose name suddenly points at this server's address (DNS
-/// rebinding) is this server's own page to the browser; only Host gives it away.
+/// Protects against cross-site request forgery and DNS rebinding. Any web page can make a browser send requests to whatever
+/// its user's machine can reach. The Origin and Sec-Fetch-Site headers, which a page cannot omit or forge, reveal such a
+/// request. After DNS rebinding the browser treats the attacker's page as same-origin, and only the Host header reveals it.
 /// </summary>
-/// <param name="names">
-/// The names by which clients reach this server. A name that begins with <c>*.</c> means all names below it.
-/// </param>
+/// <param name="names">The allowed host names. A name that begins with <c>*.</c> matches all subdomains.</param>
 /// <remarks>
-/// Host is checked on reads too: after rebinding, a page could read every key. Only the two health requests accept any name,
-/// because load balancers use names of their own and the answers tell nothing. An address is not a name: nobody can point it
-/// at another machine. So every address is accepted, including one of a port mapping or of address translation, which this
-/// server cannot know. A request without Host is not a browser's.
+/// Host is checked on reads too, because a page could read every key after rebinding. Only the two health probes accept any
+/// name: load balancers use their own names, and the responses contain no data.
+/// <para>IP addresses cannot be rebound, so all are accepted, including those of port mappings and NAT that this server
+/// cannot know. A request without a Host header does not come from a browser.</para>
 /// </remarks>
 internal sealed class OriginCheck(IEnumerable<string> names)
 {
     private const string Loopback = "localhost";
     private const string BelowLoopback = ".localhost";
 
-    // With the leading dot: a.example.com ends with .example.com, but badexample.com does not.
+    // The leading dot is kept, so that a.example.com matches .example.com but badexample.com does not.
     private readonly ImmutableArray<string> _domains =
         [.. names.Where(NamePattern.IsDomain).Select(static name => name[1..])];
 
@@ -33,7 +30,7 @@ internal sealed class OriginCheck(IEnumerable<string> names)
         .Where(static name => !NamePattern.IsDomain(name))
         .ToImmutableHashSet(StringComparer.OrdinalIgnoreCase);
 
-    /// <summary>Why a request is refused; null if it is not.</summary>
+    /// <summary>Returns the reason for rejecting a request, or null if it is allowed.</summary>
     public string? Refusal(RequestSource source)
     {
         if (!IsOwn(NameOf(source.Host)) && (source.Changes || !IsHealth(source.Path)))
@@ -55,11 +52,11 @@ internal sealed class OriginCheck(IEnumerable<string> names)
         var (name, port) = end <= 0 ? (host, string.Empty) : (host[..end], host[end..]);
         if (port.Length > 0 && (port[0] != ':' || port.AsSpan(1).ContainsAnyExceptInRange('0', '9')))
         {
-            // Not a name with a port: return all of it, so that it matches no name.
+            // The port is malformed. Return the whole header, so that it matches no allowed name.
             return host;
         }
 
-        // A full name may end with a dot.
+        // A fully qualified name may end with a dot.
         return name.EndsWith('.') ? name[..^1] : name;
     }
 

@@ -5,20 +5,21 @@ using Raft.AspNetCore.Requests;
 namespace Raft.Host.Http;
 
 /// <summary>
-/// Bytes in a URL. ASP.NET would decode a path into text, which cannot hold arbitrary bytes, and would leave %2F and bad
-/// encodings as they are. A key is bytes, so the host reads the request line itself. A plus sign means a plus sign.
+/// Percent-encodes and decodes arbitrary bytes in URLs. ASP.NET Core decodes a path to a string, which cannot hold arbitrary
+/// bytes, and leaves %2F and invalid escapes unchanged. Keys are bytes, so the host decodes the request line itself. A plus
+/// sign is not treated as a space.
 /// </summary>
 internal static class PercentEncoding
 {
     private static readonly SearchValues<byte> Unreserved =
         SearchValues.Create("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-._~/"u8);
 
-    /// <summary>Decodes a part of a request line.</summary>
-    /// <param name="text">The part.</param>
-    /// <param name="what">Its name, for the error.</param>
-    /// <param name="maximum">How many bytes it may have.</param>
-    /// <param name="tooLong">The status to answer if it has more.</param>
-    /// <exception cref="RequestRefusedException">It is badly encoded or too long.</exception>
+    /// <summary>Decodes part of a request line.</summary>
+    /// <param name="text">The encoded text.</param>
+    /// <param name="what">The name of the part, for error messages.</param>
+    /// <param name="maximum">The maximum decoded length, in bytes.</param>
+    /// <param name="tooLong">The HTTP status to return if the maximum is exceeded.</param>
+    /// <exception cref="RequestRefusedException">The text is incorrectly encoded or too long.</exception>
     public static byte[] Decode(ReadOnlySpan<char> text, string what, int maximum, int tooLong = StatusCodes.Status414UriTooLong)
     {
         var bytes = new byte[text.Length];
@@ -55,7 +56,7 @@ internal static class PercentEncoding
             : throw new RequestRefusedException(tooLong, $"the {what} has {length} bytes, but the limit is {maximum}");
     }
 
-    /// <summary>Encodes bytes for a path.</summary>
+    /// <summary>Encodes bytes for use in a URL path.</summary>
     public static string Encode(ReadOnlySpan<byte> bytes)
     {
         var text = new StringBuilder(bytes.Length);

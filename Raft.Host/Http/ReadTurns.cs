@@ -4,22 +4,25 @@ using Raft.AspNetCore.Requests;
 namespace Raft.Host.Http;
 
 /// <summary>
-/// Lets a bounded number of reads ask the node at once. The size of an answer is known only when it has arrived; then the
-/// budget has room for it or refuses it. Until then, each answer may be as large as a value may be.
+/// Limits the number of concurrent reads sent to the node. A result can be charged to the memory budget only after it has
+/// arrived, so until then each pending read may cost as much as the largest value.
 /// </summary>
 /// <remarks>
-/// Each consistency has turns of its own, so that reads that wait for a leader do not hold up reads that need none.
+/// Each consistency level has its own limit, so that reads that wait for a leader do not block reads that need none.
 /// </remarks>
 internal sealed class ReadTurns
 {
-    /// <summary>How many reads of a consistency ask at once. More would not be faster: they share the leader's rounds.</summary>
+    /// <summary>
+    /// The maximum number of concurrent reads per consistency level. More would not be faster, because reads share the
+    /// leader's confirmation rounds.
+    /// </summary>
     public const int Count = 64;
 
     private readonly Dictionary<ReadConsistency, SemaphoreSlim> _turns =
         Enum.GetValues<ReadConsistency>().ToDictionary(static kind => kind, static _ => new SemaphoreSlim(Count));
 
-    /// <summary>Waits for a turn. Dispose the turn when there is room for the answer.</summary>
-    /// <exception cref="RequestRefusedException">No turn was free within the request's time.</exception>
+    /// <summary>Waits for a permit. Dispose it once memory for the result has been reserved.</summary>
+    /// <exception cref="RequestRefusedException">No permit became available before the deadline.</exception>
     public async ValueTask<Turn> WaitAsync(ReadConsistency consistency, Deadline deadline, CancellationToken aborted)
     {
         var turns = _turns[consistency];
@@ -30,7 +33,7 @@ internal sealed class ReadTurns
                 $"{Count} reads of this consistency were in progress during all of the request's time; try again");
     }
 
-    /// <summary>A read's turn.</summary>
+    /// <summary>A permit for one read.</summary>
     internal readonly struct Turn(SemaphoreSlim turns) : IDisposable
     {
         /// <inheritdoc />

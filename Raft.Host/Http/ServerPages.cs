@@ -4,13 +4,13 @@ using Raft.Actors.Model;
 
 namespace Raft.Host.Http;
 
-/// <summary>The dashboard's links to the other hosts.</summary>
+/// <summary>Builds the links to the other servers' dashboards.</summary>
 internal static class ServerPages
 {
     /// <summary>
-    /// Where a server's own page is: at the address in <c>host.http-addresses</c>, or else on the server's machine at the port
-    /// that this one has. That is a guess, and there is none where several servers are on a machine, or HTTP is for this machine
-    /// alone.
+    /// Returns the URL of a server's dashboard. Unless <c>host.http-addresses</c> lists it, the URL is guessed from the
+    /// server's host and this server's HTTP port. No guess is made if several servers share that host, or if HTTP listens
+    /// only on loopback.
     /// </summary>
     public static Uri? PageOf(Server server, Configuration configuration, HttpFrontSettings settings)
     {

@@ -7,21 +7,21 @@ using Raft.AspNetCore.Requests;
 namespace Raft.Host.Http;
 
 /// <summary>
-/// Client sessions: <c>POST /sessions</c> begins one, <c>PUT /sessions/{id}</c> keeps it alive, and <c>DELETE
-/// /sessions/{id}</c> ends it. A write that names a session and its number there is applied once, however often and to
-/// whichever server it is sent.
+/// The endpoints for client sessions: <c>POST /sessions</c> registers a session, <c>PUT /sessions/{id}</c> keeps it alive,
+/// and <c>DELETE /sessions/{id}</c> closes it. A write with a session id and sequence number is applied only once, even if it
+/// is retried on another server.
 /// </summary>
 internal sealed class SessionEndpoints(RaftGateway gateway, HttpFrontSettings settings, SessionShares shares)
 {
-    /// <summary>The header of a write that names its session.</summary>
+    /// <summary>The request header with a write's session id.</summary>
     public const string SessionHeader = "X-Raft-Session";
 
-    /// <summary>The header of a write that gives its number in the session, from 1 on.</summary>
+    /// <summary>The request header with a write's sequence number within its session, starting at 1.</summary>
     public const string SequenceHeader = "X-Raft-Sequence";
 
     /// <summary>
-    /// The header with the lowest number whose answer the client still waits for. Without it, the write's own number: the
-    /// client then sends one write at a time.
+    /// The request header with the lowest sequence number for which the client still awaits a result. It defaults to the
+    /// write's own number, which suits a client that sends one write at a time.
     /// </summary>
     public const string LowestHeader = "X-Raft-Lowest-Unanswered";
 
@@ -33,7 +33,7 @@ internal sealed class SessionEndpoints(RaftGateway gateway, HttpFrontSettings se
         routes.MapDelete("/sessions/{id}", (RequestDelegate)(context => AskAsync(context, new CloseSession(Id(context)))));
     }
 
-    /// <summary>The session that a write names; null if it names none.</summary>
+    /// <summary>Parses a write's session headers, or returns null if it has none.</summary>
     /// <exception cref="RequestRefusedException">A header is missing or is not a number.</exception>
     public static CommandSession? Read(IHeaderDictionary headers)
     {
@@ -64,7 +64,9 @@ internal sealed class SessionEndpoints(RaftGateway gateway, HttpFrontSettings se
 
     private static RequestRefusedException Refused(string reason) => new(StatusCodes.Status400BadRequest, reason);
 
-    /// <summary>Begins a session if the client's share has room, so that no client takes all sessions of the group.</summary>
+    /// <summary>
+    /// Registers a session if the client's quota allows it, so that one client cannot use up all of the group's sessions.
+    /// </summary>
     private async Task BeginAsync(HttpContext context)
     {
         context.Features.GetRequired<RequestTargetFeature>().Target.Allow();

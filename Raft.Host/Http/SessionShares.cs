@@ -4,17 +4,17 @@ using System.Net.Sockets;
 namespace Raft.Host.Http;
 
 /// <summary>
-/// Counts the client sessions that each client has begun through this server. All clients share the room that a group has
-/// for sessions. Without a share per client, one client could take all of it.
+/// Enforces a per-client quota on the sessions registered through this server. A group's session limit is shared by all
+/// clients, so without a quota one client could exhaust it.
 /// </summary>
-/// <remarks>
-/// A client is an address, or in IPv6 a network of 64 bits, which one machine has to itself. The group ends sessions by the
-/// log's time, which this server does not follow. It counts a session until it was ended here, or was not used here for the
-/// lifetime of a session. The sessions that the group accepts bound the memory for this.
-/// </remarks>
-/// <param name="limit">How many sessions a client may have.</param>
-/// <param name="lifetime">How long an unused session counts.</param>
+/// <param name="limit">The maximum number of sessions per client.</param>
+/// <param name="lifetime">How long an idle session counts against the quota.</param>
 /// <param name="time">The clock.</param>
+/// <remarks>
+/// A client is an IPv4 address, or an IPv6 /64 network, which typically belongs to one machine. The group expires sessions by
+/// log time, which this class does not track. It counts a session until the session is closed through this server or has been
+/// idle here for the session lifetime. Memory use is bounded by the number of sessions that the group accepts.
+/// </remarks>
 internal sealed class SessionShares(int limit, TimeSpan lifetime, TimeProvider time)
 {
     private readonly Lock _lock = new();
@@ -22,13 +22,13 @@ internal sealed class SessionShares(int limit, TimeSpan lifetime, TimeProvider t
     private readonly Dictionary<long, Share> _sessions = [];
     private long _looked = time.GetTimestamp();
 
-    /// <summary>Takes a share for a new session; null if the client uses all of its shares.</summary>
+    /// <summary>Reserves quota for a new session, or returns null if the client's quota is exhausted.</summary>
     public Share? Take(IPAddress? address)
     {
         var client = ClientOf(address);
         lock (_lock)
         {
-            // Now and then, also forget the sessions of clients that never come back.
+            // Periodically sweep the sessions of all clients, including those that never return.
             if (time.GetElapsedTime(_looked) > lifetime)
             {
                 _looked = time.GetTimestamp();
@@ -55,7 +55,10 @@ internal sealed class SessionShares(int limit, TimeSpan lifetime, TimeProvider t
         }
     }
 
-    /// <summary>The session has begun. Without this call or <see cref="GiveBack"/>, the share counts as a session.</summary>
+    /// <summary>
+    /// Associates a reservation with its registered session. If neither this method nor <see cref="GiveBack"/> is called, the
+    /// reservation still counts as a session.
+    /// </summary>
     public void Began(Share share, long session)
     {
         lock (_lock)
@@ -65,7 +68,7 @@ internal sealed class SessionShares(int limit, TimeSpan lifetime, TimeProvider t
         }
     }
 
-    /// <summary>The session certainly did not begin.</summary>
+    /// <summary>Cancels a reservation whose session was certainly not registered.</summary>
     public void GiveBack(Share share)
     {
         lock (_lock)
@@ -74,7 +77,7 @@ internal sealed class SessionShares(int limit, TimeSpan lifetime, TimeProvider t
         }
     }
 
-    /// <summary>A session was used.</summary>
+    /// <summary>Records that a session was used.</summary>
     public void Used(long session)
     {
         lock (_lock)
@@ -86,7 +89,7 @@ internal sealed class SessionShares(int limit, TimeSpan lifetime, TimeProvider t
         }
     }
 
-    /// <summary>A session has ended.</summary>
+    /// <summary>Releases the quota of a closed session.</summary>
     public void Ended(long session)
     {
         lock (_lock)
@@ -98,7 +101,7 @@ internal sealed class SessionShares(int limit, TimeSpan lifetime, TimeProvider t
         }
     }
 
-    /// <summary>The key by which clients are told apart.</summary>
+    /// <summary>Returns the key that identifies a client by its address.</summary>
     internal static string ClientOf(IPAddress? address)
     {
         if (address is null)
@@ -135,8 +138,8 @@ internal sealed class SessionShares(int limit, TimeSpan lifetime, TimeProvider t
         }
     }
 
-    /// <summary>One of a client's shares.</summary>
-    /// <param name="client">The client's key.</param>
+    /// <summary>One unit of a client's session quota.</summary>
+    /// <param name="client">The key that identifies the client.</param>
     internal sealed class Share(string client)
     {
         public string Client { get; } = client;

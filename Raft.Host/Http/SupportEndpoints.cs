@@ -7,7 +7,9 @@ using LogLevel = Akka.Event.LogLevel;
 
 namespace Raft.Host.Http;
 
-/// <summary>Aids to understand this process: its log, at <c>/log</c>.</summary>
+/// <summary>
+/// The diagnostic endpoint <c>/log</c>, which returns the process's recent log lines and sets its log level.
+/// </summary>
 internal sealed class SupportEndpoints(ActorSystem system)
 {
     public void Map(IEndpointRouteBuilder routes)

@@ -4,21 +4,22 @@ using Raft.Collections.KeyValue;
 
 namespace Raft.Host.Http;
 
-/// <summary>Reads a value from a request's body, and never more than a value may have.</summary>
+/// <summary>Reads a value from a request body, enforcing the maximum value size.</summary>
 internal static class ValueBody
 {
     private const int FirstBuffer = RequestMemory.FreeBytes - 1;
 
-    // The bytes, and the command that contains them.
+    // The value is in memory twice: in the body buffer and in the encoded command.
     private const int Copies = 2;
 
-    /// <remarks>
-    /// The buffer grows with the bytes that have arrived, not to the announced length: a client that announces much and
-    /// sends nothing takes no memory.
-    /// </remarks>
+    /// <summary>Reads the request body.</summary>
     /// <exception cref="RequestRefusedException">
-    /// There is no body, it is too large, there is no room for it, or it does not arrive in time.
+    /// The body is missing or too large, exceeds the memory budget, or does not arrive in time.
     /// </exception>
+    /// <remarks>
+    /// The buffer grows with the bytes received, not to the declared Content-Length, so a client that declares a large body
+    /// and sends nothing uses no memory.
+    /// </remarks>
     public static async Task<ReadOnlyMemory<byte>> ReadAsync(HttpContext context, Deadline deadline)
     {
         var length = context.Request.ContentLength;
@@ -39,7 +40,7 @@ internal static class ValueBody
         cancellation.CancelAfter(deadline.Remaining);
         try
         {
-            // One byte more than announced or allowed, to see the end without growing.
+            // One extra byte lets the loop detect the end of the body without growing the buffer.
             var buffer = new byte[Math.Min(length ?? FirstBuffer, FirstBuffer) + 1];
             var filled = 0;
             while (true)

@@ -11,14 +11,14 @@ using Raft.Collections.KeyValue;
 namespace Raft.Host.Http;
 
 /// <summary>
-/// <c>GET /watch?from=&amp;prefix=</c>: the committed changes of keys from an index on, in order and without gaps, as
-/// server-sent events. Any server sends them as it applies them. An event's id is its index. A client that was cut off goes on
-/// with <c>from</c> one above the last id, or with <c>Last-Event-ID</c>.
+/// <c>GET /watch?from=&amp;prefix=</c>: streams committed key changes from a log index as server-sent events, in order and
+/// without gaps. Any server can serve the stream as it applies the changes. An event's id is its log index. A disconnected
+/// client resumes with <c>Last-Event-ID</c>, or with <c>from</c> set to the last id plus one.
 /// </summary>
-/// <param name="feed">The changes.</param>
-/// <param name="gateway">Asks the group for the index at which new changes begin.</param>
-/// <param name="settings">The front's settings.</param>
-/// <param name="log">The log of clients that were cut off.</param>
+/// <param name="feed">The change feed.</param>
+/// <param name="gateway">Queries the group for the index of the next change.</param>
+/// <param name="settings">The HTTP settings.</param>
+/// <param name="log">The log for disconnected slow clients.</param>
 /// <param name="stopping">Cancelled when the host stops.</param>
 internal sealed class WatchEndpoint(
     ChangeFeed feed, RaftGateway gateway, HttpFrontSettings settings, LimitedLog log, CancellationToken stopping)
@@ -26,14 +26,15 @@ internal sealed class WatchEndpoint(
     private const string FromParameter = "from";
     private const string PrefixParameter = "prefix";
 
-    // A client that takes nothing for this long is cut off.
+    // A client that reads nothing for this long is disconnected.
     private static readonly TimeSpan WriteTimeout = TimeSpan.FromSeconds(30);
 
     private int _watchers;
 
     public void Map(IEndpointRouteBuilder routes) => routes.MapGet("/watch", (RequestDelegate)WatchAsync);
 
-    /// <exception cref="TimeoutException">The client takes nothing.</exception>
+    /// <summary>Flushes the response.</summary>
+    /// <exception cref="TimeoutException">The client has stopped reading.</exception>
     private static async Task FlushAsync(HttpContext context, CancellationToken cancellation)
     {
         var flush = context.Response.BodyWriter.FlushAsync(cancellation);
@@ -45,15 +46,15 @@ internal sealed class WatchEndpoint(
 
     private static RequestRefusedException Refused(int status, string reason) => new(status, reason);
 
-    /// <summary>The index at which the client wants to begin; null if it names none.</summary>
+    /// <summary>Returns the start index that the client requested, or null if it specified none.</summary>
     private static long? From(HttpContext context, RequestTarget target) =>
         context.Request.Headers["Last-Event-ID"] is [{ } last] ? Number(last, "Last-Event-ID") + 1
         : target.Parameter(FromParameter) is { } from ? Number(from, FromParameter)
         : null;
 
     /// <summary>
-    /// The index at which new changes begin, for a client that names none. The group knows it; this server may not have
-    /// applied everything that is committed.
+    /// Queries the group for the index of the next change. The local feed cannot supply it, because this server may not have
+    /// applied all committed entries.
     /// </summary>
     private async Task<long?> FromNowAsync(HttpContext context)
     {
@@ -89,7 +90,7 @@ internal sealed class WatchEndpoint(
             return;
         }
 
-        // Beyond the end is only who knows a log that is no more: the group was lost and has begun anew.
+        // An index beyond the end of the log refers to a previous log: the group was lost and bootstrapped again.
         var isBeyond = false;
         if (from > feed.Last + 1)
         {
@@ -128,7 +129,7 @@ internal sealed class WatchEndpoint(
         }
         catch (OperationCanceledException)
         {
-            // The client has gone, or the host stops. The client asks again for what it has not read.
+            // The client has disconnected, or the host is stopping. The client resumes from the last event that it read.
             context.Abort();
         }
         catch (TimeoutException)
@@ -158,7 +159,7 @@ internal sealed class WatchEndpoint(
                 case Told.Nothing:
                     end.ThrowIfCancellationRequested();
 
-                    // Two checks in a row, so that an ordinary election does not end the stream.
+                    // Require two failed checks in a row, so that an ordinary election does not end the stream.
                     var hasLeader = await HasLeaderAsync(end);
                     if (!hasLeader && !hadLeader)
                     {
@@ -184,8 +185,8 @@ internal sealed class WatchEndpoint(
         await gateway.StatusAsync(Deadline.After(settings.RequestTimeout), end) is ({ LeaderId.IsNone: false }, _);
 
     /// <summary>
-    /// Writes about one piece of the next changes into the connection's buffer. It holds no change while it waits for the
-    /// client. A client that does not read keeps only its place, and the change is forgotten together with all others.
+    /// Writes roughly one chunk of pending changes to the connection's buffer. Only the watcher's position is kept between
+    /// calls, so a client that stops reading does not prevent the feed from discarding changes.
     /// </summary>
     private Told Fill(PipeWriter output, Watcher watcher, out Task more)
     {
@@ -215,8 +216,8 @@ internal sealed class WatchEndpoint(
     }
 
     /// <summary>
-    /// The change that the client is at is forgotten. In the middle of an event the client cannot be told: it is cut off, and
-    /// ignores half an event.
+    /// Ends a stream whose next change is no longer retained. In the middle of an event no error event can be sent, so the
+    /// connection is aborted and the client discards the partial event.
     /// </summary>
     private async Task TellOfEndAsync(HttpContext context, Watcher watcher, CancellationToken end)
     {
@@ -243,17 +244,17 @@ internal sealed class WatchEndpoint(
         Forgotten,
     }
 
-    /// <summary>A watcher's place, which is all that the server holds for it.</summary>
+    /// <summary>A watcher's position in the feed, which is the only state that the server keeps for it.</summary>
     private sealed class Watcher(byte[] prefix)
     {
         public required long From { get; set; }
 
         public byte[] Prefix { get; } = prefix;
 
-        /// <summary>How many changes of the command at <see cref="From"/> are written.</summary>
+        /// <summary>The number of changes of the command at <see cref="From"/> that have been written.</summary>
         public int Written { get; set; }
 
-        /// <summary>How much of the next change is written.</summary>
+        /// <summary>The writer that tracks how much of the current change has been written.</summary>
         public ChangeEvent Event { get; } = new();
     }
 }

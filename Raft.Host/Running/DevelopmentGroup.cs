@@ -6,14 +6,16 @@ using Raft.Host.Hosting;
 
 namespace Raft.Host.Running;
 
-/// <summary>The configurations of a whole group in one process, to try things out.</summary>
+/// <summary>Configures a whole group in one process, for local development.</summary>
 internal static class DevelopmentGroup
 {
     private const string RemotePorts = "host.development.remote-ports";
     private const string HttpPorts = "host.development.http-ports";
 
-    /// <summary>A configuration for each server: n1, n2, …. They differ only in id and ports.</summary>
-    /// <exception cref="RaftConfigurationException">The ports do not fit together, or another setting is wrong.</exception>
+    /// <summary>Creates a configuration for each server: n1, n2, …. They differ only in server id and ports.</summary>
+    /// <exception cref="RaftConfigurationException">
+    /// The port lists are inconsistent, or another setting is invalid.
+    /// </exception>
     public static NodeConfiguration[] Configurations(Config config)
     {
         var remotePorts = Ports(config, RemotePorts);
@@ -53,7 +55,7 @@ internal static class DevelopmentGroup
             """).WithFallback(group).WithFallback(config)))];
     }
 
-    /// <summary>The line that the user sees first, while the servers start.</summary>
+    /// <summary>Returns the message to print while the servers start.</summary>
     public static string Starting(IReadOnlyList<NodeConfiguration> servers)
     {
         var ids = string.Join(", ", servers.Select(static server => server.Raft.ServerId));
@@ -62,7 +64,7 @@ internal static class DevelopmentGroup
             + "They elect a leader first: a few seconds.";
     }
 
-    /// <summary>The commands that the user can try once the group runs.</summary>
+    /// <summary>Returns example commands to print once the group is running.</summary>
     public static string Welcome(IReadOnlyList<NodeConfiguration> servers)
     {
         var first = servers[0].Host.Http;

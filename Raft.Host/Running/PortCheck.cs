@@ -5,12 +5,13 @@ using Raft.Host.Hosting;
 namespace Raft.Host.Running;
 
 /// <summary>
-/// Tries a port before it is needed. Kestrel and Akka.Remote would also fail, but with many lines and only after half of
-/// the host has started.
+/// Checks that a port is free before it is needed. Kestrel and Akka.Remote would also fail, but with verbose errors and only
+/// after part of the host has started.
 /// </summary>
 internal static class PortCheck
 {
-    /// <exception cref="HostStartException">Another program listens there, or the address is not this machine's.</exception>
+    /// <summary>Verifies that this process can listen on a port.</summary>
+    /// <exception cref="HostStartException">The port is in use, or the address does not belong to this machine.</exception>
     public static void RequireFree(string host, int port, string setting)
     {
         if (port == 0)

@@ -16,7 +16,7 @@ using Raft.Hosting;
 
 namespace Raft.Host.Running;
 
-/// <summary>One server in this process: its actor system, a node for each of its groups, and HTTP in front of them.</summary>
+/// <summary>A running server: its actor system, a Raft node for each of its groups, and its HTTP API.</summary>
 internal sealed class RunningNode
 {
     private readonly NodeConfiguration _configuration;
@@ -34,21 +34,21 @@ internal sealed class RunningNode
     /// <summary>The actor system.</summary>
     public ActorSystem System { get; }
 
-    /// <summary>One line that says what runs where.</summary>
+    /// <summary>A one-line description of the server's addresses and groups.</summary>
     public string Description =>
         $"{_configuration.Raft.ServerId}: {_configuration.Host.Http}, {System.GetAddress()}, "
         + $"group{(_groups.Length > 1 ? "s" : "")} {string.Join(", ", _groups.Select(static group => group.Name))}";
 
-    /// <summary>Completes when the actor system has ended, for any reason.</summary>
+    /// <summary>A task that completes when the actor system has terminated, for any reason.</summary>
     public Task Ended => System.WhenTerminated;
 
-    /// <summary>One line that says why the actor system ended unasked.</summary>
+    /// <summary>A one-line description of why the actor system terminated unexpectedly.</summary>
     public string WhyEnded =>
         $"{_configuration.Raft.ServerId}: the actor system has shut itself down, because of "
         + (_shutdown.ShutdownReason is { } reason ? $"{reason.GetType().Name} ({reason})" : "a call of ActorSystem.Terminate");
 
-    /// <summary>Starts everything, or leaves nothing behind.</summary>
-    /// <exception cref="HostStartException">It cannot start; the message is one line.</exception>
+    /// <summary>Starts the server. If that fails, everything that was already started is shut down.</summary>
+    /// <exception cref="HostStartException">The server failed to start; the message is a single line.</exception>
     public static async Task<RunningNode> StartAsync(NodeConfiguration configuration)
     {
         RequireFreePorts(configuration);
@@ -86,7 +86,7 @@ internal sealed class RunningNode
         }
     }
 
-    /// <summary>Whether the node of each group runs and knows a leader.</summary>
+    /// <summary>Returns whether the node of every group is running and has a known leader.</summary>
     public async Task<bool> KnowsLeaderAsync()
     {
         try
@@ -102,13 +102,13 @@ internal sealed class RunningNode
     }
 
     /// <summary>
-    /// Stops in an order that leaves no client waiting: the node answers what it has in flight (a task of the library in an
-    /// earlier phase), HTTP passes these answers on, and then the actor system ends.
+    /// Shuts down gracefully, so that no client is left waiting: the node responds to its in-flight requests (the library
+    /// does this in an earlier phase), HTTP delivers those responses, and then the actor system terminates.
     /// </summary>
     public Task StopAsync() => _shutdown.Run(CoordinatedShutdown.ClrExitReason.Instance);
 
-    /// <summary>Tries all ports of several nodes before the first of them starts.</summary>
-    /// <exception cref="HostStartException">One is in use; the message names it.</exception>
+    /// <summary>Checks the ports of all nodes before any of them starts.</summary>
+    /// <exception cref="HostStartException">A port is in use; the message names it.</exception>
     public static void RequireFreePorts(params ReadOnlySpan<NodeConfiguration> configurations)
     {
         foreach (var configuration in configurations)
@@ -169,7 +169,7 @@ internal sealed class RunningNode
         }
         catch (OperationCanceledException)
         {
-            // Some requests did not end in time; disposing cuts them off.
+            // Some requests did not finish in time; disposing aborts them.
         }
 
         await front.DisposeAsync();
@@ -178,12 +178,12 @@ internal sealed class RunningNode
 
     private static async Task<Done> StopAsync(HostTelemetry telemetry)
     {
-        // It waits for the collector.
+        // Dispose blocks while it flushes to the collector.
         await Task.Run(telemetry.Dispose);
         return Done.Instance;
     }
 
-    /// <summary>Disposes its value, unless it was handed over.</summary>
+    /// <summary>Disposes its value unless ownership has been transferred.</summary>
     private sealed class Ownership<T>(T value) : IDisposable
         where T : IDisposable
     {

@@ -8,21 +8,20 @@ using Raft.Actors.Telemetry;
 namespace Raft.Host.Telemetry;
 
 /// <summary>
-/// Gives what this process measures to whoever watches it: to Prometheus, which asks for <c>/metrics</c>, and to a collector
-/// over OTLP, if OpenTelemetry's own environment variables name one. It measures from the start, so it exists before the
-/// servers that it tells of.
+/// Exports this process's telemetry: to Prometheus at <c>/metrics</c>, and over OTLP if OpenTelemetry's standard environment
+/// variables specify a collector. It is created before the servers, so that their startup is measured too.
 /// </summary>
 internal sealed class HostTelemetry : IDisposable
 {
-    // The runtime's memory, garbage collection and threads; requests over HTTP.
+    // Includes the runtime's memory, garbage collection and thread metrics, and HTTP request metrics.
     private static readonly string[] Meters =
         [RaftTelemetry.MeterName, CertificateMeter.Name, "System.Runtime", "Microsoft.AspNetCore.Hosting"];
 
     private readonly MeterProvider _metrics;
     private readonly TracerProvider? _traces;
 
-    /// <summary>Begins to measure.</summary>
-    /// <param name="server">The server's id, by which a collector tells this process from others.</param>
+    /// <summary>Starts collecting telemetry.</summary>
+    /// <param name="server">The server id, reported as the service instance id.</param>
     public HostTelemetry(string server)
     {
         var metrics = Sdk.CreateMeterProviderBuilder()
@@ -45,11 +44,11 @@ internal sealed class HostTelemetry : IDisposable
             resource.AddService("raft-host", serviceInstanceId: server).AddEnvironmentVariableDetector();
     }
 
-    /// <summary>Answers at <c>/metrics</c>.</summary>
+    /// <summary>Maps the Prometheus endpoint <c>/metrics</c>.</summary>
     public void Map(IEndpointRouteBuilder routes) => routes.MapPrometheusScrapingEndpoint(
         path: null, _metrics, configureBranchedPipeline: null, optionsName: null);
 
-    /// <summary>Sends what a collector has not yet, for a few seconds at most, and ends.</summary>
+    /// <summary>Flushes pending telemetry to the collector for a few seconds at most, and stops collecting.</summary>
     public void Dispose()
     {
         _traces?.Dispose();

@@ -112,7 +112,10 @@ public sealed class CanonicalJsonTests
         Assert.Equal(formats, formats.Distinct());
     }
 
-    /// <summary>Other builds and runtimes compare these. If the hash changes, raise the version in JsonDigest.</summary>
+    /// <summary>
+    /// The format and hash are compared across builds and runtimes. If the hash changes, raise the version in
+    /// <c>JsonDigest</c>.
+    /// </summary>
     [Fact]
     public void Format_and_hash_are_pinned() => Assert.Equal(
         "json/1/ebce53b0581f5364 b408b8505b90086b",
@@ -132,7 +135,7 @@ public sealed class CanonicalJsonTests
 
         var restored = Restored(state);
 
-        // The original fills the gap of a removed key, the restored one appends.
+        // The original dictionary reuses the slot of a removed key, whereas the restored one appends.
         state["new"] = restored["new"] = new("new", [], [], []);
 
         Same(state, restored);

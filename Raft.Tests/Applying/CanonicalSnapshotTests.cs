@@ -10,7 +10,8 @@ using Raft.Partitions.State;
 namespace Raft.Tests.Applying;
 
 /// <summary>
-/// The library's state machines. The pinned hashes are compared between releases: if one changes, raise its format's version.
+/// Tests the canonical snapshots of the built-in state machines. The pinned hashes are compared across releases: if one
+/// changes, raise its format's version.
 /// </summary>
 public sealed class CanonicalSnapshotTests
 {
@@ -132,8 +133,8 @@ public sealed class CanonicalSnapshotTests
     }
 
     /// <summary>
-    /// Applies random commands to two replicas, of which one restores at random points. Its views are hashed only after the next
-    /// command and restore. The hash must change exactly when the stored state does.
+    /// Applies random commands to two replicas, one of which restores from a snapshot at random points. That replica's
+    /// snapshots are hashed only after the next command and restore. The hash must change exactly when the stored state does.
     /// </summary>
     private static void Compare(string pinned, Func<IStateMachine> create, Func<Random, int, Command> next)
     {
@@ -187,7 +188,9 @@ public sealed class CanonicalSnapshotTests
 
     private static Command Toggle(int slot, int item) => new(0, 1, default, item, SlotEnvelope.Wrap(slot, []), 0);
 
-    /// <summary>Adds an item to a set, or removes it. So the set's order depends on its restores.</summary>
+    /// <summary>
+    /// Toggles an item's membership in a set, so that the set's enumeration order depends on when it was restored.
+    /// </summary>
     private sealed class Toggles : IStateMachine
     {
         private HashSet<int> _items = [];
@@ -201,7 +204,8 @@ public sealed class CanonicalSnapshotTests
         public IStateMachineRestore BeginRestore() => JsonSnapshot.Restore<HashSet<int>>(items => _items = items);
     }
 
-    /// <param name="format">Null: its snapshots are not canonical.</param>
+    /// <summary>A state machine that sums its commands.</summary>
+    /// <param name="format">The canonical format, or <see langword="null"/> for non-canonical snapshots.</param>
     private class Sum(string? format) : IStateMachine
     {
         private byte _sum;

@@ -5,7 +5,7 @@ using Raft.TestKit;
 
 namespace Raft.Tests.Applying;
 
-/// <summary>What ends by time ends in time, on every server, although no client says anything.</summary>
+/// <summary>Tests that state machine timers fire on time on every server, without any client traffic.</summary>
 public sealed class TimedStateMachineTests
 {
     [Fact]
@@ -63,7 +63,7 @@ public sealed class TimedStateMachineTests
         }
     }
 
-    /// <summary>It rings once after as many milliseconds as the last command said.</summary>
+    /// <summary>Rings once, after the number of milliseconds given in the last command.</summary>
     private sealed class Alarm : IStateMachine, ITimedStateMachine
     {
         private long _rung;

@@ -2,11 +2,13 @@ using System.Text.RegularExpressions;
 
 namespace Raft.Tests.Architecture;
 
-/// <summary>Finds which fields (<c>_likeThis</c>) a piece of code assigns, also where it declares them with a value.</summary>
-/// <remarks>It goes by the looks of the code. It does not see what a method does by a reference that it was given.</remarks>
+/// <summary>Finds the fields (<c>_likeThis</c>) that source code assigns, including in initializers.</summary>
+/// <remarks>
+/// The analysis is purely textual. It does not detect assignments that a method makes through a reference passed to it.
+/// </remarks>
 internal static partial class FieldAssignments
 {
-    /// <summary>The names of the fields, each once, in order.</summary>
+    /// <summary>Returns the distinct names of the assigned fields, sorted.</summary>
     public static IReadOnlyList<string> In(IEnumerable<string> lines)
     {
         var code = string.Join('\n', lines.Select(static line => Comment().Replace(line, string.Empty)));
@@ -20,7 +22,7 @@ internal static partial class FieldAssignments
     [GeneratedRegex(@"^\s*//.*| // .*")]
     private static partial Regex Comment();
 
-    // A value, a change, one more, one less; or by a method that has it as out or ref.
+    // Matches simple and compound assignment, increment, decrement, and use as an out or ref argument.
     [GeneratedRegex(
         @"(?<![\w.])(?<name>_[a-z]\w*)\s*(?:(?:[-+*/%&|^]|\?\?|<<|>>)?=(?![=>])|\+\+|--)"
         + @"|(?:\+\+|--|\b(?:out|ref)\s+)(?<name>_[a-z]\w*)(?![\w.])")]

@@ -4,12 +4,12 @@ using System.Text.RegularExpressions;
 namespace Raft.Tests.Architecture;
 
 /// <summary>
-/// Folders form no cycle: to read one you need not know those that stand above it. A cycle that has to stand for a while is
-/// listed here until it is cut; none may be added, and none may grow.
+/// Tests that folder dependencies are acyclic, so that a folder can be understood without the folders that depend on it. A
+/// cycle that must remain temporarily is listed here until it is broken; no cycle may be added or grow.
 /// </summary>
 public sealed partial class FolderCycleTests
 {
-    /// <summary>The cycles that still stand, by project. Whoever cuts one takes it off.</summary>
+    /// <summary>The remaining known cycles, by project. Remove a cycle from this list when you break it.</summary>
     public static TheoryData<string, string[]> Standing => new()
     {
         { "Raft.Actors", [] },
@@ -69,7 +69,7 @@ public sealed partial class FolderCycleTests
         Assert.Empty(strays);
     }
 
-    /// <summary>What everybody speaks of must be understood without anything else.</summary>
+    /// <summary>Folders that all other code depends on must be understandable on their own.</summary>
     [Theory]
     [InlineData("Model", new string[0])]
     [InlineData("Settings", new[] { "Model" })]
@@ -119,7 +119,7 @@ public sealed partial class FolderCycleTests
 
     private static FolderReference Edge(string from, string to) => new(from, to, $"{from} uses {to}");
 
-    /// <summary>A cycle, and up to three reasons for each step within it.</summary>
+    /// <summary>Describes a cycle, with up to three type references for each of its edges.</summary>
     private static string Explain(string cycle, IEnumerable<FolderReference> references)
     {
         var folders = cycle.Split(", ").Select(static folder => folder == "(root)" ? string.Empty : folder).ToHashSet();

@@ -1,10 +1,10 @@
 namespace Raft.Tests.Architecture;
 
-/// <summary>Finds the folders that use each other, straight or in a circle (the strongly connected components).</summary>
+/// <summary>Finds folders that depend on each other, directly or transitively (the strongly connected components).</summary>
 public static class FolderCycles
 {
     /// <summary>Finds the cycles of a project.</summary>
-    /// <returns>The folders of each cycle in order, with commas between; the project's own folder is <c>(root)</c>.</returns>
+    /// <returns>For each cycle, its sorted folders separated by commas. The project's root folder is <c>(root)</c>.</returns>
     public static IReadOnlyList<string> In(IEnumerable<FolderReference> references)
     {
         var uses = references.ToLookup(static reference => reference.From, static reference => reference.To);
@@ -19,7 +19,7 @@ public static class FolderCycles
             .Order(StringComparer.Ordinal)];
     }
 
-    /// <summary>The folders that a folder uses, and those that they use, and so on.</summary>
+    /// <summary>Returns the folders that a folder depends on, directly or transitively.</summary>
     private static HashSet<string> Reached(string folder, ILookup<string, string> uses)
     {
         var reached = new HashSet<string>();

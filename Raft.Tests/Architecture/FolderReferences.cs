@@ -6,17 +6,17 @@ using System.Reflection.PortableExecutable;
 
 namespace Raft.Tests.Architecture;
 
-/// <summary>That a type of one folder uses a type of another.</summary>
-/// <param name="From">The folder of the type that uses; empty for the project's own folder.</param>
-/// <param name="To">The folder of the type that is used.</param>
-/// <param name="Because">The two types.</param>
+/// <summary>A reference from a type in one folder to a type in another.</summary>
+/// <param name="From">The folder of the referencing type; empty for the project's root folder.</param>
+/// <param name="To">The folder of the referenced type.</param>
+/// <param name="Because">A description that names the two types.</param>
 public sealed record FolderReference(string From, string To, string Because);
 
 /// <summary>
-/// Reads from a compiled assembly which of its folders (namespaces) use which: base types, interfaces, constraints, attributes,
-/// fields, signatures, and whatever the body of a method names.
+/// Reads the dependencies between folders (namespaces) from a compiled assembly: base types, interfaces, constraints,
+/// attributes, fields, signatures, and references in method bodies.
 /// </summary>
-/// <remarks>Constants and <c>nameof</c> are not seen: the compiler leaves nothing of them.</remarks>
+/// <remarks>Constants and <c>nameof</c> are not detected, because the compiler leaves no reference for them.</remarks>
 public sealed class FolderReferences : ISignatureTypeProvider<bool, bool>
 {
     private static readonly Dictionary<int, OperandType> Operands = typeof(OpCodes)
@@ -66,7 +66,9 @@ public sealed class FolderReferences : ISignatureTypeProvider<bool, bool>
         return [.. references.OrderBy(static reference => reference.ToString(), StringComparer.Ordinal)];
     }
 
-    /// <summary>The folder and the outermost type that hold a type; no folder for what the compiler adds.</summary>
+    /// <summary>
+    /// Returns a type's folder and outermost declaring type. Compiler-generated top-level types have no folder.
+    /// </summary>
     private (string? Folder, string Type) Place(TypeDefinitionHandle handle)
     {
         var type = _reader.GetTypeDefinition(handle);
@@ -221,7 +223,7 @@ public sealed class FolderReferences : ISignatureTypeProvider<bool, bool>
                 method.DecodeSignature(this, false);
                 break;
             default:
-                // A type of another assembly.
+                // The type belongs to another assembly.
                 break;
         }
     }

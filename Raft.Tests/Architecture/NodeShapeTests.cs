@@ -5,13 +5,16 @@ using Raft.Actors.Node;
 namespace Raft.Tests.Architecture;
 
 /// <summary>
-/// The node is an actor with many parts. It stays readable as long as it only puts them together: what it decides is theirs.
+/// Tests the structure of the node. The node actor stays readable as long as it only wires its components together and leaves
+/// the decisions to them.
 /// </summary>
 public sealed class NodeShapeTests
 {
     private const int MaxFilesThatAssign = 2;
 
-    /// <summary>The fields that still are assigned in more files. Whoever gives one an owner takes it off.</summary>
+    /// <summary>
+    /// The fields that are still assigned in too many files. Remove a field from this list when you move it into a component.
+    /// </summary>
     private static readonly string[] Scattered = [];
 
     private static IReadOnlyList<(string Path, string[] Lines)> Files { get; } =
@@ -35,7 +38,10 @@ public sealed class NodeShapeTests
     public void The_state_holds_nothing_of_Akka() => Assert.DoesNotContain(
         FieldsOf("Raft.Actors.Node.State"), static field => $"{field.FieldType}".Contains("Akka", StringComparison.Ordinal));
 
-    /// <summary>A part that holds the node or a callback can call back into its caller. That is for the node's Settle.</summary>
+    /// <summary>
+    /// A component that holds the node or a callback could re-enter its caller. Follow-up actions belong in the node's
+    /// <c>Settle</c>.
+    /// </summary>
     [Fact]
     public void No_part_holds_the_node_or_a_callback() => Assert.DoesNotContain(
         FieldsOf("Raft.Actors.Node"),

@@ -2,10 +2,10 @@ using Raft.Tests.Documentation;
 
 namespace Raft.Tests.Architecture;
 
-/// <summary>The files that people write.</summary>
+/// <summary>Enumerates source files, excluding build output.</summary>
 internal static class SourceFiles
 {
-    /// <summary>The C# files of a project, with their paths from its directory on, in order.</summary>
+    /// <summary>Returns a project's C# files, sorted by their paths relative to the project directory.</summary>
     public static IReadOnlyList<(string Path, string[] Lines)> Of(string project)
     {
         var directory = Path.Combine(RepositoryFiles.Root, RepositoryFiles.DirectoryOf(project));

@@ -5,7 +5,7 @@ using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Client;
 
-/// <summary>A client of a real group whose leaders come and go.</summary>
+/// <summary>Tests a client against a real group, including leader changes.</summary>
 public sealed class ClientGroupTests(ITestOutputHelper output) : GroupTest(output, TestTime.Real)
 {
     [Fact]

@@ -5,7 +5,7 @@ using Raft.Tests.Host;
 
 namespace Raft.Tests.Client;
 
-/// <summary>A client that finds its group by a role of Akka.Cluster.</summary>
+/// <summary>Tests a client that discovers its group by an Akka.Cluster role.</summary>
 public sealed class ClientInClusterTests : IAsyncLifetime
 {
     private readonly ActorSystem _system = ActorSystem.Create("raft", ConfigurationFactory.ParseString("""

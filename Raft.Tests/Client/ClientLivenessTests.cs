@@ -11,7 +11,9 @@ using Raft.TestKit.World;
 
 namespace Raft.Tests.Client;
 
-/// <summary>Real clients in virtual time: they follow the group, and their watches progress or fail.</summary>
+/// <summary>
+/// Tests real clients in virtual time: they follow changes in the group, and their watches either progress or fail.
+/// </summary>
 public sealed class ClientLivenessTests
 {
     private const string OldServer = "akka.tcp://raft@old:1";
@@ -75,7 +77,9 @@ public sealed class ClientLivenessTests
         Assert.Contains("has no leader", ended.Reason, StringComparison.Ordinal);
     }
 
-    /// <summary>The new log is longer than the old one, so no server can tell that the watch's index is foreign.</summary>
+    /// <summary>
+    /// The new log is longer than the old one, so no server can detect that the watch's index belongs to another log.
+    /// </summary>
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
@@ -147,7 +151,7 @@ public sealed class ClientLivenessTests
         return machine;
     }
 
-    // A world belongs to the thread that creates it, and xUnit may run the constructor on another one.
+    // A simulated world is bound to the thread that creates it, and xUnit may run the constructor on a different thread.
     private void StartGroup()
     {
         _clock = new SimulatedWorld(1, new Trace(keepsText: false));

@@ -2,7 +2,7 @@ using Raft.Actors.Client;
 
 namespace Raft.Tests.Client;
 
-/// <summary>Whom a client asks.</summary>
+/// <summary>Tests how a client chooses the server for a request.</summary>
 public sealed class KnownServersTests
 {
     private static readonly ImmutableArray<string> Contacts = ["akka.tcp://raft@n1:1", "akka.tcp://raft@n2:1"];
@@ -10,7 +10,9 @@ public sealed class KnownServersTests
 
     private readonly KnownServers _servers = new(static () => Contacts, 0, Own);
 
-    /// <summary>Servers may pass requests on. If the client asked them in turn, most would be passed on.</summary>
+    /// <summary>
+    /// Servers may forward requests to the leader. If the client kept using round-robin, most requests would be forwarded.
+    /// </summary>
     [Fact]
     public void Who_answers_a_command_is_asked_from_then_on()
     {

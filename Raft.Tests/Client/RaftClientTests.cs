@@ -3,7 +3,9 @@ using Raft.Actors.Client;
 
 namespace Raft.Tests.Client;
 
-/// <summary>A client against servers that a test plays: whom it asks, what it sends twice and what never.</summary>
+/// <summary>
+/// Tests a client against fake servers: which server it chooses, which requests it retries, and which it never retries.
+/// </summary>
 public sealed class RaftClientTests : Akka.TestKit.Xunit2.TestKit
 {
     private static readonly ImmutableArray<string> Addresses =
@@ -69,7 +71,7 @@ public sealed class RaftClientTests : Akka.TestKit.Xunit2.TestKit
         await _servers.ExpectNoMsgAsync(TimeSpan.FromMilliseconds(100));
     }
 
-    /// <summary>The state is replaced by the last step of a restore, and by no other.</summary>
+    /// <summary>Only the last step of a restore replaces the state.</summary>
     [Fact]
     public async Task A_step_of_a_restore_that_nobody_answers_is_not_done_unless_it_is_the_last()
     {
@@ -187,7 +189,7 @@ public sealed class RaftClientTests : Akka.TestKit.Xunit2.TestKit
         Assert.Equal(Outcome.Unknown, (await _user.ExpectMsgAsync<SessionExpired>()).Outcome);
     }
 
-    /// <summary>The next leader may be of another release, or have other limits.</summary>
+    /// <summary>The next leader may run a different release or have different limits.</summary>
     [Theory]
     [InlineData("refused", Outcome.NotDone)]
     [InlineData("unknown", Outcome.Unknown)]
@@ -217,7 +219,7 @@ public sealed class RaftClientTests : Akka.TestKit.Xunit2.TestKit
         Assert.Equal(new KeepSessionAlive(40, 2), (await Asked()).Request);
     }
 
-    /// <summary>A session that has ended is not asked for again and again: the next command begins another.</summary>
+    /// <summary>The next command registers a new session instead.</summary>
     [Fact]
     public async Task An_expired_session_is_asked_once()
     {
@@ -233,7 +235,9 @@ public sealed class RaftClientTests : Akka.TestKit.Xunit2.TestKit
         await Registered();
     }
 
-    /// <summary>What goes out fits into the session, counted from the lowest command that is not answered.</summary>
+    /// <summary>
+    /// Commands in flight must fit in the session's window, which starts at the lowest pending sequence number.
+    /// </summary>
     [Fact]
     public async Task A_command_that_has_no_room_in_the_session_waits_for_its_turn()
     {
@@ -255,7 +259,9 @@ public sealed class RaftClientTests : Akka.TestKit.Xunit2.TestKit
         Assert.Equal((3L, 3L), (third.Session.Sequence, third.Session.LowestUnanswered));
     }
 
-    /// <summary>The group's settings may have changed since the session began, and an older server does not tell them.</summary>
+    /// <summary>
+    /// The group's settings may have changed since the session was registered, and an older server does not report them.
+    /// </summary>
     [Fact]
     public async Task A_client_that_the_session_refuses_sends_less_at_a_time_and_tells_nobody()
     {
@@ -281,7 +287,7 @@ public sealed class RaftClientTests : Akka.TestKit.Xunit2.TestKit
         Assert.Equal("4", Text(await Asked()));
     }
 
-    /// <summary>Such as the renewal of a lock, which must not come too late because somebody has much to do.</summary>
+    /// <summary>For example, a lock renewal must not be delayed by a backlog of other commands.</summary>
     [Fact]
     public async Task A_command_that_may_be_applied_twice_passes_all_that_wait()
     {
@@ -370,7 +376,7 @@ public sealed class RaftClientTests : Akka.TestKit.Xunit2.TestKit
         Assert.Equal("a", (await reading).Result);
     }
 
-    /// <summary>They hung for 15 seconds when the actor system ended.</summary>
+    /// <summary>Regression test: such requests used to hang for 15 seconds when the actor system terminated.</summary>
     [Fact]
     public async Task What_a_client_has_taken_is_answered_when_it_stops_and_what_comes_later_at_once()
     {
@@ -417,7 +423,7 @@ public sealed class RaftClientTests : Akka.TestKit.Xunit2.TestKit
         (await Asked()).Answer(new ReadResult(2, 5L));
         Assert.Equal(Outcome.NotDone, (await Assert.ThrowsAsync<RaftRequestException>(() => read)).Outcome);
 
-        // Null is an answer where the type has it.
+        // Null is a valid result for a nullable type.
         var nothing = group.ReadAsync<string?>("q");
         (await Asked()).Answer(new ReadResult(2, null));
         Assert.Null(await nothing);
@@ -452,7 +458,9 @@ public sealed class RaftClientTests : Akka.TestKit.Xunit2.TestKit
         return asked;
     }
 
-    /// <summary>No actor: the test sees the requests in the order in which they were sent.</summary>
+    /// <summary>
+    /// A fake server. It is not an actor, so that the test sees requests in the order in which they were sent.
+    /// </summary>
     private sealed class Server(string address, IActorRef test) : MinimalActorRef
     {
         public override ActorPath Path => test.Path;
@@ -461,7 +469,8 @@ public sealed class RaftClientTests : Akka.TestKit.Xunit2.TestKit
 
         protected override void TellInternal(object message, IActorRef sender)
         {
-            // These servers are too busy for probes, so the client learns from its requests alone (see ClientLivenessTests).
+            // These servers reject status probes as overloaded, so the client learns only from its own requests (see
+            // ClientLivenessTests).
             if (message is GetStatus)
             {
                 sender.Tell(new Overloaded(1, TimeSpan.Zero));
@@ -474,7 +483,7 @@ public sealed class RaftClientTests : Akka.TestKit.Xunit2.TestKit
     }
 }
 
-/// <summary>A request, as a server got it.</summary>
+/// <summary>A request that a fake server received.</summary>
 internal sealed record Asked(string Address, IRaftRequest Request, IActorRef From)
 {
     public Raft.Actors.Model.CommandSession Session => ((Apply)Request).Session!;

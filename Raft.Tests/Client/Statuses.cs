@@ -1,6 +1,6 @@
 namespace Raft.Tests.Client;
 
-/// <summary>Creates the status of a server that a test plays.</summary>
+/// <summary>Creates the status of a fake server.</summary>
 internal static class Statuses
 {
     public static RaftStatus Of(string server, RaftRole role, long term, params Server[] members) => new(

@@ -10,7 +10,9 @@ using Raft.Tests.Processes;
 
 namespace Raft.Tests.Collections;
 
-/// <summary>Three hosts in this process, with sockets and files, set up by the lines of the docs.</summary>
+/// <summary>
+/// Three in-process hosts with real sockets and files, configured by the code that the documentation shows.
+/// </summary>
 public sealed class CollectionsGroup : IAsyncLifetime, IDisposable
 {
     public static readonly TimeSpan Patience = TimeSpan.FromSeconds(90);

@@ -11,7 +11,10 @@ using Raft.Hosting;
 
 namespace Raft.Tests.Collections;
 
-/// <summary>The dictionary on the real state machine and feed alone: a test says what happens between requests.</summary>
+/// <summary>
+/// Tests the dictionary against only the real state machine and change feed, so that a test controls what happens between
+/// requests.
+/// </summary>
 public sealed class DictionaryTests : IDisposable
 {
     private readonly ActorSystem _system = ActorSystem.Create("dictionary", "akka { loglevel = OFF, stdout-loglevel = OFF }");
@@ -130,7 +133,7 @@ public sealed class DictionaryTests : IDisposable
         {
             if (request is Read)
             {
-                // The feed holds 1 MiB: the changes of about ten pages.
+                // The feed holds 1 MiB, which is the changes made while about ten pages are read.
                 Commit(("busy", $"{++writes}:{large}{large}"));
             }
 
@@ -252,7 +255,9 @@ public sealed class DictionaryTests : IDisposable
             ? KeyValueCommand.Delete(Encoding.UTF8.GetBytes($"d/{change.Key}"))
             : KeyValueCommand.Put(Encoding.UTF8.GetBytes($"d/{change.Key}"), Encoding.UTF8.GetBytes(change.Value)))));
 
-    /// <summary>An entry without a command follows each command, as those of sessions and new leaders do.</summary>
+    /// <summary>
+    /// Applies a command and then skips one index, as if a session entry or a new leader's no-op followed it.
+    /// </summary>
     private byte[] Apply(byte[] command)
     {
         _index += 2;

@@ -15,7 +15,7 @@ using static Raft.Tests.Documentation.CollectionsExample;
 
 namespace Raft.Tests.Collections;
 
-/// <summary>Dictionaries, settings and data protection keys in a real group.</summary>
+/// <summary>Tests dictionaries, shared settings and data protection keys on a real group.</summary>
 public sealed class SharedStateTests(CollectionsGroup group) : IClassFixture<CollectionsGroup>
 {
     [Fact]
@@ -42,7 +42,7 @@ public sealed class SharedStateTests(CollectionsGroup group) : IClassFixture<Col
                 .Select(static change => (change.Key, change.Value, change.IsLast)));
     }
 
-    /// <summary>Akka.Remote drops a message that is larger than its frame.</summary>
+    /// <summary>Akka.Remote drops a message that exceeds its maximum frame size.</summary>
     [Fact]
     public async Task The_largest_values_pages_and_transactions_reach_every_server()
     {

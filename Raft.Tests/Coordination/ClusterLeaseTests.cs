@@ -20,7 +20,8 @@ using Raft.Tests.Processes;
 namespace Raft.Tests.Coordination;
 
 /// <summary>
-/// A real Akka.Cluster whose leases a real group keeps, which runs in an actor system of its own in the same process.
+/// Tests a real Akka.Cluster whose Akka leases are stored in a real group. The group runs in a separate actor system in the
+/// same process.
 /// </summary>
 public sealed class ClusterLeaseTests : IAsyncLifetime, IDisposable
 {
@@ -118,7 +119,7 @@ public sealed class ClusterLeaseTests : IAsyncLifetime, IDisposable
         await LoseAsync(holder);
         await NextAsync("stopped");
 
-        // What is sent while the shard stops is lost.
+        // Messages sent while the shard is stopping are lost.
         while (!_events.Reader.TryPeek(out _))
         {
             region.Tell("wake up");
@@ -140,7 +141,7 @@ public sealed class ClusterLeaseTests : IAsyncLifetime, IDisposable
         Assert.All(report.Entries, static entry => Assert.Equal("The group gives leases", entry.Value.Description));
     }
 
-    /// <summary>A process that stood still may wake up when the resolver's lease is free again.</summary>
+    /// <summary>A paused process may resume after the split brain resolver's lease has become free again.</summary>
     [Fact]
     public async Task A_member_that_the_others_have_quarantined_ends_itself()
     {
@@ -149,14 +150,17 @@ public sealed class ClusterLeaseTests : IAsyncLifetime, IDisposable
 
         system.EventStream.Publish(new ThisActorSystemQuarantinedEvent(member, Address.Parse("akka.tcp://raft@127.0.0.1:1")));
 
-        // It answers after what came before, and would have ended itself.
+        // The listener responds only after it has handled the earlier event, which must not have terminated the system.
         await system.ActorSelection("/user/raft-quarantine-listener").ResolveOne(Patience);
 
         system.EventStream.Publish(new ThisActorSystemQuarantinedEvent(member, member));
         await system.WhenTerminated.WaitAsync(Patience);
     }
 
-    /// <summary>The others need it for the next death. Of one that was downed, they rely on its being taken.</summary>
+    /// <summary>
+    /// After a graceful leave, the other members need the lease for the next failure. After a member is downed, they rely on
+    /// its lease staying held.
+    /// </summary>
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
@@ -176,7 +180,7 @@ public sealed class ClusterLeaseTests : IAsyncLifetime, IDisposable
         Assert.Equal(isDowned, await Coordination.AcquireAsync(Name, TimeSpan.FromSeconds(5)) is null);
     }
 
-    /// <summary>Joins the cluster while somebody else has a lease.</summary>
+    /// <summary>Joins the cluster while another owner holds the named lease.</summary>
     private async Task<(ActorSystem System, HeldResource Taken)> JoinWithoutLeaseAsync(string name)
     {
         var taken = await Coordination.AcquireAsync(name, Patience);
@@ -187,7 +191,9 @@ public sealed class ClusterLeaseTests : IAsyncLifetime, IDisposable
         return (system, taken);
     }
 
-    /// <summary>Akka asks for the lease several times meanwhile.</summary>
+    /// <summary>
+    /// Asserts that no actor starts for two seconds, during which Akka tries to acquire the lease several times.
+    /// </summary>
     private async Task NothingStartsAsync()
     {
         await Task.Delay(TimeSpan.FromSeconds(2));
@@ -196,7 +202,7 @@ public sealed class ClusterLeaseTests : IAsyncLifetime, IDisposable
 
     private async Task<Holder> HolderAsync(string name) => Assert.Single((await Coordination.InspectAsync(name)).Holders);
 
-    /// <summary>The group ends the holder's life, as if it had been out of reach for too long.</summary>
+    /// <summary>Ends the holder's incarnation in the group, as if the holder had been unreachable for too long.</summary>
     private async Task LoseAsync(Holder holder) =>
         await _host.Services.GetRequiredService<RaftClient>().ApplyAsync(CoordinationJson.Write(new Leave(holder.Claim.Owner)));
 

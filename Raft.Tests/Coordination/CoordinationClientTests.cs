@@ -5,7 +5,7 @@ using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Coordination;
 
-/// <summary>What a process holds and when it must give it up, with a clock that the test moves.</summary>
+/// <summary>Tests how a process acquires, holds and loses locks, with a fake clock.</summary>
 public sealed class CoordinationClientTests : CoordinationTest
 {
     [Fact]
@@ -59,7 +59,7 @@ public sealed class CoordinationClientTests : CoordinationTest
         Assert.True(held!.IsHeld);
     }
 
-    /// <summary>The process lives on and renews what it holds, so nobody else would ever end that claim.</summary>
+    /// <summary>The process keeps running and renews its claims, so this claim would otherwise never expire.</summary>
     [Fact]
     public async Task What_is_given_back_while_the_group_is_away_is_free_when_it_is_back()
     {
@@ -89,7 +89,10 @@ public sealed class CoordinationClientTests : CoordinationTest
         Assert.NotNull(await second.AcquireAsync("door"));
     }
 
-    /// <summary>The promise of a lease: the old holder knows before the new one has it.</summary>
+    /// <summary>
+    /// This is the guarantee of a time-limited lock: the old holder learns of the loss before the new holder is granted the
+    /// lock.
+    /// </summary>
     [Fact]
     public async Task Who_cannot_reach_the_group_gives_up_before_another_gets_it()
     {
@@ -115,7 +118,7 @@ public sealed class CoordinationClientTests : CoordinationTest
         Assert.Null(await Until(first.AcquireAsync("door")));
     }
 
-    /// <summary>As a service does whose group starts later than itself.</summary>
+    /// <summary>For example, a service may start before its group does.</summary>
     [Fact]
     [Trait("Category", LongTest.Category)]
     public async Task Who_waits_for_a_lock_also_waits_for_the_group()
@@ -132,7 +135,9 @@ public sealed class CoordinationClientTests : CoordinationTest
         Assert.True((await Until(waiting))!.IsHeld);
     }
 
-    /// <summary>Of two that wait, one has begun a new life when the other hears that the old one is over.</summary>
+    /// <summary>
+    /// With two waiters, one may already have started a new incarnation when the other learns that the old one has ended.
+    /// </summary>
     [Fact]
     public async Task A_life_that_is_over_may_be_ended_again()
     {
@@ -142,7 +147,7 @@ public sealed class CoordinationClientTests : CoordinationTest
         Assert.True(life.IsOver);
     }
 
-    /// <summary>As code does it that has no await: it blocks whoever tells it of the loss.</summary>
+    /// <summary>Synchronous code does this, and blocks the thread that runs the callback.</summary>
     [Fact]
     public async Task Who_is_told_of_a_loss_may_take_the_lock_again_before_it_returns()
     {
@@ -159,7 +164,7 @@ public sealed class CoordinationClientTests : CoordinationTest
         Assert.NotNull(await client.AcquireAsync("window"));
     }
 
-    /// <summary>The host's shutdown timeout is over, and whoever works under the lock may not have noticed.</summary>
+    /// <summary>The host's shutdown timeout has expired, and code that runs under the lock may not have noticed.</summary>
     [Fact]
     public async Task A_host_that_stops_without_its_services_gives_nothing_back_before_its_time()
     {
@@ -206,7 +211,7 @@ public sealed class CoordinationClientTests : CoordinationTest
         Assert.Empty((await client.InspectAsync("door")).Waiting);
     }
 
-    /// <summary>It may even be given the lock after its death.</summary>
+    /// <summary>The dead waiter may even be granted the lock.</summary>
     [Fact]
     public async Task Who_dies_in_line_holds_up_those_behind_until_its_time_is_over()
     {

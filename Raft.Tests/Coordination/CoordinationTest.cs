@@ -7,7 +7,7 @@ using Raft.Coordination.Messages;
 
 namespace Raft.Tests.Coordination;
 
-/// <summary>Processes that reach one coordinator, with a clock that the test moves.</summary>
+/// <summary>Base class for tests in which several simulated processes share one coordinator and a fake clock.</summary>
 public abstract class CoordinationTest
 {
     private readonly Coordinator _coordinator = new();
@@ -18,7 +18,7 @@ public abstract class CoordinationTest
 
     protected FakeTimeProvider Time { get; } = new();
 
-    /// <summary>How many commands the group has applied.</summary>
+    /// <summary>The number of commands that the group has applied.</summary>
     protected long Commands => Interlocked.Read(ref _index);
 
     private protected Connection Connect() => new(this);
@@ -29,7 +29,7 @@ public abstract class CoordinationTest
         return new CoordinationClient(connection, Settings, Time, () => $"{name}{++lives}");
     }
 
-    /// <summary>Time passes in small steps, and whatever waits for it runs in between.</summary>
+    /// <summary>Advances the clock in small steps, and lets waiting tasks run between them.</summary>
     protected async Task PassAsync(TimeSpan time)
     {
         for (var passed = TimeSpan.Zero; passed < time; passed += Settings.PollInterval)
@@ -42,7 +42,10 @@ public abstract class CoordinationTest
         }
     }
 
-    /// <summary>Lets time pass if the task needs it. A busy machine may take a while over one that needs none.</summary>
+    /// <summary>
+    /// Awaits a task, advancing the clock while it is incomplete. On a busy machine, time may also pass for a task that does
+    /// not need it.
+    /// </summary>
     protected async Task<T> Until<T>(Task<T> task)
     {
         while (await Task.WhenAny(task, Task.Delay(20)) != task)
@@ -93,7 +96,7 @@ public abstract class CoordinationTest
 
         private async Task RequireAsync(TimeSpan timeout, CancellationToken cancellation)
         {
-            // As RaftClient does: it tries again until the time is over.
+            // Retry until the timeout expires, as RaftClient does.
             for (var waited = TimeSpan.Zero; IsCut; waited += Settings.PollInterval)
             {
                 await Task.Delay(Settings.PollInterval, test.Time, cancellation);

@@ -6,7 +6,9 @@ using Raft.TestKit;
 
 namespace Raft.Tests.Coordination;
 
-/// <summary>The rules of locks, leases, elections and semaphores, by example and with random commands.</summary>
+/// <summary>
+/// Tests the coordinator's rules for locks, leases, elections and semaphores, by example and with random commands.
+/// </summary>
 public sealed class CoordinatorTests
 {
     private const long TimeToLive = 10_000;
@@ -31,7 +33,7 @@ public sealed class CoordinatorTests
         Assert.Equal(new Waiting(0, TimeToLive), Send(new Acquire("door", "c", 1)));
     }
 
-    /// <summary>The group was lost, with the grants after its backup, and began anew.</summary>
+    /// <summary>The group was lost, along with the grants made after its backup, and was bootstrapped again.</summary>
     [Fact]
     public void Tokens_go_on_rising_where_a_backup_is_imported()
     {
@@ -47,7 +49,10 @@ public sealed class CoordinatorTests
         Assert.True(Token(new Acquire("window", "a", 2)) > next);
     }
 
-    /// <summary>It is remembered for a minute after each release, and what it takes then ends in time all the same.</summary>
+    /// <summary>
+    /// An owner is retained for a minute after each release, but a lock that it acquires in that period still expires on
+    /// time.
+    /// </summary>
     [Fact]
     public void An_owner_that_takes_a_lock_again_and_again_keeps_it_no_longer_than_it_asked_for_the_last_time()
     {
@@ -65,7 +70,7 @@ public sealed class CoordinatorTests
         Assert.IsType<Refused>(Send(new Release("door", "worker", 0)));
     }
 
-    /// <summary>Over HTTP each hold may have an owner of its own, hundreds in a second.</summary>
+    /// <summary>Over HTTP, each acquisition may have its own owner, so there can be hundreds per second.</summary>
     [Fact]
     public void Owners_that_are_only_remembered_make_room_for_new_ones()
     {
@@ -82,7 +87,7 @@ public sealed class CoordinatorTests
         Assert.IsType<KeptAlive>(Send(new KeepAlive("holder", Token: held)));
     }
 
-    /// <summary>The holder knows nothing of the import, and goes on.</summary>
+    /// <summary>The holder is unaware of the import and keeps working under the lock.</summary>
     [Fact]
     public void A_lock_stays_with_its_holder_when_an_older_state_is_imported()
     {
@@ -102,7 +107,9 @@ public sealed class CoordinatorTests
         Assert.True(Token(new Acquire("door", "b", 3)) > held);
     }
 
-    /// <summary>Akka's shards release in the background: the command may come when the owner has the lock again.</summary>
+    /// <summary>
+    /// Akka's shards release in the background, so the command may arrive after the owner has reacquired the lock.
+    /// </summary>
     [Fact]
     public void A_late_release_does_not_end_a_later_grant()
     {
@@ -115,7 +122,9 @@ public sealed class CoordinatorTests
         Assert.Equal(second, Token(new Acquire("door", "a", 2)));
     }
 
-    /// <summary>Clients of HTTP have no tickets: without a token nobody knows which of their locks a release means.</summary>
+    /// <summary>
+    /// HTTP clients have no tickets, so without a token the coordinator cannot determine which grant a release refers to.
+    /// </summary>
     [Fact]
     public void A_release_without_a_token_ends_no_later_grant_also_after_the_owners_time_and_a_restart()
     {
@@ -133,8 +142,10 @@ public sealed class CoordinatorTests
         Assert.IsType<Refused>(Send(new Release("door", "a", 0)));
     }
 
-    /// <summary>The network may deliver a message after the one that ended its claim: nobody would ever release that
-    /// grant.</summary>
+    /// <summary>
+    /// The network may deliver an acquire after the command that ended its claim. The resulting grant would never be
+    /// released.
+    /// </summary>
     [Fact]
     public void A_claim_that_has_ended_does_not_begin_again()
     {
@@ -160,7 +171,8 @@ public sealed class CoordinatorTests
         Assert.True(Token(new Acquire("door", "a2", 1, Life: life)) > old);
         Assert.Equal(new Waiting(0, TimeToLive), Send(new Acquire("door", "b", 1, IsWaiting: true)));
 
-        // What it does not ask for stays with the dead one until its time is over: others may rely on that.
+        // A lock that the new process does not request stays with the dead owner until it expires; other processes may rely
+        // on that.
         Assert.Equal(new Held("a1"), Send(new Acquire("window", "b", 2)));
         _now += TimeToLive / 2;
         Send(new KeepAlive("a2"));
@@ -170,7 +182,7 @@ public sealed class CoordinatorTests
         Assert.Equal(new Held("a2"), Send(new Acquire("door", "b", 4)));
     }
 
-    /// <summary>The network may deliver what a dead process sent after its successor has begun.</summary>
+    /// <summary>The network may deliver a dead process's message after its successor has started.</summary>
     [Fact]
     public void A_late_message_of_a_dead_process_takes_nothing_from_its_successor()
     {
@@ -179,14 +191,14 @@ public sealed class CoordinatorTests
         var held = Token(new Acquire("door", "a2", 1, Life: life));
         Assert.Equal(new Held("a2"), Send(new Acquire("door", "a1", 1, Life: dead)));
 
-        // All that it sent comes once more, when the group has forgotten it.
+        // All of the dead process's messages are delivered again after the group has removed its owner.
         Send(new Leave("a1"));
         Assert.NotEqual(dead, Enter("a1", "10.0.0.1:4053"));
         Assert.Equal(new Expired(), Send(new Acquire("door", "a1", 1, Life: dead)));
         Assert.Equal(held, Token(new Acquire("door", "a2", 1, Life: life)));
     }
 
-    /// <summary>Two tasks of one process.</summary>
+    /// <summary>For example, two tasks in one process.</summary>
     [Fact]
     public void Two_claims_of_an_owner_exclude_one_another()
     {
@@ -229,7 +241,7 @@ public sealed class CoordinatorTests
         Assert.Equal(tokens, Enumerable.Range(1, 1000).Select(number => Token(new Acquire($"shard-{number}", "a", number))));
     }
 
-    /// <summary>A restore by hand may bring the state of a group that had a leader for longer.</summary>
+    /// <summary>A manual restore may install the state of a group whose log time was further ahead.</summary>
     [Fact]
     public void Where_the_groups_time_is_less_than_before_nobody_expires_early_or_late()
     {
@@ -251,7 +263,7 @@ public sealed class CoordinatorTests
         Assert.IsType<Refused>(Send(new Acquire("seats", "c", 2, Permits: 3)));
     }
 
-    /// <summary>A process may have several permits, which all end with it.</summary>
+    /// <summary>A process may hold several permits, which are all freed when it leaves.</summary>
     [Fact]
     public void As_many_move_up_as_permits_become_free()
     {
@@ -265,7 +277,7 @@ public sealed class CoordinatorTests
         Assert.Equal("d", Assert.Single(Inspect("seats").Waiting).Owner);
     }
 
-    /// <summary>Then whoever waits asks again, as its turn may have come.</summary>
+    /// <summary>The waiter polls again at that time, because it may then have been granted a permit.</summary>
     [Fact]
     public void Who_waits_is_told_when_the_first_of_the_holders_expires()
     {
@@ -290,7 +302,7 @@ public sealed class CoordinatorTests
         Assert.Null(Assert.Single(Inspect("leader").Holders).Value);
     }
 
-    /// <summary>Clients of HTTP have no tickets, and a new token each time that they ask.</summary>
+    /// <summary>HTTP clients have no tickets, and receive a new token each time they acquire.</summary>
     [Fact]
     public void A_value_is_of_one_holder_and_stays_when_that_one_asks_again()
     {
@@ -353,7 +365,9 @@ public sealed class CoordinatorTests
         Assert.IsType<Refused>(Read(answer));
     }
 
-    /// <summary>Deterministic, whole in its snapshots, and never more holders than permits.</summary>
+    /// <summary>
+    /// The coordinator is deterministic, its snapshots are complete, and no resource has more holders than permits.
+    /// </summary>
     [Fact]
     public void Random_commands_keep_the_rules()
     {
@@ -374,7 +388,7 @@ public sealed class CoordinatorTests
         }
     }
 
-    /// <summary>Again and again the group is lost, and another one gets its latest backup.</summary>
+    /// <summary>The group is lost repeatedly, and each time a new group imports the latest backup.</summary>
     [Fact]
     public void Tokens_only_rise_however_often_a_group_is_lost()
     {

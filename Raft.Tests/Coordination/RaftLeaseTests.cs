@@ -5,8 +5,9 @@ using Raft.Coordination.Client;
 
 namespace Raft.Tests.Coordination;
 
-/// <summary>What Akka.Cluster expects of a lease (docs/coordination.md has the table), with a clock that the test
-/// moves.</summary>
+/// <summary>
+/// Tests Akka.Cluster's expectations of a lease (see the table in docs/coordination.md), with a fake clock.
+/// </summary>
 public sealed class RaftLeaseTests : CoordinationTest
 {
     private const string Name = "app-singleton";
@@ -44,7 +45,7 @@ public sealed class RaftLeaseTests : CoordinationTest
         Assert.False(await b.Acquire());
     }
 
-    /// <summary>The same actor system asks for it again, after a shard has come back for example.</summary>
+    /// <summary>The same actor system may acquire the lease again, for example after a shard restarts.</summary>
     [Fact]
     public async Task To_acquire_it_again_keeps_the_grant_and_replaces_who_is_told()
     {
@@ -97,7 +98,10 @@ public sealed class RaftLeaseTests : CoordinationTest
         Assert.Equal(0, told);
     }
 
-    /// <summary>The split brain resolver takes an exception for a no, and ends its own side: a short election must not.</summary>
+    /// <summary>
+    /// The split brain resolver treats an exception as a refusal and downs its own side. A brief election must not cause
+    /// that.
+    /// </summary>
     [Fact]
     public async Task It_waits_for_a_group_that_elects_a_leader()
     {
@@ -130,7 +134,7 @@ public sealed class RaftLeaseTests : CoordinationTest
         Assert.False(await Until(lease.Acquire()));
     }
 
-    /// <summary>The singleton's manager does so when its node is no longer the oldest.</summary>
+    /// <summary>The singleton manager does this when its node is no longer the oldest.</summary>
     [Fact]
     public async Task To_release_it_ends_an_attempt_to_acquire_it()
     {
@@ -147,7 +151,10 @@ public sealed class RaftLeaseTests : CoordinationTest
         Assert.True(await Until(LeaseOf(second).Acquire()));
     }
 
-    /// <summary>The split brain resolver's, whose member has left: the other side of a split may still be about to ask.</summary>
+    /// <summary>
+    /// Applies to the split brain resolver's lease after its member has left: the other side of a network partition may still
+    /// be about to request it.
+    /// </summary>
     [Fact]
     public async Task It_is_handed_on_when_others_can_need_it_and_no_sooner()
     {
@@ -173,7 +180,9 @@ public sealed class RaftLeaseTests : CoordinationTest
         Assert.True(await LeaseOf(third).Acquire());
     }
 
-    /// <summary>Whoever has just been given it is about to rely on that, as the side of a split that goes on.</summary>
+    /// <summary>
+    /// A member that has just acquired the lease is about to rely on it, as the surviving side of a network partition does.
+    /// </summary>
     [Fact]
     public async Task It_is_not_handed_on_at_once_by_who_has_just_taken_it()
     {
@@ -190,8 +199,10 @@ public sealed class RaftLeaseTests : CoordinationTest
         Assert.True(await b.Acquire());
     }
 
-    /// <summary>An actor system has a client for each set of settings. Were they at one address, the second would take for dead
-    /// what the first one holds.</summary>
+    /// <summary>
+    /// An actor system has one client per set of settings. If two shared an address, the second would treat the first as dead
+    /// and take over its leases.
+    /// </summary>
     [Fact]
     public void Leases_with_settings_of_their_own_are_held_from_addresses_of_their_own()
     {

@@ -5,7 +5,7 @@ using Raft.Coordination.DistributedLock;
 
 namespace Raft.Tests.Coordination;
 
-/// <summary>What an application of the package DistributedLock expects.</summary>
+/// <summary>Tests the behavior that users of the DistributedLock package expect.</summary>
 public sealed class RaftLockProviderTests : CoordinationTest
 {
     [Fact]
@@ -59,7 +59,7 @@ public sealed class RaftLockProviderTests : CoordinationTest
         await using var otherCase = await there.TryAcquireLockAsync($"{name}A");
         Assert.All([longer, otherCase], Assert.NotNull);
 
-        // CoordinationClient and release 0.1.0 use a name that the group accepts as it is.
+        // A name that the group accepts is used unchanged, for compatibility with CoordinationClient and release 0.1.0.
         Assert.Equal(length == 256, (await second.InspectAsync(name)).Holders.Any());
     }
 

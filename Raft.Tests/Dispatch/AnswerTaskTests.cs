@@ -4,7 +4,9 @@ namespace Raft.Tests.Dispatch;
 
 public sealed class AnswerTaskTests : Akka.TestKit.Xunit2.TestKit
 {
-    /// <summary>A message may be serialized after its question has ended: nobody would take that path back.</summary>
+    /// <summary>
+    /// A message may be serialized after its request has ended. A path registered at that point would never be unregistered.
+    /// </summary>
     [Fact]
     public void Other_processes_find_an_address_only_while_it_is_open()
     {
@@ -16,7 +18,7 @@ public sealed class AnswerTaskTests : Akka.TestKit.Xunit2.TestKit
         Assert.All([early, late], static closed => Assert.NotSame(closed, closed.Provider.ResolveActorRef(closed.Path)));
     }
 
-    /// <summary>A failure may be tried again, so that only who asked knows what becomes of it.</summary>
+    /// <summary>A failure may be retried, so only the requesting actor can determine the final outcome.</summary>
     [Fact]
     public async Task Who_waits_has_an_answer_before_the_asker_handles_it_but_no_failure()
     {

@@ -84,14 +84,14 @@ public sealed class DedicatedThreadSchedulerTests : IDisposable
     [Fact]
     public void Repeated_timers_of_one_interval_fire_together_whenever_they_were_begun()
     {
-        // Two groups elect their leaders at different times; their heartbeats are to wake the other servers once.
+        // Two groups elect their leaders at different times, but their heartbeats should wake the other servers only once.
         var beats = new ConcurrentQueue<(string Name, TimeSpan At)>();
         Repeat("first");
         Thread.Sleep(50);
         Repeat("second");
         Assert.True(SpinWait.SpinUntil(() => beats.Count >= 12, Patience));
 
-        // Half of the interval lies between two beats that are not together.
+        // Unaligned timers would fire half an interval apart.
         var late = beats.Skip(4).ToArray();
         var pairs = late.Where(static beat => beat.Name == "first")
             .Select(first => late.Min(beat => beat.Name == "second" ? (beat.At - first.At).Duration() : TimeSpan.MaxValue));
@@ -116,7 +116,7 @@ public sealed class DedicatedThreadSchedulerTests : IDisposable
         var actor = system.ActorOf(
             Props.Create(() => new Teller(ranOn)).WithDispatcher("raft.chained-dispatcher"), "teller");
 
-        // It has started by then: its first run is another thread's.
+        // Wait until the actor has started, because its first run is on another thread.
         await actor.Ask<ActorIdentity>(new Identify(1), Patience);
         system.Scheduler.ScheduleTellOnce(TimeSpan.FromMilliseconds(50), actor, "now", ActorRefs.NoSender);
         Assert.Equal("raft-scheduler", await ranOn.Task.WaitAsync(Patience));

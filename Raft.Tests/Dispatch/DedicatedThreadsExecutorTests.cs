@@ -3,8 +3,8 @@ using System.Collections.Concurrent;
 namespace Raft.Tests.Dispatch;
 
 /// <summary>
-/// Actors run on threads of their own, and again after the dispatcher has been without any for a while, as between two lives
-/// of a node.
+/// Tests that actors run on dedicated threads, including after the dispatcher has had no actors for a while, as happens
+/// between two incarnations of a node.
 /// </summary>
 public sealed class DedicatedThreadsExecutorTests : IAsyncLifetime
 {

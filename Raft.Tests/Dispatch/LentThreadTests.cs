@@ -4,7 +4,7 @@ using Raft.Actors.Dispatch;
 
 namespace Raft.Tests.Dispatch;
 
-/// <summary>Which work that may block gets the thread of its chain, and what happens if it does block.</summary>
+/// <summary>Tests which potentially blocking work may borrow its chain's thread, and what happens if it does block.</summary>
 public sealed class LentThreadTests
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
@@ -26,7 +26,7 @@ public sealed class LentThreadTests
         Assert.Equal(["short", "slow disk is woken", "second is woken", "first borrows"], _steps);
     }
 
-    /// <summary>The guard would see none of them: each is shorter than its patience.</summary>
+    /// <summary>The watchdog would detect none of these items, because each is shorter than its timeout.</summary>
     [Fact]
     public void Work_that_takes_longer_than_it_said_is_the_last_to_borrow()
     {
@@ -67,7 +67,7 @@ public sealed class LentThreadTests
             var told = Work(() => others.Signal());
             if (!WorkChain.TryAddShort(told))
             {
-                // On a busy machine the guard may have come already.
+                // On a busy machine, the watchdog may already have taken over the chain.
                 WorkChain.Elsewhere(told);
             }
 

@@ -1,6 +1,9 @@
 namespace Raft.Tests.Dispatch;
 
-/// <summary>What an actor sets off is done after it by the same thread, if its own work is known to be short.</summary>
+/// <summary>
+/// Tests that work triggered by an actor runs next on the same thread, provided that the actor's own work is known to be
+/// short.
+/// </summary>
 public sealed class WorkChainTests : IAsyncLifetime
 {
     private const string Chained = "chained";
@@ -42,9 +45,7 @@ public sealed class WorkChainTests : IAsyncLifetime
         Assert.True(isSame, "each message woke another thread");
     }
 
-    /// <summary>
-    /// As a state machine does that says how far it is, and goes on with a long command.
-    /// </summary>
+    /// <summary>For example, a state machine reports its progress and then continues with a long command.</summary>
     [Theory]
     [InlineData("one-thread")]
     [InlineData("one-chained-thread")]
@@ -65,7 +66,9 @@ public sealed class WorkChainTests : IAsyncLifetime
         }
     }
 
-    /// <summary>As the leader's journal: to wake it takes longer than to send to the followers first.</summary>
+    /// <summary>
+    /// For example, the leader's journal: waking its thread takes longer than sending to the followers first.
+    /// </summary>
     [Fact]
     public async Task A_thread_that_waits_for_disks_is_woken_after_the_rest_of_the_chain()
     {
@@ -73,7 +76,7 @@ public sealed class WorkChainTests : IAsyncLifetime
         var isLast = false;
         for (var attempt = 0; attempt < 100 && !isLast; attempt++)
         {
-            // Its thread may still be awake from the last time.
+            // Retry, because the journal thread may still be awake from the previous attempt.
             var waited = new TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously);
             using var writes = new ManualResetEventSlim();
             first.Tell(() =>

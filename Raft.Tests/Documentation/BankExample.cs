@@ -33,7 +33,7 @@ public sealed class Bank : IStateMachine
 
 // docs/state-machines.md: end
 
-/// <summary>The tests of docs/state-machines.md.</summary>
+/// <summary>The tests shown in docs/state-machines.md.</summary>
 public sealed class BankExample
 {
     // docs/state-machines.md: check

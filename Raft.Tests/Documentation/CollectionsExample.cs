@@ -7,7 +7,10 @@ using Raft.Hosting;
 
 namespace Raft.Tests.Documentation;
 
-/// <summary>The examples of three pages. ReadmeTests keeps them the same as the pages, and SharedStateTests runs them.</summary>
+/// <summary>
+/// The examples from three documentation pages. <c>ReadmeTests</c> checks that they match the pages, and
+/// <c>SharedStateTests</c> runs them.
+/// </summary>
 public static class CollectionsExample
 {
     public static void Add(IHostApplicationBuilder builder)
@@ -42,7 +45,7 @@ public static class CollectionsExample
             }
         }
 
-        return false; // Nothing is left.
+        return false; // The source is out of stock.
     }
 
     // docs/collections.md: end

@@ -7,7 +7,7 @@ using Raft.Actors.Storage;
 
 namespace Raft.Tests.Documentation;
 
-/// <summary>The README's example; the test beside it keeps the two the same and runs it.</summary>
+/// <summary>The README's example. <c>ReadmeTests</c> checks that it matches the README, and runs it.</summary>
 public static class CounterExample
 {
     // README.md: state machine
@@ -15,7 +15,7 @@ public static class CounterExample
     {
         private long _value;
 
-        // Return a refusal instead of throwing: every replica would stop at that command.
+        // Return an error result instead of throwing: an exception would stop every replica at this command.
         public object? Apply(in Command command) => command.Bytes.Length == sizeof(int)
             ? _value += BitConverter.ToInt32(command.Bytes.Span)
             : "refused: a command is four bytes";
@@ -44,7 +44,7 @@ public static class CounterExample
         var response = await raft.Ask<object>(add, TimeSpan.FromSeconds(5));
         while (response is RaftFailure { Outcome: Outcome.NotDone, IsPermanent: false })
         {
-            // Certainly not applied, and safe to retry: for example, there is no leader yet.
+            // The command was not applied, so it is safe to retry. For example, there is no leader yet.
             await Task.Delay(TimeSpan.FromMilliseconds(50));
             response = await raft.Ask<object>(add, TimeSpan.FromSeconds(5));
         }

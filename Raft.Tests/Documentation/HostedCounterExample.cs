@@ -6,7 +6,7 @@ using static Raft.Tests.Documentation.CounterExample;
 
 namespace Raft.Tests.Documentation;
 
-/// <summary>The README's web host. ReadmeTests keeps the two the same, and runs it.</summary>
+/// <summary>The README's web host. <c>ReadmeTests</c> checks that it matches the README, and runs it.</summary>
 public static class HostedCounterExample
 {
     public static WebApplication Build(string[] args)

@@ -12,7 +12,7 @@ using Raft.Hosting;
 
 namespace Raft.Tests.Documentation;
 
-/// <summary>The example of docs/coordination.md; ReadmeTests keeps the two the same and runs it.</summary>
+/// <summary>The example from docs/coordination.md. <c>ReadmeTests</c> checks that it matches the page, and runs it.</summary>
 public static class InvoicesExample
 {
     public static IHost Build(string hocon)
@@ -36,10 +36,10 @@ public static class InvoicesExample
         await using var held = await coordination.AcquireAsync("invoices", waitUpTo: TimeSpan.FromSeconds(10));
         if (held is null)
         {
-            return false; // Another process writes them.
+            return false; // Another process holds the lock.
         }
 
-        // The token fences this process off if it stands still here, and another one gets the lock meanwhile.
+        // The fencing token protects the write if this process pauses here and another one acquires the lock.
         await invoices.WriteAsync(held.Token, held.Lost);
         return true;
     }

@@ -1,6 +1,6 @@
 namespace Raft.Tests.Documentation;
 
-/// <summary>No line is too long to read: at most 120 columns in docs and configuration files, 130 in code.</summary>
+/// <summary>Enforces line lengths: at most 120 columns in documentation and configuration files, and 130 in code.</summary>
 public sealed class LineLengthTests
 {
     private const int LongestOfDocs = 120;
@@ -39,7 +39,7 @@ public sealed class LineLengthTests
     }
 
     /// <summary>
-    /// Whether a line of the docs cannot be broken: the row of a table, a line that holds a URL, or a connection string.
+    /// Returns whether a documentation line cannot be wrapped: a table row, a line with a URL, or a connection string.
     /// </summary>
     private static bool MayBeLong(string line) =>
         line.TrimStart().StartsWith('|')

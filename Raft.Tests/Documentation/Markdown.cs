@@ -2,16 +2,16 @@ using System.Text.RegularExpressions;
 
 namespace Raft.Tests.Documentation;
 
-/// <summary>Reads what a Markdown file names: code in its text, links, headings. Blocks of code are left out.</summary>
+/// <summary>Extracts inline code, links and headings from a Markdown file. Fenced code blocks are skipped.</summary>
 public static partial class Markdown
 {
-    /// <summary>The code in the text, between backticks, with the number of its line.</summary>
+    /// <summary>Returns the inline code spans with their line numbers.</summary>
     public static IEnumerable<(int Line, string Text)> Code(IEnumerable<string> lines) => Matches(lines, CodePattern());
 
-    /// <summary>The targets of the links, with the number of their line.</summary>
+    /// <summary>Returns the link targets with their line numbers.</summary>
     public static IEnumerable<(int Line, string Text)> Links(IEnumerable<string> lines) => Matches(lines, LinkPattern());
 
-    /// <summary>The anchors of the headings, as GitHub makes them.</summary>
+    /// <summary>Returns the heading anchors as GitHub generates them.</summary>
     public static IEnumerable<string> Anchors(IEnumerable<string> lines) => Text(lines)
         .Where(static line => line.Text.StartsWith('#'))
         .Select(static line => line.Text.TrimStart('#').Trim().ToLowerInvariant())
@@ -44,7 +44,7 @@ public static partial class Markdown
     [GeneratedRegex(@"\]\(([^)\s]+)\)")]
     private static partial Regex LinkPattern();
 
-    /// <summary>What GitHub drops from a heading to make its anchor.</summary>
+    /// <summary>Matches the characters that GitHub removes from a heading to form its anchor.</summary>
     [GeneratedRegex(@"[^\w\- ]")]
     private static partial Regex DroppedPattern();
 }

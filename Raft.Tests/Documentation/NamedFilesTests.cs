@@ -2,7 +2,9 @@ using System.Text.RegularExpressions;
 
 namespace Raft.Tests.Documentation;
 
-/// <summary>What the docs name exists: files and folders of the repository, tests, and the targets of links.</summary>
+/// <summary>
+/// Tests that everything the documentation refers to exists: repository files and folders, tests, and link targets.
+/// </summary>
 public sealed partial class NamedFilesTests
 {
     private static readonly Lazy<string> Tests = new(static () => string.Join('\n', RepositoryFiles.Code
@@ -76,8 +78,8 @@ public sealed partial class NamedFilesTests
     }
 
     /// <summary>
-    /// The paths of the repository that a text names: none, if it looks like something else; several, if it has braces. A path
-    /// begins with something that stands in the root, ends as our files do, or is made of folders with capital letters.
+    /// Returns the repository paths in a code span: none if it does not look like a path, several if it has braces. A path
+    /// starts with a top-level folder, ends with a known file extension, or consists of capitalized folder names.
     /// </summary>
     private static IEnumerable<string> Paths(string text) =>
         !PathPattern().IsMatch(text) ? [] : Expand(text).Where(static path =>
@@ -86,7 +88,9 @@ public sealed partial class NamedFilesTests
 
     private static bool BeginsInTheRoot(string path) => RepositoryFiles.Folders.Contains(path[..path.IndexOf('/')]);
 
-    /// <summary>A path may begin in any folder, as in the sections that say which project they speak of.</summary>
+    /// <summary>
+    /// Returns whether a path exists. It may be relative to any folder, because some sections give paths within a project.
+    /// </summary>
     private static bool Exists(string path)
     {
         var end = path.TrimEnd('/');
@@ -136,8 +140,8 @@ public sealed partial class NamedFilesTests
     private static partial Regex BracesPattern();
 
     /// <summary>
-    /// A test is named by its method, alone or after its class, or by its beginning with an ellipsis after it. hashicorp/raft's
-    /// tests, which begin with TestRaft, are not ours.
+    /// Matches a test method name, alone or qualified by its class, or a prefix of one followed by an ellipsis. Names that
+    /// start with <c>TestRaft</c> are hashicorp/raft's tests and are excluded.
     /// </summary>
     [GeneratedRegex(@"^(?!TestRaft)(?=.*[a-z])(?:\w+Tests\.)?([A-Z][A-Za-z0-9]*(?:_\w+){2,}?)_?(?:\.\.\.|…)?$")]
     private static partial Regex TestPattern();

@@ -24,7 +24,7 @@ public sealed class Payments(IRaftGroup<object, object> bank)
 
 // docs/testing-applications.md: end
 
-/// <summary>The tests of docs/testing-applications.md.</summary>
+/// <summary>The tests shown in docs/testing-applications.md.</summary>
 public sealed class PaymentsExample
 {
     // docs/testing-applications.md: group
@@ -43,10 +43,10 @@ public sealed class PaymentsExample
             group.Kill(follower);
         }
 
-        // The leader has the command in its log, and nobody confirms it.
+        // The leader appends the command to its log, but no follower acknowledges it.
         Assert.Equal("perhaps paid", await payments.PayAsync("bob", 1));
 
-        // By now it has noticed that it is alone, and leads no more.
+        // By now the leader has noticed that it has lost its quorum, and has stepped down.
         Assert.Equal("not paid", await payments.PayAsync("bob", 1));
     }
 
@@ -59,7 +59,7 @@ public sealed class PaymentsExample
         builder.Services.AddRaft(raft => raft.AddGroup("bank", () => new Bank(), typeof(Deposit), typeof(Withdraw)));
         builder.Services.AddSingleton<Payments>();
 
-        // The test adds this to the services of the application.
+        // The test adds this line to the application's services.
         builder.Services.AddRaft(raft => raft.UseTemporaryServer());
 
         using var host = builder.Build();

@@ -7,7 +7,10 @@ using Raft.Tests.Processes;
 
 namespace Raft.Tests.Documentation;
 
-/// <summary>The README tells the truth: its code compiles and runs, and its commands are those that CI calls.</summary>
+/// <summary>
+/// Tests that the code in the README and the documentation compiles and runs, and that the README's commands are those that
+/// CI runs.
+/// </summary>
 public sealed class ReadmeTests
 {
     private static readonly string Root = Path.GetFullPath(Path.Combine(Path.GetDirectoryName(ThisFile())!, "..", ".."));

@@ -6,7 +6,7 @@ using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Documentation;
 
-/// <summary>The example of a state on disk.</summary>
+/// <summary>The example of an on-disk state machine, from docs/durable-state.md.</summary>
 public sealed class VisitsExample
 {
     [Fact]
@@ -23,12 +23,12 @@ public sealed class VisitsExample
         group.TakeSnapshot("n1");
         group.TakeSnapshot("n2");
 
-        // No log has the second visit any more: n3 gets the leader's state.
+        // The second visit has been compacted from both logs, so n3 receives the leader's state.
         group.Start("n3");
         group.WaitForAgreement();
         Assert.Equal(2L, group.ReadFrom("n3", "/home"));
 
-        // n1 goes on from its own files, and counts nothing twice.
+        // n1 resumes from its own files, and applies no command twice.
         group.Apply("/home");
         group.Advance(TimeSpan.FromSeconds(1));
         group.Restart("n1");
@@ -69,7 +69,7 @@ public sealed class VisitsExample
 
         public void Sync()
         {
-            // With synchronous = full each commit is synced, and Open has synced those of an earlier process.
+            // With synchronous = full, every commit is fsynced. Open has synced the commits of an earlier process.
         }
 
         public IStateMachineSnapshot TakeSnapshot() => new View(new SqliteConnection(_database.ConnectionString));
@@ -90,7 +90,7 @@ public sealed class VisitsExample
             var first = rows.Read() ? rows[0] : null;
             while (rows.Read() || rows.NextResult())
             {
-                // Each statement runs to its end, and throws if it fails.
+                // Run every statement to completion, so that a failure throws.
             }
 
             return first;
@@ -101,7 +101,7 @@ public sealed class VisitsExample
             private readonly SqliteCommand _select;
             private readonly SqliteDataReader _rows;
 
-            // The read begins here and not in Blocks, so that it sees no later commit.
+            // Start the read here rather than in Blocks, so that it sees no later commit.
             public View(SqliteConnection reader)
             {
                 reader.Open();

@@ -11,7 +11,9 @@ using static Raft.Tests.Infrastructure.LogBuilder;
 
 namespace Raft.Tests.Durable;
 
-/// <summary>One server with real files, and what operators and releases do to them. The simulation has the rest.</summary>
+/// <summary>
+/// Tests one server with real files under operator actions and upgrades. The simulation covers the remaining cases.
+/// </summary>
 public sealed class StateOnDiskTests : IDisposable
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
@@ -77,7 +79,9 @@ public sealed class StateOnDiskTests : IDisposable
         await RunAsync(server => VisitAsync(server, 2));
     }
 
-    /// <summary>The state would pass over the next entries, as if it had them: acknowledged writes would be lost.</summary>
+    /// <summary>
+    /// Otherwise the state machine would skip the next entries as already applied, and acknowledged writes would be lost.
+    /// </summary>
     [Fact]
     public async Task A_state_that_is_ahead_of_a_recovered_log_is_given_up()
     {
@@ -146,7 +150,9 @@ public sealed class StateOnDiskTests : IDisposable
         }
     }
 
-    /// <summary>The release before. It would take a snapshot without blocks for a state without visits.</summary>
+    /// <summary>
+    /// The previous release's state machine. It would interpret a snapshot without blocks as a state without visits.
+    /// </summary>
     private sealed class VisitsInMemory : IStateMachine
     {
         private long _count;

@@ -6,7 +6,7 @@ using static Raft.Tests.Infrastructure.LogBuilder;
 
 namespace Raft.Tests.Durable;
 
-/// <summary>The two ends of a state's stream, without actors.</summary>
+/// <summary>Tests the sender and the receiver of a state transfer, without actors.</summary>
 public sealed class StateStreamTests
 {
     private static readonly PeerHeader Header = new(ProtocolVersion.Current, "g", Server1, Server2, 1);

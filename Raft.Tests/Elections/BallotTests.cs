@@ -62,7 +62,7 @@ public sealed class BallotTests
     }
 
     /// <summary>
-    /// Two ballots of the same voters, each of whom has one vote, are never both won (election safety, figure 3.2).
+    /// Two ballots among the same voters, each of which has one vote, are never both won (Election Safety, figure 3.2).
     /// </summary>
     [Fact]
     [Trait("Category", TestSeed.Category)]

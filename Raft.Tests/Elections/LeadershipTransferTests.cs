@@ -3,7 +3,9 @@ using static Raft.Tests.Infrastructure.LogBuilder;
 
 namespace Raft.Tests.Elections;
 
-/// <summary>Who is to lead next (hashicorp/raft's TestRaft_LeadershipTransferPickServer).</summary>
+/// <summary>
+/// Tests the choice of a leadership transfer's target (hashicorp/raft's TestRaft_LeadershipTransferPickServer).
+/// </summary>
 public sealed class LeadershipTransferTests
 {
     [Fact]

@@ -2,14 +2,14 @@ using System.Globalization;
 
 namespace Raft.Tests.Fuzz;
 
-/// <summary>What disks, operators and crashes do to files.</summary>
+/// <summary>Simulates the damage that disks, operators and crashes do to files.</summary>
 internal static class FileDamage
 {
     private const int Sector = 512;
     private const int Page = 4096;
 
-    /// <summary>Damages one of some files, or mixes several up.</summary>
-    /// <returns>The files afterwards, whose name was hit, and what was done, in words.</returns>
+    /// <summary>Corrupts or deletes one of the files, or swaps two of them.</summary>
+    /// <returns>The resulting files, the names of the affected files, and a description of the damage.</returns>
     public static (ImmutableSortedDictionary<string, byte[]> Files, string Hit, string Words) Apply(
         Random random, ImmutableSortedDictionary<string, byte[]> files)
     {
@@ -72,7 +72,7 @@ internal static class FileDamage
         return (files.SetItem(name, bytes), name, string.Create(CultureInfo.InvariantCulture, $"{name}: {words}"));
     }
 
-    // Mostly where something stands.
+    // Prefer offsets that hold data over the trailing zeros.
     private static int Place(Random random, byte[] bytes)
     {
         var used = Math.Max(1, Array.FindLastIndex(bytes, static octet => octet != 0) + 1);

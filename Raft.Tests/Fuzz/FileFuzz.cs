@@ -12,9 +12,10 @@ using Raft.Tests.Maintenance;
 namespace Raft.Tests.Fuzz;
 
 /// <summary>
-/// Damages what a server left on its disk, at random, and starts from it. The start is refused by an error of ours, and then
-/// the files are as they were; or what is read is a prefix of what was confirmed, with nothing missing that is known to have
-/// been. Reading it before changes nothing, and names a refusal where the start is refused.
+/// Damages a server's files at random and starts from them. Either the start is refused with one of this library's errors and
+/// the journal files are unchanged, or the events read are a prefix of those written and include all that are known to be
+/// acknowledged. Inspecting the files beforehand must change nothing, and must report a problem exactly when the start is
+/// refused.
 /// </summary>
 internal sealed class FileFuzz(Action<string> report)
 {
@@ -22,14 +23,14 @@ internal sealed class FileFuzz(Action<string> report)
 
     private readonly Dictionary<string, int> _ends = [];
 
-    /// <summary>How many ended how.</summary>
+    /// <summary>The number of runs per outcome.</summary>
     public string Summary =>
         string.Join(
             ", ", _ends.OrderBy(static end => end.Key, StringComparer.Ordinal).Select(static end => $"{end.Key} {end.Value}"));
 
-    /// <summary>Runs a number of damages.</summary>
-    /// <param name="seed">The seed of the first; the next one's is one more.</param>
-    /// <param name="count">How many.</param>
+    /// <summary>Runs a number of damage iterations.</summary>
+    /// <param name="seed">The seed of the first iteration. Each later iteration increments it.</param>
+    /// <param name="count">The number of iterations.</param>
     public async Task RunAsync(int seed, int count)
     {
         var kinds = new List<StoredFiles>();
@@ -95,7 +96,7 @@ internal sealed class FileFuzz(Action<string> report)
         }
     }
 
-    /// <summary>What inspect finds; null where nothing is wrong.</summary>
+    /// <summary>Returns the first problem that <c>inspect</c> finds, or <see langword="null"/> if there is none.</summary>
     private static string? Read(StoredFiles kind, string root)
     {
         try
@@ -110,7 +111,9 @@ internal sealed class FileFuzz(Action<string> report)
         }
     }
 
-    /// <summary>What a server meets that starts; null where nothing is wrong.</summary>
+    /// <summary>
+    /// Returns the error that a starting server gets when it opens its storage, or <see langword="null"/> if there is none.
+    /// </summary>
     private static string? Open(StoredFiles kind, string root)
     {
         try
@@ -130,7 +133,9 @@ internal sealed class FileFuzz(Action<string> report)
         }
     }
 
-    /// <summary>What a node meets then that reads the journal.</summary>
+    /// <summary>
+    /// Reads the journal as a node then would. Returns the first problem, or <see langword="null"/> if there is none.
+    /// </summary>
     private static string? ReadRows(StoredFiles kind, string root, out ImmutableArray<JournalRow> rows)
     {
         using var server = StoppedServer.OpenReadOnly(kind.Settings(root), StoredFiles.Server, StoredFiles.Group);
@@ -158,7 +163,7 @@ internal sealed class FileFuzz(Action<string> report)
             }
         }
 
-        // Where the mark is damaged too, nobody knows.
+        // If the mark is damaged too, lost events cannot be detected.
         var isKnown = !hit.Contains(ConfirmedMark.FileName, StringComparison.Ordinal);
         return rows.Length < kind.Confirmed
             && isKnown ? $"WRONG: {rows.Length} events of {kind.Confirmed} that are known to be confirmed"
@@ -206,7 +211,7 @@ internal sealed class FileFuzz(Action<string> report)
         !files.Keys.Any(static name => name.StartsWith("journal", StringComparison.Ordinal) && !name.EndsWith(
             "-shm", StringComparison.Ordinal));
 
-    // What SQLite needs while a start looks, an empty write-ahead log among it, holds no event.
+    // Ignore the files that SQLite creates when it opens a database, including an empty write-ahead log: they hold no events.
     private static bool SameJournal(
         ImmutableSortedDictionary<string, byte[]> one, ImmutableSortedDictionary<string, byte[]> other)
     {

@@ -4,8 +4,8 @@ using Raft.Tests.Infrastructure;
 namespace Raft.Tests.Fuzz;
 
 /// <summary>
-/// Damages files of a server at random. RAFT_FILE_FUZZ="COUNT" tries so many damages, RAFT_FILE_FUZZ="COUNT SEED" begins with
-/// another seed: "1 SEED" tries again what a failure names.
+/// Damages a server's files at random. <c>RAFT_FILE_FUZZ="COUNT"</c> sets the number of iterations, and
+/// <c>RAFT_FILE_FUZZ="COUNT SEED"</c> also sets the first seed. Use <c>"1 SEED"</c> to reproduce a reported failure.
 /// </summary>
 public sealed class FileFuzzTests(ITestOutputHelper output)
 {

@@ -6,8 +6,8 @@ using Raft.Tests.Processes;
 namespace Raft.Tests.Fuzz;
 
 /// <summary>
-/// Some hostile inputs for each target of Raft.Fuzz (docs/testing.md, Hostile inputs); <c>.ci/full</c> tries many more. A failure
-/// says its seed, and Raft.Fuzz tries that again.
+/// Runs a small number of hostile inputs against each Raft.Fuzz target (docs/testing.md, Hostile inputs); <c>.ci/full</c>
+/// runs many more. A failure reports its seed, with which Raft.Fuzz can reproduce it.
 /// </summary>
 [Collection(ProcessGroup.Name)]
 [Trait("Category", TestSeed.Category)]
@@ -34,7 +34,7 @@ public sealed class HostileInputTests(ITestOutputHelper output)
         Assert.Equal(inputs, report.Inputs);
         if (target is DoorTarget door)
         {
-            // A door that lets nothing in would have nothing to be compared.
+            // A filter that accepted nothing would leave nothing to compare, and would pass vacuously.
             Assert.InRange(door.LetIn, report.Inputs / 100, report.Inputs);
         }
     }

@@ -17,7 +17,9 @@ using Raft.Tests.Processes;
 
 namespace Raft.Tests.Fuzz;
 
-/// <summary>Single-bit flips, zeroed pages and truncations in each kind of stored file: none may give a wrong result.</summary>
+/// <summary>
+/// Applies single-bit flips, zeroed pages and truncations to each kind of stored file. None may produce a wrong result.
+/// </summary>
 public sealed class RandomDamageTests(ITestOutputHelper output)
 {
     private const int Damages = 2000;
@@ -28,7 +30,9 @@ public sealed class RandomDamageTests(ITestOutputHelper output)
     {
         Harmless,
 
-        /// <summary>The state is exactly that of an earlier commit and has its bookmark, so the log is replayed.</summary>
+        /// <summary>
+        /// The state and its bookmark are exactly those of an earlier commit, so the log is replayed from there.
+        /// </summary>
         Earlier,
         Detected,
         Wrong,
@@ -63,7 +67,10 @@ public sealed class RandomDamageTests(ITestOutputHelper output)
         Assert.Empty(results.FindAll(static result => result.Outcome == Outcome.Wrong).ConvertAll(static wrong => wrong.Damage));
     }
 
-    /// <summary>Marks need few turns, and each turn of a snapshot store starts an actor system.</summary>
+    /// <summary>
+    /// Returns a file's relative number of iterations. Marker files need few, and each iteration on a snapshot store starts
+    /// an actor system.
+    /// </summary>
     private static int WeightOf(string file) =>
         Path.GetExtension(file) is ".db" or ".db-wal" or ".seg" or ".raftsnap" && !IsSnapshot(file) ? 4 : 1;
 
@@ -90,7 +97,9 @@ public sealed class RandomDamageTests(ITestOutputHelper output)
         }
     }
 
-    /// <summary>A state after crashes before, within and after a checkpoint, after a graceful stop, and as a backup.</summary>
+    /// <summary>
+    /// Creates entity states after crashes before, during and after a checkpoint, after a graceful stop, and as a backup.
+    /// </summary>
     private static async Task<List<Subject>> EntitySubjectsAsync()
     {
         using var replica = new Replica(new StoreLimits(Backlog: 20_000, Cleaning: 1, CleaningFactor: 0));
@@ -159,7 +168,7 @@ public sealed class RandomDamageTests(ITestOutputHelper output)
             return Outcome.Detected;
         }
 
-        // Each read goes on after another has failed, so that no detection hides a wrong result.
+        // Run every read even after one has failed, so that detected damage cannot hide a wrong result.
         var results = ReadEverything(log);
         var isWrong = results.Where((result, at) => result is not null && result != expected[applied][at]).Any();
         return isWrong ? Outcome.Wrong
@@ -168,7 +177,8 @@ public sealed class RandomDamageTests(ITestOutputHelper output)
             : Outcome.Harmless;
     }
 
-    /// <returns>A digest of each result; null where damage was reported.</returns>
+    /// <summary>Runs a set of queries, and reads the snapshots.</summary>
+    /// <returns>A digest of each result, or <see langword="null"/> for a read that reported damage.</returns>
     private static string?[] ReadEverything(EntityLog log)
     {
         EntityQuery[] queries =
@@ -201,7 +211,7 @@ public sealed class RandomDamageTests(ITestOutputHelper output)
         }
     }
 
-    /// <summary>Journals of both kinds, the snapshots of real hosts in both stores, and an exported snapshot.</summary>
+    /// <summary>Creates journals of both kinds, snapshots of real hosts in both stores, and an exported snapshot.</summary>
     private static async Task<List<Subject>> ServerSubjectsAsync()
     {
         var subjects = new List<Subject>();
@@ -279,7 +289,9 @@ public sealed class RandomDamageTests(ITestOutputHelper output)
         }
     }
 
-    /// <summary>Files that must give the same result as before their damage, or be refused.</summary>
+    /// <summary>
+    /// Creates a file set that, once damaged, must either produce the same result as before or be rejected.
+    /// </summary>
     private static async Task<Subject> ExactAsync(string name, string directory, Func<string, Task<string>> read)
     {
         var files = StateFiles.Read(directory);

@@ -7,12 +7,14 @@ using static Raft.Tests.Infrastructure.LogBuilder;
 
 namespace Raft.Tests.Fuzz;
 
-/// <summary>What a server has left in its directory, held in memory so that it can be laid out and damaged often.</summary>
-/// <param name="Name">Of which kind it is.</param>
-/// <param name="Journal">The journal's kind.</param>
-/// <param name="Files">Each file's bytes.</param>
+/// <summary>
+/// The files of a server's directory, held in memory so that they can be written out and damaged repeatedly.
+/// </summary>
+/// <param name="Name">A description of this variant.</param>
+/// <param name="Journal">The kind of journal.</param>
+/// <param name="Files">The content of each file, by name.</param>
 /// <param name="Rows">The journal's events.</param>
-/// <param name="Confirmed">At least so many of them are known to be confirmed.</param>
+/// <param name="Confirmed">The number of events that are known to be acknowledged.</param>
 internal sealed record StoredFiles(
     string Name, JournalKind Journal, ImmutableSortedDictionary<string, byte[]> Files, ImmutableArray<JournalRow> Rows,
     long Confirmed)
@@ -23,16 +25,16 @@ internal sealed record StoredFiles(
 
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(30);
 
-    /// <summary>Where the files are, below the storage's directory.</summary>
+    /// <summary>Returns the server's folder under the storage directory.</summary>
     public static string Folder(string root) => Path.Combine(root, Group, Server.Value);
 
     public RaftStorageSettings Settings(string root) => new() { Directory = root, Journal = Journal, SegmentSize = 64 * 1024 };
 
-    /// <summary>Has a server write in two lives, and takes what it left.</summary>
-    /// <param name="journal">The journal's kind.</param>
-    /// <param name="isStopped">Whether the second life ended well; else it was killed.</param>
-    /// <param name="writes">How many writes each life makes.</param>
-    /// <param name="largest">The most bytes of a command.</param>
+    /// <summary>Writes a journal over two incarnations of a server, and captures its files.</summary>
+    /// <param name="journal">The kind of journal.</param>
+    /// <param name="isStopped">Whether the second incarnation stopped gracefully rather than being killed.</param>
+    /// <param name="writes">The number of writes per incarnation.</param>
+    /// <param name="largest">The maximum size of a command, in bytes.</param>
     public static async Task<StoredFiles> MakeAsync(JournalKind journal, bool isStopped, int writes = 40, int largest = 6000)
     {
         using var directory = new TemporaryDirectory();
@@ -45,7 +47,7 @@ internal sealed record StoredFiles(
         await LiveAsync(settings, lives[1], () => files = Take(settings.Directory));
         files = isStopped ? Take(settings.Directory) : files;
 
-        // They are laid out anew each time, which is no copy that anybody made.
+        // Drop the origin and lock files, so that each fresh layout is not mistaken for a copied directory.
         files = files.RemoveRange(["origin", "lock"]);
         var left = directory["left"];
         LayOut(left, files);
@@ -56,7 +58,7 @@ internal sealed record StoredFiles(
             $"{journal}, {(isStopped ? "stopped" : "killed")}", journal, files, [.. opened.ReadJournal()], confirmed);
     }
 
-    /// <summary>Lays files out in a directory, which is emptied before.</summary>
+    /// <summary>Empties a directory and writes the files to it.</summary>
     public static void LayOut(string root, IEnumerable<KeyValuePair<string, byte[]>> files)
     {
         if (Directory.Exists(root))
@@ -71,7 +73,7 @@ internal sealed record StoredFiles(
         }
     }
 
-    /// <summary>What is in the directory, but for the lock, which nobody can read while it is held.</summary>
+    /// <summary>Reads all files in the directory except the lock file, which cannot be read while it is held.</summary>
     public static ImmutableSortedDictionary<string, byte[]> Take(string root) => Directory.GetFiles(Folder(root))
         .Where(static file => Path.GetFileName(file) != "lock")
         .ToImmutableSortedDictionary(file => Path.GetFileName(file), ReadShared, StringComparer.Ordinal);

@@ -3,7 +3,10 @@ using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Groups;
 
-/// <summary>Every request gets one answer, and it is true, whatever happens to the node while thousands are in flight.</summary>
+/// <summary>
+/// Tests that every request receives exactly one accurate response, whatever happens to the node while thousands are in
+/// flight.
+/// </summary>
 public sealed class AnswerTests(ITestOutputHelper output) : GroupTest(output, TestTime.Real)
 {
     private const int Flood = 3000;
@@ -50,7 +53,8 @@ public sealed class AnswerTests(ITestOutputHelper output) : GroupTest(output, Te
             leader, () => Send(leader, "throw", new Apply(Bytes("throw")) { EnqueueTimeout = Patience }));
         await AllAnswered(inquiries);
 
-        // The node's next life votes for itself (and throws again), so all that the last one had to say has been said.
+        // Once the node's next incarnation has voted for itself (it then throws again), the previous one has sent all its
+        // responses.
         var writes = leader.Journal.Writes;
         await Eventually(() =>
         {
@@ -75,7 +79,10 @@ public sealed class AnswerTests(ITestOutputHelper output) : GroupTest(output, Te
         await Check(inquiries);
     }
 
-    /// <summary>Commands, reads of both kinds, barriers and verifications; in the middle of them something happens.</summary>
+    /// <summary>
+    /// Sends a flood of commands, linearizable and stale reads, barriers and leader verifications, and injects a fault
+    /// halfway through or at the end.
+    /// </summary>
     private async Task<ImmutableArray<Inquiry>> FloodWith(TestServer leader, Action happens, bool isLast = false)
     {
         var inquiries = ImmutableArray.CreateBuilder<Inquiry>(Flood);
@@ -83,7 +90,7 @@ public sealed class AnswerTests(ITestOutputHelper output) : GroupTest(output, Te
         {
             if (!isLast && number == Flood / 2)
             {
-                // It happens when answers have begun to come, so that all stages of the way are taken.
+                // Inject the fault after the first response, so that there are requests in every stage of the pipeline.
                 await AnswerTo(inquiries[0]);
                 happens();
             }

@@ -2,7 +2,7 @@ using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Groups;
 
-/// <summary>A group's first configuration by message (hashicorp/raft's TestRaft_LiveBootstrap).</summary>
+/// <summary>Tests bootstrapping a group by message (hashicorp/raft's TestRaft_LiveBootstrap).</summary>
 public sealed class BootstrapTests(ITestOutputHelper output) : MembershipTest(output)
 {
     [Fact]
@@ -31,7 +31,7 @@ public sealed class BootstrapTests(ITestOutputHelper output) : MembershipTest(ou
             await Waiting(number);
         }
 
-        // The group may have begun through another of them before a server reads its own request.
+        // A server may already have joined the group through another server before it handles its own request.
         var inquiries = Servers.Select(server => Send(server, string.Empty, new Bootstrap(ConfigurationOf(3)))).ToArray();
         var answers = await Task.WhenAll(inquiries.Select(AnswerTo));
         Assert.Contains(answers, static answer => answer is ConfigurationChanged { Index: 1 });
@@ -81,7 +81,7 @@ public sealed class BootstrapTests(ITestOutputHelper output) : MembershipTest(ou
             Assert.IsType<BootstrapPledged>(await Ask<object>(this[number], new PledgeBootstrap(Id(1), configuration)));
         }
 
-        // Another configuration that shares a server cannot begin, nor after a restart of that server.
+        // An overlapping configuration cannot be bootstrapped, even after a shared server restarts.
         var other = new Configuration([.. new[] { 2, 3, 4 }.Select(number => new Server(Id(number), AddressOf(number)))]);
         Assert.IsType<BootstrapPledged>(await Ask<object>(this[4], new PledgeBootstrap(Id(2), other)));
         await StopAsync(this[2]);
@@ -97,7 +97,7 @@ public sealed class BootstrapTests(ITestOutputHelper output) : MembershipTest(ou
             ReasonOf(await Ask<object>(this[4], new PledgeBootstrap(Id(1), configuration))),
             StringComparison.Ordinal);
 
-        // The coordinator too restarts in between, and begins all the same.
+        // The coordinator can still bootstrap after a restart.
         await StopAsync(this[1]);
         await Waiting(1);
         Assert.Equal(1, (await Ask<ConfigurationChanged>(this[1], new Bootstrap(configuration))).Index);
@@ -122,7 +122,7 @@ public sealed class BootstrapTests(ITestOutputHelper output) : MembershipTest(ou
         Assert.IsType<BootstrapPledged>(await AnswerTo(pledge));
     }
 
-    /// <summary>A server that has read its empty journal.</summary>
+    /// <summary>Starts a server and waits until it has recovered from its empty journal.</summary>
     private async Task<TestServer> Waiting(int number)
     {
         var server = StartEmpty(number);

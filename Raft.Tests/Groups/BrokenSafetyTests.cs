@@ -2,7 +2,10 @@ using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Groups;
 
-/// <summary>A server that finds the group's safety broken stays out, over restarts, until an operator decides.</summary>
+/// <summary>
+/// Tests that a server that detects a safety violation excludes itself from the group, across restarts, until an operator
+/// readmits it.
+/// </summary>
 public sealed class BrokenSafetyTests(ITestOutputHelper output) : GroupTest(output)
 {
     public static TheoryData<string, string> Breaks => new()
@@ -33,7 +36,7 @@ public sealed class BrokenSafetyTests(ITestOutputHelper output) : GroupTest(outp
         Assert.Equal("a", Assert.Single(server.Applied));
         await Apply(await LeaderAmong([.. Servers.Where(other => other != server)]), "b");
 
-        // It has forgotten its commit index, and knows all the same.
+        // The restart loses the commit index, but the exclusion is durable.
         await StopAsync(server);
         server = StartServer(server.Settings);
         await StaysOut(server, reason);

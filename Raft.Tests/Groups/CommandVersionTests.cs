@@ -8,7 +8,7 @@ using Raft.Tests.Infrastructure;
 namespace Raft.Tests.Groups;
 
 /// <summary>
-/// A group whose state machines support different versions of its commands (<see cref="IVersionedStateMachine"/>).
+/// Tests a group whose state machines support different command versions (<see cref="IVersionedStateMachine"/>).
 /// </summary>
 public sealed class CommandVersionTests(ITestOutputHelper output) : MembershipTest(output)
 {
@@ -49,7 +49,7 @@ public sealed class CommandVersionTests(ITestOutputHelper output) : MembershipTe
         await EveryoneApplied("a v0", "b v1", "c v2");
         Assert.Equal([2, 2, 2], (await Members(await Leader())).Select(static member => member.StateMachineVersion));
 
-        // Old entries keep their meaning in a replay.
+        // Old entries keep their version when the log is replayed.
         await RestartAs(3, software: 2);
         await EveryoneApplied("a v0", "b v1", "c v2");
     }
@@ -107,7 +107,7 @@ public sealed class CommandVersionTests(ITestOutputHelper output) : MembershipTe
                 (await Members(leader)).Single(member => member.ServerId == back.Id).NotServing,
                 StringComparison.Ordinal));
 
-        // Its disk counts: with another server down the group goes on.
+        // Its log still counts toward the quorum, so the group commits with another server down.
         await StopAsync(Other(leader, back));
         await Apply(leader, "c");
         await RestartAs(NumberOf(back.Id), software: 1);
@@ -171,7 +171,7 @@ public sealed class CommandVersionTests(ITestOutputHelper output) : MembershipTe
         await EveryoneApplied("a v1");
     }
 
-    /// <summary>Its vote would count towards a majority that cannot apply what it commits.</summary>
+    /// <summary>Its vote would count toward a majority that cannot apply what it commits.</summary>
     [Fact]
     public async Task A_server_without_a_state_is_not_promoted_and_the_reason_is_seen()
     {

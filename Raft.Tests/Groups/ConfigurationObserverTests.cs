@@ -4,7 +4,9 @@ using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Groups;
 
-/// <summary>State machines that are told of configurations (hashicorp/raft's TestRaft_JoinNode_ConfigStore).</summary>
+/// <summary>
+/// Tests state machines that observe configuration changes (hashicorp/raft's TestRaft_JoinNode_ConfigStore).
+/// </summary>
 public sealed class ConfigurationObserverTests(ITestOutputHelper output) : MembershipTest(output)
 {
     protected override IStateMachine StateMachineOf(ServerId server, ConcurrentQueue<string> applied) => new Observer(applied);
@@ -20,7 +22,7 @@ public sealed class ConfigurationObserverTests(ITestOutputHelper output) : Membe
         await Change(new DemoteVoter(Id(2)));
         await EveryoneApplied("[n1]", "a", "[n1 n2?]", "[n1 n2]", "b", "[n1 n2?]");
 
-        // Again in its place when the log is applied anew.
+        // The order is the same when the log is replayed.
         await StopAsync(this[1]);
         StartEmpty(1);
         await EveryoneApplied("[n1]", "a", "[n1 n2?]", "[n1 n2]", "b", "[n1 n2?]");

@@ -3,7 +3,8 @@ using Raft.Tests.Infrastructure;
 namespace Raft.Tests.Groups;
 
 /// <summary>
-/// Servers that crash and come back under load, at whatever moment: what was acknowledged is there, once, in one order.
+/// Tests servers that crash and restart under load at arbitrary moments. Every acknowledged command must be applied exactly
+/// once, in the same order everywhere.
 /// </summary>
 public sealed class CrashTests(ITestOutputHelper output) : GroupTest(output, TestTime.Real)
 {
@@ -93,7 +94,7 @@ public sealed class CrashTests(ITestOutputHelper output) : GroupTest(output, Tes
         StartServer(server.Settings);
     }
 
-    /// <summary>Waits until some more commands are acknowledged, by whoever leads.</summary>
+    /// <summary>Waits until 50 more commands have been acknowledged, by any leader.</summary>
     private Task Progress(TestLoad load)
     {
         var before = load.Acknowledged;

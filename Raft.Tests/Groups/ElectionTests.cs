@@ -5,7 +5,9 @@ using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Groups;
 
-/// <summary>Elections among real actors: who is elected, who is left in peace, and what comes and goes with leadership.</summary>
+/// <summary>
+/// Tests elections among real actors: leader stickiness, stepping down, the leader's child actors, and status reporting.
+/// </summary>
 public sealed partial class ElectionTests(ITestOutputHelper output) : GroupTest(output)
 {
     private TimeSpan _heartbeatTimeout = TimeSpan.FromMilliseconds(700);
@@ -20,7 +22,7 @@ public sealed partial class ElectionTests(ITestOutputHelper output) : GroupTest(
     [Fact]
     public async Task A_follower_of_a_live_leader_refuses_its_vote_and_does_not_take_up_the_term()
     {
-        // So long that a busy machine's pauses do not make the leader look dead.
+        // Long enough that pauses on a busy machine do not make the leader appear dead.
         _heartbeatTimeout = TimeSpan.FromSeconds(3);
         StartGroup(3);
         var leader = await Leader();
@@ -55,7 +57,7 @@ public sealed partial class ElectionTests(ITestOutputHelper output) : GroupTest(
         var actors = ActorsOf(leader);
         Assert.Equal(4, actors.Length);
 
-        // The follower learns of a later term from a candidate that nobody else hears.
+        // The follower learns of a higher term from a candidate that reaches no other server.
         Network.Isolate(follower.Id);
         await Eventually(async () => Assert.Equal(RaftRole.PreCandidate, (await StatusOf(follower)).Role));
         var third = Servers.First(server => server != leader && server != follower);
@@ -71,7 +73,7 @@ public sealed partial class ElectionTests(ITestOutputHelper output) : GroupTest(
             Assert.All(actors, actor => Assert.DoesNotContain(actor, ActorsOf(leader)));
         });
 
-        // Whoever leads now has actors of its own for each follower, named after the term and a secret.
+        // The current leader has its own actors for each follower, whose names contain the term and a random token.
         await Eventually(async () =>
         {
             var now = await Leader();
@@ -88,7 +90,7 @@ public sealed partial class ElectionTests(ITestOutputHelper output) : GroupTest(
     [Fact]
     public async Task Idle_followers_learn_of_a_commit_by_the_commit_timeout_and_not_by_luck()
     {
-        // With the heartbeat this slow, and no second command, only the commit timeout can bring it in time.
+        // With such slow heartbeats and no second command, only the commit timeout can deliver the commit index in time.
         _heartbeatTimeout = TimeSpan.FromSeconds(8);
         StartGroup(3);
         Network.Drop(static message => message is RequestPreVote { Header.From.Value: not "n1" });
@@ -149,7 +151,8 @@ public sealed partial class ElectionTests(ITestOutputHelper output) : GroupTest(
     }
 
     /// <summary>
-    /// The names of a leader's actors for its followers, and of nothing else: a box for votes may still be about to go.
+    /// Returns the names of a leader's per-follower actors only, because an election's response endpoint may still be
+    /// stopping.
     /// </summary>
     private static string[] ActorsOf(TestServer server)
     {

@@ -3,10 +3,12 @@ using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Groups;
 
-/// <summary>Actors that a server needs and that somebody in its process has stopped.</summary>
+/// <summary>Tests a server whose essential actors were stopped by other code in its process.</summary>
 public sealed class EndedActorsTests(ITestOutputHelper output) : GroupTest(output)
 {
-    /// <summary>What is told to a dead actor is neither written nor refused: the node would wait for it for ever.</summary>
+    /// <summary>
+    /// A write sent to a stopped journal actor neither completes nor fails, so the node would wait forever.
+    /// </summary>
     [Fact]
     public async Task A_server_whose_journal_was_stopped_says_that_only_a_restart_of_the_process_helps()
     {

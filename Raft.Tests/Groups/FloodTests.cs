@@ -7,8 +7,8 @@ using Raft.Tests.Processes;
 namespace Raft.Tests.Groups;
 
 /// <summary>
-/// A flood of commands to a leader with a slow disk: each is answered, memory stays within its bound, and nobody else is
-/// starved. Nothing runs beside it: it measures what the process holds.
+/// Floods a leader that has a slow disk with commands. Every command must get a response, memory must stay bounded, and no
+/// other sender may starve. No other test runs in parallel, because this one measures the process's memory.
 /// </summary>
 [Collection(ProcessGroup.Name)]
 public sealed class FloodTests(ITestOutputHelper output) : GroupTest(output, TestTime.Real)
@@ -38,12 +38,12 @@ public sealed class FloodTests(ITestOutputHelper output) : GroupTest(output, Tes
         var most = 0;
         for (var number = 0; number < Commands; number++)
         {
-            // Bytes of its own each: what waits anywhere is memory.
+            // Allocate a separate buffer per command, so that every queued command counts toward memory.
             leader.Supervisor.Tell(new Apply(new byte[1024]), flood);
             most = Math.Max(most, Math.Max(WaitingAt(leader.Supervisor), WaitingAt(node)));
         }
 
-        // Others are not turned away more often than now and then, while the flood lasts and after it.
+        // Another sender is rejected only occasionally, during and after the flood.
         var other = Sys.ActorOf(Props.Create(() => new Writer(leader.Supervisor)), "other");
         var taken = await other.Ask<Written>(new Write(50), Patience * 3);
         await Eventually(() =>
@@ -72,7 +72,7 @@ public sealed class FloodTests(ITestOutputHelper output) : GroupTest(output, Tes
 
     private static int WaitingAt(IActorRef actor) => ((ActorRefWithCell)actor).Underlying.NumberOfMessages;
 
-    /// <summary>The longest time for which a follower had not heard the leader.</summary>
+    /// <summary>Measures the longest time that any follower went without contact from the leader.</summary>
     private async Task<TimeSpan> LongestSilenceAsync(TestServer leader, CancellationToken until)
     {
         var longest = TimeSpan.Zero;
@@ -100,7 +100,7 @@ public sealed class FloodTests(ITestOutputHelper output) : GroupTest(output, Tes
             ReceiveAny(answer => counting.AddOrUpdate(answer.GetType(), 1, static (_, count) => count + 1));
     }
 
-    /// <summary>Writes one command after the other, and each again until it is applied.</summary>
+    /// <summary>Sends commands one at a time, and retries each until it is applied.</summary>
     private sealed class Writer : ReceiveActor, IWithTimers
     {
         private readonly IActorRef _raft;

@@ -4,8 +4,8 @@ using Raft.Tests.Infrastructure;
 namespace Raft.Tests.Groups;
 
 /// <summary>
-/// Messages in a member's name from somebody who is none, over a network that proves nobody's name. He knows the group's
-/// identity, its journals and its term, but not the names of the actors that wait for answers.
+/// Tests messages forged in a member's name, over a network that does not authenticate senders. The attacker knows the
+/// group's identity, journal ids and term, but not the names of the actors that receive responses.
 /// </summary>
 public sealed class ForgedMessagesTests(ITestOutputHelper output) : ScenarioTest(output)
 {
@@ -36,7 +36,8 @@ public sealed class ForgedMessagesTests(ITestOutputHelper output) : ScenarioTest
     }
 
     /// <summary>
-    /// Whatever it says, the group goes on, no server ends or starts again, and nobody changes what is committed.
+    /// Whatever the message contains, the group keeps working, no server stops or restarts, and committed entries are
+    /// unchanged.
     /// </summary>
     [Theory]
     [MemberData(nameof(Places))]
@@ -81,7 +82,10 @@ public sealed class ForgedMessagesTests(ITestOutputHelper output) : ScenarioTest
         });
     }
 
-    /// <summary>Without a secret name the first of these made it a candidate, and the next the second leader of a term.</summary>
+    /// <summary>
+    /// Before response endpoints had secret names, a forged pre-vote made the server a candidate, and a forged vote made it
+    /// the second leader of a term.
+    /// </summary>
     [Fact]
     public async Task Votes_that_nobody_gave_elect_nobody()
     {
@@ -107,12 +111,11 @@ public sealed class ForgedMessagesTests(ITestOutputHelper output) : ScenarioTest
             }
         });
 
-        // Who was asked is heard.
+        // Responses to the server's own requests are accepted.
         await Elect(asked);
         Assert.Equal(RaftRole.Leader, (await StatusOf(alone)).Role);
     }
 
-    /// <summary>Nobody begins a group by pledges that nobody gave.</summary>
     [Fact]
     public async Task Pledges_that_nobody_gave_begin_no_group()
     {
@@ -126,7 +129,7 @@ public sealed class ForgedMessagesTests(ITestOutputHelper output) : ScenarioTest
 
         Assert.Equal(0, (await StatusOf(founder)).LastLogIndex);
 
-        // From where it asked, one is not enough and two are.
+        // Votes sent to the response endpoint count: one is not enough, but two are.
         asked.Reply(new PledgeResponse(Header(2, 1, 1), Refusal: null));
         Assert.Equal(0, (await StatusOf(founder)).LastLogIndex);
         asked.Reply(new PledgeResponse(Header(3, 1, 1), Refusal: null));
@@ -135,8 +138,8 @@ public sealed class ForgedMessagesTests(ITestOutputHelper output) : ScenarioTest
     }
 
     /// <summary>
-    /// Who was told a name, or heard it on the wire, still confirms nothing that was not sent, and deposes nobody by an
-    /// answer to nothing.
+    /// Even an attacker that has learned an actor's name cannot acknowledge entries that were not sent, or depose the leader
+    /// with an unsolicited response.
     /// </summary>
     [Fact]
     public async Task Answers_to_what_was_not_sent_crash_and_depose_nobody_and_commit_nothing()
@@ -170,14 +173,14 @@ public sealed class ForgedMessagesTests(ITestOutputHelper output) : ScenarioTest
             var status = await StatusOf(leader);
             Assert.Equal((RaftRole.Leader, term, 0), (status.Role, status.Term, status.CommitIndex));
 
-            // What is true counts: the follower goes on where it is asked.
+            // A genuine response still counts, and replication continues.
             var probe = await Next<AppendEntries>(follower, static asked => asked.PrevLogIndex + asked.Entries.Length >= 2);
             Accept(follower, probe);
             await Eventually(async () => Assert.Equal(2, (await StatusOf(leader)).CommitIndex));
         });
     }
 
-    /// <summary>Entries that no leader can have sent, from the leader's own address.</summary>
+    /// <summary>The entries appear to come from the leader, but no correct leader could have sent them.</summary>
     [Fact]
     public async Task Entries_that_cannot_be_are_refused_and_change_nothing()
     {
@@ -201,7 +204,7 @@ public sealed class ForgedMessagesTests(ITestOutputHelper output) : ScenarioTest
         });
     }
 
-    /// <summary>No node went down meanwhile.</summary>
+    /// <summary>Runs an action, and asserts that no node restarted during it.</summary>
     private async Task WithoutRestarts(Func<Task> action)
     {
         var warnings = CreateTestProbe();

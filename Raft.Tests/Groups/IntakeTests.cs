@@ -7,8 +7,8 @@ using Raft.Tests.Infrastructure;
 namespace Raft.Tests.Groups;
 
 /// <summary>
-/// What a leader takes in, what it refuses and what it lets wait. The state machine is held by a gate, so that commands
-/// are committed and stay in flight until the test says so.
+/// Tests admission control: which commands a leader admits, rejects or queues. A gate blocks the state machine, so that
+/// committed commands stay in flight until the test opens it.
 /// </summary>
 public sealed class IntakeTests(ITestOutputHelper output) : GroupTest(output, TestTime.Real)
 {
@@ -105,7 +105,7 @@ public sealed class IntakeTests(ITestOutputHelper output) : GroupTest(output, Te
         var taken = SendMany(leader, "c0", "c1", "c2", "c3");
         var waiting = new[] { Waiting(leader, "c4", Patience), Waiting(leader, "c5", TimeSpan.MaxValue) };
 
-        // A third may not wait; its refusal says that the two before it were taken up.
+        // The queue is full, so a third command is rejected. The rejection proves that the previous two were queued.
         var refused = Waiting(leader, "refused", Patience);
         Assert.IsType<Overloaded>(await AnswerTo(refused));
         Assert.All(waiting, inquiry => Assert.Empty(inquiry.Answers));

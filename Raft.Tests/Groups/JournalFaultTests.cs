@@ -4,7 +4,8 @@ using Raft.Tests.Infrastructure;
 namespace Raft.Tests.Groups;
 
 /// <summary>
-/// Journals that fail, reject and hang: the others go on, clients are told the truth, and the node comes back by itself.
+/// Tests journals that fail, reject writes or hang. The other servers continue, clients receive accurate outcomes, and the
+/// node recovers automatically.
 /// </summary>
 public sealed class JournalFaultTests(ITestOutputHelper output) : GroupTest(output)
 {
@@ -24,7 +25,7 @@ public sealed class JournalFaultTests(ITestOutputHelper output) : GroupTest(outp
         var leader = await Leader();
         await Apply(leader, "before");
 
-        // What it cannot write reaches nobody else either: the outcome is open.
+        // The entry does not reach any follower either, so its outcome is unknown.
         Network.Drop(static message => message is AppendEntries { Entries.IsEmpty: false });
         leader.Journal.Break(fault);
         var open = Send(leader, "open");
@@ -76,7 +77,7 @@ public sealed class JournalFaultTests(ITestOutputHelper output) : GroupTest(outp
             new RequestVote(Header(2, 1, 50), 1, 1, LeadershipTransfer: false),
             voter);
 
-        // The write of the vote is on its way; when it has been there for too long, the server knows.
+        // The vote is being written. Once the write exceeds the stall timeout, the server treats its journal as stalled.
         var preVotes = CreateTestProbe();
         await Eventually(async () =>
         {
@@ -90,7 +91,7 @@ public sealed class JournalFaultTests(ITestOutputHelper output) : GroupTest(outp
         var asked = 0;
         await Eventually(async () =>
         {
-            // The election timer has fired by now: it asks nobody as long as the journal hangs.
+            // The election timer has fired by now, but the server requests no votes while its journal hangs.
             Assert.Equal(RaftRole.Follower, (await StatusOf(server)).Role);
             Assert.True(++asked > 10);
         });
@@ -125,7 +126,8 @@ public sealed class JournalFaultTests(ITestOutputHelper output) : GroupTest(outp
             return Task.CompletedTask;
         });
 
-        // A pause may be longer on a busy machine and is never shorter: the bound less a fifth, and less the clock's grain.
+        // A delay may be longer on a busy machine, but is never shorter than the backoff minus 20% and the clock's
+        // resolution.
         var reads = server.Journal.Reads;
         double[] least = [50, 100, 200, 400, 400, 400];
         for (var life = 1; life <= least.Length; life++)

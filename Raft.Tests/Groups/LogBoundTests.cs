@@ -3,7 +3,9 @@ using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Groups;
 
-/// <summary>Where no snapshot lets go of the log, it stops growing, and goes on when one does.</summary>
+/// <summary>
+/// Tests that the log stops growing at its size limit while no snapshot allows compaction, and resumes once one does.
+/// </summary>
 public sealed class LogBoundTests(ITestOutputHelper output) : GroupTest(output)
 {
     private const int Bound = 4000;
@@ -54,7 +56,7 @@ public sealed class LogBoundTests(ITestOutputHelper output) : GroupTest(output)
         var follower = Servers.First(server => server.Id != leader.Id);
         follower.Snapshots.OnSave = static _ => throw new IOException("the test's disk is full");
 
-        // The leader itself may have to wait for a snapshot of its own.
+        // The leader may also have to wait for its own snapshot.
         for (var i = 0; i < 200; i++)
         {
             Assert.IsType<Applied>(await Ask<object>(leader, new Apply(new byte[100]) { EnqueueTimeout = Patience }));
@@ -63,7 +65,8 @@ public sealed class LogBoundTests(ITestOutputHelper output) : GroupTest(output)
         var (ahead, behind) = (await StatusOf(leader), await StatusOf(follower));
         Assert.InRange(behind.LastLogIndex, 20, ahead.LastLogIndex - 100);
 
-        // It applies what it knows to be committed. It may not know that of its last ones: the leader sends snapshots only.
+        // The follower applies the entries that it knows are committed. That may exclude its last entries, because the leader
+        // now sends only snapshots.
         await Eventually(async () => Assert.InRange((await StatusOf(follower)).LastApplied, 20, behind.LastLogIndex));
         Assert.Equal(ahead.Term, behind.Term);
 

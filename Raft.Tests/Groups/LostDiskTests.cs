@@ -4,7 +4,9 @@ using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Groups;
 
-/// <summary>Servers that come back with an empty journal, and groups that were begun beside others (issue: identities).</summary>
+/// <summary>
+/// Tests servers that restart with an empty journal, and groups that were bootstrapped alongside another (issue: identities).
+/// </summary>
 public sealed class LostDiskTests(ITestOutputHelper output) : MembershipTest(output)
 {
     private bool _replaces = true;
@@ -16,8 +18,8 @@ public sealed class LostDiskTests(ITestOutputHelper output) : MembershipTest(out
     }
 
     /// <summary>
-    /// The end of its journal is gone, and nothing in it tells: the same journal. Only the leader knows what it had
-    /// confirmed. Until it has that again its vote must not count, or it could elect a leader that lacks it.
+    /// The journal keeps its identity and shows no sign that its tail is missing. Only the leader knows what the server had
+    /// acknowledged. Until it has caught up, its vote must not count, or it could elect a leader that lacks those entries.
     /// </summary>
     [Fact]
     public async Task A_voter_that_forgot_the_end_of_its_journal_loses_its_vote_until_it_has_it_again()
@@ -43,13 +45,15 @@ public sealed class LostDiskTests(ITestOutputHelper output) : MembershipTest(out
             var known = now.Configuration.Find(forgetful.Id)!;
             Assert.Equal((Suffrage.Voter, journal), (known.Suffrage, known.Journal));
 
-            // One entry took its vote, and another gave it back.
+            // One entry demoted it, and another promoted it again.
             Assert.True(now.Index >= before.Index + 2, $"{now.Index}");
         });
         await EveryoneApplied("a", "b");
     }
 
-    /// <summary>Whatever two voters decided, the leader has: it goes on without the other, and fills it up.</summary>
+    /// <summary>
+    /// With two voters, the leader has every committed entry, so it can continue alone and catch the follower up.
+    /// </summary>
     [Fact]
     public async Task A_follower_of_two_voters_may_lose_its_disk_while_the_leader_lives()
     {
@@ -63,7 +67,10 @@ public sealed class LostDiskTests(ITestOutputHelper output) : MembershipTest(out
         await Eventually(async () => Assert.Equal(2, (await ConfigurationAt(leader)).Configuration.Voters.Length));
     }
 
-    /// <summary>The one that is left cannot know that nobody else was elected since. An operator can (recover).</summary>
+    /// <summary>
+    /// The remaining server cannot know that no other leader has been elected since. An operator can, and runs
+    /// <c>recover</c>.
+    /// </summary>
     [Fact]
     public async Task A_leader_of_two_voters_may_not_lose_its_disk()
     {
@@ -80,7 +87,8 @@ public sealed class LostDiskTests(ITestOutputHelper output) : MembershipTest(out
     }
 
     /// <summary>
-    /// With its vote and its confirmations a server that lags would lead, and what was acknowledged would be gone.
+    /// If its vote and acknowledgements counted, a lagging server could become the leader, and acknowledged commands would be
+    /// lost.
     /// </summary>
     [Fact]
     public async Task A_voter_that_lost_its_disk_counts_for_nothing_while_it_is_not_replaced()
@@ -100,7 +108,7 @@ public sealed class LostDiskTests(ITestOutputHelper output) : MembershipTest(out
                 async () => Assert.Equal((await StatusOf(leader)).LastLogIndex, (await StatusOf(lost)).LastLogIndex));
         });
 
-        // It confirms all of the log, and nothing commits by it.
+        // It acknowledges the whole log, but that commits nothing.
         var open = Send(leader, "not committed");
         await Eventually(async () => Assert.Equal((await StatusOf(leader)).LastLogIndex, (await StatusOf(lost)).DurableIndex));
         var committed = (await StatusOf(leader)).CommitIndex;
@@ -108,7 +116,7 @@ public sealed class LostDiskTests(ITestOutputHelper output) : MembershipTest(out
         await Eventually(async () => Assert.Equal(heard, (await StatusOf(behind)).Term));
         Assert.Equal(((await StatusOf(leader)).LastLogIndex - 1, false), (committed, open.Answer.IsCompleted));
 
-        // Nor is anybody elected by it.
+        // Its vote does not elect a leader either.
         await StopAsync(leader);
         Assert.Equal(Outcome.Unknown, Assert.IsAssignableFrom<RaftFailure>(await AnswerTo(open)).Outcome);
         await Eventually(
@@ -118,7 +126,7 @@ public sealed class LostDiskTests(ITestOutputHelper output) : MembershipTest(out
         StartServer(leader.Settings);
         await Apply(await Leader(), "after");
 
-        // It holds the entry, or nothing would be committed now. That it may apply it, it hears a moment later.
+        // The lagging server has the entry, or nothing could have been committed. It learns the commit index a moment later.
         await Eventually(() =>
         {
             Assert.Contains("acknowledged", behind.Applied);
@@ -162,7 +170,7 @@ public sealed class LostDiskTests(ITestOutputHelper output) : MembershipTest(out
         Assert.Equal((0, 0), ((await StatusOf(this[1])).LastLogIndex, (await StatusOf(this[2])).LastLogIndex));
         Assert.Equal(3, (await StatusOf(third)).LastLogIndex);
 
-        // The disks are found again.
+        // The original disks are restored.
         await StopAsync(this[1]);
         await StopAsync(this[2]);
         StartServer(SettingsOf(1, 3));
@@ -182,22 +190,22 @@ public sealed class LostDiskTests(ITestOutputHelper output) : MembershipTest(out
             ReasonOf(await Ask<object>(this[1], new AddVoter(Id(2), AddressOf(2)))),
             StringComparison.Ordinal);
 
-        // Started with a list that names the others, it keeps its data and may have company.
+        // After a restart with the other server listed, it keeps its data and can add voters.
         await StopAsync(this[1]);
         StartServer(SettingsOf(1, 2));
         await LeaderAmong(this[1]);
         await Change(new AddVoter(Id(2), AddressOf(2)));
         await EveryoneKnows("n1 n2");
 
-        // It is told when its list is changed back, while it has a journal to tell by. (Groups that grew under older versions
-        // have such lists.)
+        // If the list is changed back, the server logs a warning while it still has its journal. (Groups that grew under
+        // older versions have such lists.)
         await StopAsync(this[1]);
         await Logs<Warning>(
             1,
             "if it lost its disk, it would begin another group by itself",
             () => Task.FromResult(StartServer(SettingsOf(1, 1))));
 
-        // With its disk lost it asks the other one, which has the group.
+        // After losing its disk, it requests a bootstrap vote from the other server, which already has the group's state.
         await StopAsync(this[1]);
         StartServer(WithEmptyDisk(SettingsOf(1, 2)));
         await Eventually(
@@ -216,7 +224,7 @@ public sealed class LostDiskTests(ITestOutputHelper output) : MembershipTest(out
             await Change(new AddVoter(Id(number), AddressOf(number)));
         }
 
-        // Said by both whose list it is, n1 and n2; the others have none.
+        // Logged by n1 and n2, which have this list; the other servers have none.
         await Logs<Warning>(2, "raft.servers lists the voters n1, n2, but the group has n3, n4", async () =>
         {
             await Change(new DemoteVoter(Id(1)));
@@ -236,7 +244,8 @@ public sealed class LostDiskTests(ITestOutputHelper output) : MembershipTest(out
             await StopAsync(server);
         }
 
-        // Two disks of another group that began with the same servers, and one that was forgotten.
+        // Bootstrap a second group with the same servers. Two servers then keep its disks, and the third returns to its
+        // original disk.
         StartServer(WithEmptyDisk(SettingsOf(1, 3), 5));
         StartServer(WithEmptyDisk(SettingsOf(2, 3), 6));
         StartServer(WithEmptyDisk(SettingsOf(3, 3), 7));
@@ -251,7 +260,10 @@ public sealed class LostDiskTests(ITestOutputHelper output) : MembershipTest(out
         Assert.Empty(this[3].Applied);
     }
 
-    /// <summary>The same server with a journal that holds nothing: the plugin of a server that the test does not use.</summary>
+    /// <summary>
+    /// Returns the same server's settings with an empty journal, by using the plugin of a server that the test does not
+    /// start.
+    /// </summary>
     private static RaftSettings WithEmptyDisk(RaftSettings settings, int plugin = 7) =>
         settings with { Journal = settings.Journal with { Plugin = $"test-journal.n{plugin}" } };
 }

@@ -4,7 +4,9 @@ using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Groups;
 
-/// <summary>Servers that join, move, lose their vote and leave (hashicorp/raft's TestRaft_JoinNode and those after it).</summary>
+/// <summary>
+/// Tests adding, moving, demoting and removing servers (hashicorp/raft's TestRaft_JoinNode and the tests after it).
+/// </summary>
 public sealed class MembershipTests(ITestOutputHelper output) : MembershipTest(output)
 {
     [Fact]
@@ -20,7 +22,7 @@ public sealed class MembershipTests(ITestOutputHelper output) : MembershipTest(o
         StartEmpty(3);
         await Change(new AddVoter(Id(3), AddressOf(3)));
 
-        // Its vote counts: the two that came later lead without the first.
+        // Its vote counts: the two added servers elect a leader without the first.
         await StopAsync(this[1]);
         await Apply(await LeaderAmong(this[2], this[3]), "b");
     }
@@ -41,7 +43,7 @@ public sealed class MembershipTests(ITestOutputHelper output) : MembershipTest(o
         Assert.Equal((RaftRole.Leader, term), ((await StatusOf(leader)).Role, (await StatusOf(leader)).Term));
         Assert.Equal((RaftRole.Follower, term), ((await StatusOf(removed)).Role, (await StatusOf(removed)).Term));
 
-        // Who asks it is told why nobody answers there, and asks elsewhere.
+        // A client receives the reason, and can try another server.
         var answer = Assert.IsType<Unavailable>(await Ask<object>(removed, new Apply(Bytes("a"))));
         Assert.Contains($"server {removed.Id} is not in the group's configuration", answer.Message, StringComparison.Ordinal);
     }
@@ -66,7 +68,8 @@ public sealed class MembershipTests(ITestOutputHelper output) : MembershipTest(o
     }
 
     /// <summary>
-    /// The only server that has the entry is the one that it leaves out: it must still lead until the other has it (4.2.2).
+    /// The only server that has the configuration entry is the one that it removes, so that server must still lead until the
+    /// other has the entry (dissertation 4.2.2).
     /// </summary>
     [Fact]
     public async Task A_leader_that_dies_while_it_removes_itself_is_still_needed()
@@ -148,14 +151,14 @@ public sealed class MembershipTests(ITestOutputHelper output) : MembershipTest(o
         var first = await Leader();
         Network.Drop(static message => message is AppendEntries { Entries.IsEmpty: false });
 
-        // By force, for a leader of a moment may not have heard all of them yet.
+        // Force the change, because a newly elected leader may not have had a response from every follower yet.
         var pending = Send(first, string.Empty, new DemoteVoter(Other(first).Id) { Force = true });
         Assert.Contains(
             "not committed yet", ReasonOf(await Ask<object>(first, new RemoveServer(Other(first).Id))), StringComparison.Ordinal);
         await StopAsync(first);
         Assert.Equal(Outcome.Unknown, Assert.IsAssignableFrom<RaftFailure>(await AnswerTo(pending)).Outcome);
 
-        // Nothing passes, so whoever is elected cannot commit the first entry of its term.
+        // No entries are delivered, so the new leader cannot commit the first entry of its term.
         var second = Servers[0];
         await Eventually(async () =>
         {
@@ -192,7 +195,7 @@ public sealed class MembershipTests(ITestOutputHelper output) : MembershipTest(o
         await EveryoneKnows("n1 n2?");
         await Apply(leader, "b");
 
-        // Given up while it catches up.
+        // Removing the server abandons its catch-up.
         var again = Send(leader, string.Empty, new AddVoter(Id(2), AddressOf(2)));
         await Change(new RemoveServer(Id(2)));
         Assert.Contains("removed before", ReasonOf(await AnswerTo(again)), StringComparison.Ordinal);
@@ -214,7 +217,7 @@ public sealed class MembershipTests(ITestOutputHelper output) : MembershipTest(o
         await Change(new AddVoter(moved.Id, "akka.test://raft@elsewhere:2"));
         await Settled();
 
-        // Its peers find it too: with the leader gone, the two that are left need each other.
+        // The other follower reaches it too: with the leader isolated, the remaining two need each other for a quorum.
         Network.Isolate(leader.Id);
         await Apply(await LeaderAmong([.. Servers.Where(server => server.Id != leader.Id)]), "b");
     }
@@ -237,8 +240,8 @@ public sealed class MembershipTests(ITestOutputHelper output) : MembershipTest(o
     }
 
     /// <summary>
-    /// All servers but one are replaced while that one hears nothing. When one of the new ones dies, the others need the vote
-    /// of the server that does not know any of them.
+    /// All servers but one are replaced while that one is isolated. When one of the new servers dies, the other needs the
+    /// vote of the server that knows neither of them.
     /// </summary>
     [Fact]
     public async Task A_server_that_slept_through_many_changes_votes_for_servers_it_does_not_know()
@@ -291,7 +294,7 @@ public sealed class MembershipTests(ITestOutputHelper output) : MembershipTest(o
             await EveryoneKnows("n1");
         }
 
-        // One change at a time: this one is not begun, and is given up for a removal.
+        // Only one change runs at a time. This one is still probing the server, and a removal abandons it.
         var asked = Send(first, string.Empty, new AddVoter(Id(2), AddressOf(2)));
         Assert.Contains(
             "waits for an answer of n2",

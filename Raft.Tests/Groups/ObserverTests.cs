@@ -4,7 +4,9 @@ using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Groups;
 
-/// <summary>What observers are told (hashicorp/raft's observer.go and the observations of raft_test.go).</summary>
+/// <summary>
+/// Tests the notifications that observers receive (hashicorp/raft's observer.go and the observations in raft_test.go).
+/// </summary>
 public sealed class ObserverTests(ITestOutputHelper output) : MembershipTest(output)
 {
     protected override RaftSettings SettingsOf(int number, int size) => base.SettingsOf(number, size) with
@@ -73,7 +75,7 @@ public sealed class ObserverTests(ITestOutputHelper output) : MembershipTest(out
         var taken = await sender.ExpectMsgAsync<SnapshotProgress>();
         Assert.Equal((SnapshotActivity.Taken, true), (taken.Activity, taken.Bytes > 0 && taken.BytesDone == taken.Bytes));
 
-        // The log begins behind the snapshot: who joins is sent it.
+        // The log is compacted up to the snapshot, so a joining server receives the snapshot.
         var (receiver, _) = await Observer(StartEmpty(2), ObservationKinds.Snapshots);
         await Change(new AddNonvoter(Id(2), AddressOf(2)));
         var members = (await sender.ExpectMsgAsync<MembershipChanged>()).Configuration.Servers
@@ -113,7 +115,7 @@ public sealed class ObserverTests(ITestOutputHelper output) : MembershipTest(out
         Assert.Contains(
             "raft.max-observers", (await third.ExpectMsgAsync<ObservationRefused>()).Reason, StringComparison.Ordinal);
 
-        // One that asks again is not counted twice, and is told the present state again.
+        // An observer that registers again is not counted twice, and receives the current state again.
         server.Supervisor.Tell(new Observe(first, ObservationKinds.None));
         await first.ExpectMsgAsync<ObservedState>();
         server.Supervisor.Tell(new StopObserving(first));

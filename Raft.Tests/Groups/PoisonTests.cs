@@ -6,7 +6,10 @@ using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Groups;
 
-/// <summary>A command that every state machine fails on, and the way on: an operator has the group skip its entry.</summary>
+/// <summary>
+/// Tests poison commands, on which every state machine throws, and the remedy: an operator requests that the group skip the
+/// entry.
+/// </summary>
 public sealed class PoisonTests(ITestOutputHelper output) : GroupTest(output)
 {
     private const string Poison = "poison";
@@ -52,7 +55,7 @@ public sealed class PoisonTests(ITestOutputHelper output) : GroupTest(output)
 
         foreach (var consistency in Enum.GetValues<ReadConsistency>())
         {
-            // At once, and not when a read gives up.
+            // The read fails immediately instead of waiting for its timeout.
             var refused = await Ask<object>(
                 leader, new Read(Bytes("all")) { Consistency = consistency, Timeout = TimeSpan.FromHours(1) });
             Assert.Contains(place, Assert.IsType<Unavailable>(refused).Reason, StringComparison.Ordinal);
@@ -71,7 +74,7 @@ public sealed class PoisonTests(ITestOutputHelper output) : GroupTest(output)
         await EveryoneApplied("a", "b");
         Assert.All(await Task.WhenAll(Servers.Select(StatusOf)), static status => Assert.Null(status.Failure));
 
-        // Once more is the same, also of a leader that knows it from its log alone.
+        // The skip is idempotent, even on a leader that knows of it only from its log.
         Assert.Equal(skipped, await Ask<object>(await Leader(), poison));
         await RestartAllAsync();
         await ApplyEventually("c");
@@ -89,7 +92,8 @@ public sealed class PoisonTests(ITestOutputHelper output) : GroupTest(output)
         var failed = await LeaderWithoutState(0);
         var failure = (await StatusOf(failed)).Failure!;
 
-        // a is entry 3 (behind the configuration and the no-op of the term), and ten commands follow it.
+        // "a" is entry 3 (after the configuration and the term's no-op), and ten commands come between it and the poison
+        // command.
         Assert.Equal(14, failure.Index);
         await StopAsync(failed);
         StartServer(SettingsOf(1, 1));
@@ -112,20 +116,23 @@ public sealed class PoisonTests(ITestOutputHelper output) : GroupTest(output)
         var well = await LeaderAmong([.. Servers.Where(server => server.Id != sick.Id)]);
         Assert.Contains("has applied the entries up to", await WhyRefused(well, poison), StringComparison.Ordinal);
 
-        // Leading all the same, it hands over.
+        // If it becomes the leader anyway, it transfers leadership again.
         Assert.IsType<LeadershipTransferred>(await Ask<object>(await Leader(), new TransferLeadership(sick.Id)));
         await LeaderAmong([.. Servers.Where(server => server.Id != sick.Id)]);
         _immune[sick.Id] = true;
         await EveryoneApplied(Poison, "b");
     }
 
-    /// <summary>The others go on, and clients make entries that are no commands too: its log must not hold them all.</summary>
+    /// <summary>
+    /// The other servers continue, and clients also append entries that are not commands. The stopped server's log must not
+    /// grow to hold them all.
+    /// </summary>
     [Fact]
     public async Task A_server_that_stops_alone_takes_no_more_than_its_log_may_have_and_gets_the_others_state()
     {
         _change = static settings => settings with
         {
-            // It does not try again by itself while this runs.
+            // Prevent an automatic restart during the test.
             RestartMaxBackoff = TimeSpan.FromMinutes(10),
             Snapshots = settings.Snapshots with
             {
@@ -175,7 +182,7 @@ public sealed class PoisonTests(ITestOutputHelper output) : GroupTest(output)
         Network.Records = message => message is HeartbeatResponse { State.StoppedAt: > 0 } && message.Header.To == leader.Id;
         await Eventually(async () => Assert.NotNull((await StatusOf(other)).Failure));
 
-        // The other can apply the entry now, and takes a snapshot of that. The leader does not learn of it.
+        // The other server can now apply the entry, and takes a snapshot that includes it. The leader does not learn of this.
         await Eventually(() =>
         {
             Assert.Contains(Network.Delivered, message => ((HeartbeatResponse)message).Header.From == other.Id);
@@ -224,7 +231,7 @@ public sealed class PoisonTests(ITestOutputHelper output) : GroupTest(output)
     [InlineData(9, "server {0} (version 0.9.9) cannot read a skip")]
     public async Task A_skip_is_refused_while_a_server_of_an_older_version_is_in_the_group(byte highestEntryKind, string expected)
     {
-        // From the start: no leader ever learns what the servers can really read.
+        // Rewrite the responses from the start, so that no leader ever learns the servers' real capabilities.
         var older = highestEntryKind == 0 ? null : new Abilities("0.9.9", highestEntryKind, []);
         Network.Rewrites = message => message is HeartbeatResponse { AbilitiesDigest: not null } response
             ? response with { AbilitiesDigest = older?.Digest, Abilities = older, State = older is null ? null : response.State }
@@ -262,7 +269,7 @@ public sealed class PoisonTests(ITestOutputHelper output) : GroupTest(output)
     private async Task<string> WhyRefused(TestServer server, SkipEntry skip) =>
         Assert.IsType<SkipRefused>(await Ask<object>(server, skip)).Reason;
 
-    /// <summary>Skips an entry as soon as each server has come to it.</summary>
+    /// <summary>Skips an entry, retrying until every server has reached it.</summary>
     private async Task<EntrySkipped> SkipEventually(SkipEntry skip)
     {
         EntrySkipped? skipped = null;
@@ -271,7 +278,7 @@ public sealed class PoisonTests(ITestOutputHelper output) : GroupTest(output)
         return skipped!;
     }
 
-    /// <summary>Has the group commit a command that its state machines fail on; returns the skip that mends it.</summary>
+    /// <summary>Commits a poison command, and returns the request that skips it.</summary>
     private async Task<SkipEntry> PoisonAsync(Apply? command = null)
     {
         var failure = Assert.IsType<StateMachineFailed>(await Ask<object>(await Leader(), command ?? new Apply(Bytes(Poison))));

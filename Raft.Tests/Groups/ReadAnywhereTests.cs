@@ -3,10 +3,7 @@ using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Groups;
 
-/// <summary>
-/// Reads that other servers than the leader answer, reads that rest on the leader's lease, and what becomes of reads on
-/// servers that are cut off.
-/// </summary>
+/// <summary>Tests follower reads, bounded-staleness reads, leader lease reads, and reads on isolated servers.</summary>
 public sealed class ReadAnywhereTests(ITestOutputHelper output) : GroupTest(output)
 {
     private bool _hasLease;
@@ -37,7 +34,7 @@ public sealed class ReadAnywhereTests(ITestOutputHelper output) : GroupTest(outp
             }
         }
 
-        // The leader itself answers them as it answers any linearizable read.
+        // The leader handles a follower read like any linearizable read.
         Assert.EndsWith(
             "c49",
             Text((await Ask<ReadResult>(leader, new Read(Bytes("all"), ReadConsistency.Follower))).Result),
@@ -135,7 +132,7 @@ public sealed class ReadAnywhereTests(ITestOutputHelper output) : GroupTest(outp
             Assert.NotNull(leader);
         });
 
-        // Its heartbeats are answered, so that it leads on, and it never learns what is committed.
+        // Followers respond to its heartbeats, so it stays the leader, but it never learns the commit index.
         var read = Send(leader!, "read", new Read(Bytes("all")) { Timeout = TimeSpan.FromMilliseconds(300) });
         var timedOut = Assert.IsType<ReadTimedOut>(await AnswerTo(read));
         Assert.InRange(timedOut.Waited, TimeSpan.FromMilliseconds(300), TimeSpan.FromSeconds(2));

@@ -5,7 +5,10 @@ using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Groups;
 
-/// <summary>What is not meant for a node, or not for one that does not lead, changes nothing.</summary>
+/// <summary>
+/// Tests that invalid peer messages, invalid commands, and requests sent to a non-leader are rejected or forwarded without
+/// side effects.
+/// </summary>
 public sealed class RefusalTests(ITestOutputHelper output) : GroupTest(output)
 {
     public static TheoryData<string> Strangers => [.. Headers.Keys];
@@ -35,7 +38,8 @@ public sealed class RefusalTests(ITestOutputHelper output) : GroupTest(output)
         var node = await StartAlone(SettingsOf(1, 3) with { HeartbeatTimeout = Patience, ElectionTimeout = Patience }, 3);
         await Eventually(async () => Assert.Equal(2, (await Ask<object>(node, new GetStatus()) as RaftStatus)?.DurableIndex + 1));
 
-        // It has a leader: without one it would hear a server that may have been added without its knowledge.
+        // Give the node a leader. Without one, it would accept messages from an unknown server, which might have been added
+        // without its knowledge.
         TellNode(node, new Heartbeat(Header(2, 1, 1), 1), CreateTestProbe());
         await Eventually(async () => Assert.Equal(Id(2), (await StatusOf(node)).LeaderId));
         var before = await StatusOf(node);
@@ -55,7 +59,7 @@ public sealed class RefusalTests(ITestOutputHelper output) : GroupTest(output)
         var probe = CreateTestProbe();
         await Logs<Warning>(1, reason, async () =>
         {
-            // The unknown one has a reason of its own; it comes with the version that is refused.
+            // The unknown message is rejected for a different reason, so send it only in the unsupported-version case.
             foreach (var message in messages.Where(
                 message => stranger == "another version" || message is not UnknownVersionMessage))
             {
@@ -75,7 +79,7 @@ public sealed class RefusalTests(ITestOutputHelper output) : GroupTest(output)
             });
         Assert.Equal(writes, node.Journal.Writes);
 
-        // Nobody but the client, whose request was certainly not done.
+        // Only the client of the forwarded request gets a response, which reports that the request was not applied.
         Assert.Equal(Outcome.NotDone, (await probe.ExpectMsgAsync<NotLeader>()).Outcome);
         Assert.Empty(probe.Messages);
     }
@@ -117,7 +121,7 @@ public sealed class RefusalTests(ITestOutputHelper output) : GroupTest(output)
         Assert.IsType<InvalidRequest>(await Ask<object>(follower, new Apply(null!)));
         await EveryoneApplied("a");
 
-        // What operators ask, too; the last of it makes the follower the leader.
+        // Administrative requests are forwarded too. The last one makes the follower the leader.
         Assert.IsType<ConfigurationRefused>(await Ask<object>(follower, new RemoveServer(new ServerId("n9"))));
         Assert.IsType<ConfigurationChanged>(
             await Ask<object>(follower, new DemoteVoter(Servers.First(server => server != leader && server != follower).Id)));
@@ -147,7 +151,10 @@ public sealed class RefusalTests(ITestOutputHelper output) : GroupTest(output)
         }
     }
 
-    /// <summary>It can be made and written, and stopped every server that read it from the log.</summary>
+    /// <summary>
+    /// Regression test: such a command can be constructed and serialized, and used to stop every server that read it from the
+    /// log.
+    /// </summary>
     [Theory]
     [InlineData(ApplyOnFollower.Forward)]
     [InlineData(ApplyOnFollower.Redirect)]
@@ -179,7 +186,7 @@ public sealed class RefusalTests(ITestOutputHelper output) : GroupTest(output)
         await StartAlone(SettingsOf(1, 3) with { HeartbeatTimeout = Patience, ElectionTimeout = Patience }, 3);
         await StartAlone(SettingsOf(2, 3) with { HeartbeatTimeout = Patience, ElectionTimeout = Patience }, 3);
 
-        // Each hears from the other as the leader, of terms that only the test knows.
+        // Each server receives a forged heartbeat from the other as the leader, in different terms.
         await Eventually(async () =>
         {
             TellNode(this[1], new Heartbeat(Header(2, 1, 5), 1), TestActor);

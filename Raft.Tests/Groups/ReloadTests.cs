@@ -3,7 +3,7 @@ using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Groups;
 
-/// <summary>Settings that change while nodes run (hashicorp/raft's ReloadConfig tests).</summary>
+/// <summary>Tests reloading settings on running nodes (hashicorp/raft's ReloadConfig tests).</summary>
 public sealed class ReloadTests(ITestOutputHelper output) : GroupTest(output)
 {
     private static readonly TimeSpan Forever = TimeSpan.FromHours(1);
@@ -13,7 +13,7 @@ public sealed class ReloadTests(ITestOutputHelper output) : GroupTest(output)
         Snapshots = new SnapshotSettings { Plugin = $"test-snapshots.n{number}", Interval = Forever },
     };
 
-    /// <summary>TestRaft_ReloadConfig.</summary>
+    /// <summary>Corresponds to hashicorp/raft's TestRaft_ReloadConfig.</summary>
     [Fact]
     public async Task Thresholds_of_snapshots_count_at_once_and_outlive_the_node()
     {
@@ -46,7 +46,7 @@ public sealed class ReloadTests(ITestOutputHelper output) : GroupTest(output)
             Assert.Equal(status.Snapshot.Index, status.FirstLogIndex);
         });
 
-        // The node's next life has them too.
+        // The node's next incarnation uses the reloaded settings too.
         server.Journal.Break(JournalFault.Fail);
         Assert.IsType<StorageFailed>(await Ask<object>(server, new Apply(Bytes("lost"))));
         server.Journal.Heal();
@@ -61,7 +61,7 @@ public sealed class ReloadTests(ITestOutputHelper output) : GroupTest(output)
         await Eventually(async () => Assert.True((await StatusOf(server)).Snapshot.Index > before));
     }
 
-    /// <summary>TestRaft_ReloadConfigValidates.</summary>
+    /// <summary>Corresponds to hashicorp/raft's TestRaft_ReloadConfigValidates.</summary>
     [Fact]
     public async Task An_invalid_reload_is_refused_as_a_whole_with_the_reason()
     {
@@ -92,7 +92,7 @@ public sealed class ReloadTests(ITestOutputHelper output) : GroupTest(output)
         await Apply(server, "a");
     }
 
-    /// <summary>TestRaft_runFollower_ReloadTimeoutConfigs.</summary>
+    /// <summary>Corresponds to hashicorp/raft's TestRaft_runFollower_ReloadTimeoutConfigs.</summary>
     [Fact]
     public async Task A_follower_that_would_wait_for_hours_campaigns_when_its_timeouts_are_shortened()
     {
@@ -102,7 +102,7 @@ public sealed class ReloadTests(ITestOutputHelper output) : GroupTest(output)
         await Eventually(
             async () => Assert.All(await Task.WhenAll(Servers.Select(StatusOf)), static status => Assert.Equal(1, status.Term)));
 
-        // The server that is not asked keeps its hour and votes.
+        // The other server keeps its one-hour timeouts and only votes.
         await Ask<SettingsReloaded>(this[1], Short());
         await Eventually(async () => Assert.Equal(RaftRole.Leader, (await StatusOf(this[1])).Role));
         Assert.Equal(RaftRole.Follower, (await StatusOf(this[2])).Role);
@@ -122,7 +122,7 @@ public sealed class ReloadTests(ITestOutputHelper output) : GroupTest(output)
                 new ReloadSettings { HeartbeatTimeout = TimeSpan.FromSeconds(2), ElectionTimeout = TimeSpan.FromSeconds(2) });
         }
 
-        // The leader alone goes back: its heartbeats come more often than the followers need.
+        // Only the leader returns to short timeouts, so it sends heartbeats more often than the followers need.
         await Apply(leader, "a");
         await Ask<SettingsReloaded>(leader, Short());
         Network.Records = static message => message is Heartbeat;

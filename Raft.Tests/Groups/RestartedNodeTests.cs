@@ -6,7 +6,9 @@ using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Groups;
 
-/// <summary>A node that restarts within its process is still reached by its peers, over the real Akka.Remote.</summary>
+/// <summary>
+/// Tests that a node that restarts within its process is still reachable by its peers over real Akka.Remote.
+/// </summary>
 public sealed class RestartedNodeTests(ITestOutputHelper output) : Akka.TestKit.Xunit2.TestKit(Config.Empty, "watcher", output)
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
@@ -48,7 +50,7 @@ public sealed class RestartedNodeTests(ITestOutputHelper output) : Akka.TestKit.
                 },
                 Patience);
 
-            // Akka.Remote remembers, on each of its threads, which actor a path meant: let all of them have seen the node.
+            // Akka.Remote caches resolved actor paths per thread. Send enough traffic that every thread has cached the node.
             var leader = rafts[
                 Array.FindIndex(await Task.WhenAll(rafts.Select(StatusOf)), static view => view.Role == RaftRole.Leader)];
             for (var i = 0; i < 500; i++)

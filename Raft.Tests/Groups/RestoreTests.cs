@@ -5,7 +5,9 @@ using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Groups;
 
-/// <summary>A snapshot is restored by hand into a running group (hashicorp/raft's UserRestore; docs/testing.md).</summary>
+/// <summary>
+/// Tests manually restoring a snapshot into a running group (hashicorp/raft's UserRestore; docs/testing.md).
+/// </summary>
 public sealed class RestoreTests(ITestOutputHelper output) : GroupTest(output)
 {
     private static readonly byte[] Content = ContentOf("old 1", "old 2", "old 3");
@@ -123,7 +125,7 @@ public sealed class RestoreTests(ITestOutputHelper output) : GroupTest(output)
         Assert.Matches("^(before|old 1,old 2,old 3)$", string.Join(',', state));
         Assert.DoesNotContain(complete.Answers, answer => answer is SnapshotRestored && state[0] == "before");
 
-        // Whoever asks again is told how it ended, and it is done once.
+        // A retry returns the restore's result, and the restore is applied only once.
         var restored = await Ask<SnapshotRestored>(next, new CompleteRestore(begun.RestoreId));
         Assert.Equal(restored, await Ask<object>(next, new CompleteRestore(begun.RestoreId)));
         StartServer(leader.Settings);
@@ -141,7 +143,7 @@ public sealed class RestoreTests(ITestOutputHelper output) : GroupTest(output)
 
         await Restore(leader, Content);
 
-        // Its copy gets the first answer and is not applied to the new state.
+        // A retry of the command gets the original result, and is not applied to the new state.
         Assert.Equal(first.Index, (await Ask<Applied>(leader, command)).Index);
         Assert.Equal(["old 1", "old 2", "old 3"], await State(leader));
     }
@@ -219,7 +221,7 @@ public sealed class RestoreTests(ITestOutputHelper output) : GroupTest(output)
             await Ask<SnapshotTaken>(leader, new TakeSnapshot());
         }
 
-        // The latest is another by now, and the old one would be gone.
+        // Newer snapshots exist by now, so the exported one would otherwise have been deleted.
         while (content.Count < piece.Content.Bytes)
         {
             content.AddRange((await Ask<SnapshotPiece>(leader, new ReadSnapshot(piece.Number, content.Count))).Bytes.Span);

@@ -3,7 +3,7 @@ using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Groups;
 
-/// <summary>Client sessions (dissertation 6.3) through the whole way: message, log, state machine, answer.</summary>
+/// <summary>Tests client sessions (dissertation 6.3) end to end: request, log, state machine and response.</summary>
 public sealed class SessionTests(ITestOutputHelper output) : GroupTest(output)
 {
     protected override RaftSettings SettingsOf(int number, int size) =>

@@ -2,7 +2,7 @@ using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Groups;
 
-/// <summary>Shutting down in good order, and that the journal can be opened again.</summary>
+/// <summary>Tests graceful shutdown, and that the journal can be reopened afterwards.</summary>
 public sealed class ShutdownTests(ITestOutputHelper output) : GroupTest(output)
 {
     [Fact]

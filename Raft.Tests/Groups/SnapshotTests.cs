@@ -4,8 +4,8 @@ using Raft.Tests.Infrastructure;
 namespace Raft.Tests.Groups;
 
 /// <summary>
-/// Snapshots of a running group: taken, kept, restored at the start, sent to followers (the counterparts of hashicorp/raft's
-/// tests stand in docs/testing.md).
+/// Tests how a running group takes snapshots, retains them, restores them at startup and sends them to followers.
+/// docs/testing.md lists the corresponding hashicorp/raft tests.
 /// </summary>
 public sealed class SnapshotTests(ITestOutputHelper output) : GroupTest(output)
 {
@@ -78,7 +78,7 @@ public sealed class SnapshotTests(ITestOutputHelper output) : GroupTest(output)
         StartServer(SettingsOf(1, 1));
         await Apply(await Leader(), "later");
 
-        // Only what follows the snapshot was applied in this life, and yet the state has all of it.
+        // This incarnation applied only the entries after the snapshot, but its state includes all commands.
         Assert.Equal(["after", "later"], this[1].Applied.AsEnumerable());
         await HasState(this[1], [.. Many(10), "after", "later"]);
     }
@@ -214,7 +214,7 @@ public sealed class SnapshotTests(ITestOutputHelper output) : GroupTest(output)
         var old = Servers.First(server => server.Id != leader.Id);
         await StopAsync(old);
 
-        // Another journal and another snapshot store: an empty disk.
+        // A different journal and snapshot store simulate an empty disk.
         var number = int.Parse(old.Id.Value[1..], System.Globalization.CultureInfo.InvariantCulture);
         var settings = SettingsOf(number, 3);
         StartServer(settings with
@@ -267,7 +267,7 @@ public sealed class SnapshotTests(ITestOutputHelper output) : GroupTest(output)
         var number = int.Parse(damaged.Id.Value[1..], System.Globalization.CultureInfo.InvariantCulture);
         StartServer(SettingsOf(number, 3));
 
-        // It confirms entries, for its log is well, and answers no query, for it has no state.
+        // The server acknowledges entries because its log is intact, but serves no queries because it has no state.
         await Apply(leader, "meanwhile");
         await Eventually(
             async () => Assert.Equal((await StatusOf(leader)).LastLogIndex, (await StatusOf(this[number])).DurableIndex));

@@ -4,8 +4,8 @@ using Raft.Tests.Infrastructure;
 namespace Raft.Tests.Groups;
 
 /// <summary>
-/// Code that blocks .NET's thread pool, which every program may have somewhere, costs no election where the node and the
-/// scheduler have threads of their own.
+/// Tests that application code that blocks the .NET thread pool causes no election when the node and the scheduler have
+/// dedicated threads.
 /// </summary>
 [Collection(Alone.Name)]
 [Trait("Category", LongTest.Category)]

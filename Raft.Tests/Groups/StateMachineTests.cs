@@ -5,7 +5,9 @@ using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Groups;
 
-/// <summary>State machines that throw, that are slow, that take batches, and what their results may be.</summary>
+/// <summary>
+/// Tests state machines that throw, are slow or apply batches, and the kinds of result that they may return.
+/// </summary>
 public sealed class StateMachineTests(ITestOutputHelper output) : GroupTest(output, TestTime.Real)
 {
     private readonly Gate _gate = new();
@@ -50,7 +52,7 @@ public sealed class StateMachineTests(ITestOutputHelper output) : GroupTest(outp
         Assert.Contains("the test's state machine throws", failure.Message, StringComparison.Ordinal);
         Assert.Equal(Outcome.Unknown, Assert.IsAssignableFrom<RaftFailure>(await AnswerTo(behind)).Outcome);
 
-        // Each replica comes back, applies the log again, and fails at the same place, for as long as the software is as it is.
+        // Each replica restarts, replays the log, and fails at the same index until the software is fixed.
         await Eventually(() =>
         {
             Assert.All(Servers, server => Assert.True(_lives[server.Id] >= 2, $"{server.Id} is in its life {_lives[server.Id]}"));
@@ -142,7 +144,7 @@ public sealed class StateMachineTests(ITestOutputHelper output) : GroupTest(outp
             return Task.CompletedTask;
         });
 
-        // It is held for many heartbeats on end; then the term is the same, and more could be committed all the time.
+        // Block the state machine for many heartbeats. The term must stay the same, and further entries must still commit.
         Network.Records = static message => message is HeartbeatResponse;
         await Eventually(() =>
         {
@@ -196,7 +198,7 @@ public sealed class StateMachineTests(ITestOutputHelper output) : GroupTest(outp
         Assert.Equal("bytes", Text((await Apply(leader, "bytes")).Result));
     }
 
-    /// <summary>A fault of one replica alone, such as a full disk of its own.</summary>
+    /// <summary>Simulates a fault local to one replica, such as a full disk.</summary>
     private sealed class ThrowsAt(string text, IStateMachine inner) : IStateMachine
     {
         public object? Apply(in Command command) =>

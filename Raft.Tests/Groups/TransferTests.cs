@@ -3,7 +3,7 @@ using Raft.Tests.Infrastructure;
 namespace Raft.Tests.Groups;
 
 /// <summary>
-/// Leadership that is handed over (dissertation 3.10; hashicorp/raft's TestRaft_LeadershipTransfer and those after it).
+/// Tests leadership transfer (dissertation 3.10; hashicorp/raft's TestRaft_LeadershipTransfer and the tests after it).
 /// </summary>
 public sealed class TransferTests(ITestOutputHelper output) : MembershipTest(output)
 {
@@ -48,7 +48,7 @@ public sealed class TransferTests(ITestOutputHelper output) : MembershipTest(out
         await Eventually(async () => Assert.Equal(
             leader.Id, Assert.IsType<NotLeader>(await Ask<object>(nonvoter, new TransferLeadership())).LeaderId));
 
-        // Without a name a nonvoter is no choice either.
+        // A transfer without a target does not choose a nonvoter either.
         await Change(new RemoveServer(Other(leader, nonvoter).Id));
         var nobody = Assert.IsType<LeadershipTransferFailed>(await Ask<object>(leader, new TransferLeadership()));
         Assert.Equal((Outcome.NotDone, "no other voter is heard"), (nobody.Outcome, nobody.Reason));
@@ -125,7 +125,7 @@ public sealed class TransferTests(ITestOutputHelper output) : MembershipTest(out
         Assert.Equal(RaftRole.Leader, (await StatusOf(leader)).Role);
     }
 
-    /// <summary>Nobody has to miss the old leader, and so nobody asks for a pre-vote.</summary>
+    /// <summary>No follower has to wait for its election timeout, so none requests a pre-vote.</summary>
     [Fact]
     public async Task A_leader_that_shuts_down_hands_over_first()
     {
@@ -134,7 +134,7 @@ public sealed class TransferTests(ITestOutputHelper output) : MembershipTest(out
         await Apply(leader, "a");
         await Eventually(
             async () => Assert.All((await StatusOf(leader)).Followers, static follower => Assert.NotNull(follower.LastContact)));
-        // With an empty log it is only a rehearsal, by those who follow the new leader (Campaign.Rehearse).
+        // Ignore pre-vote requests with an empty log: they are only warm-up requests from the new leader's followers.
         Network.Records = static message => message is TimeoutNow or RequestPreVote { LastLogIndex: > 0 };
         Assert.IsType<ShutdownComplete>(await Ask<object>(leader, new Shutdown()));
         await GoneAsync(leader);

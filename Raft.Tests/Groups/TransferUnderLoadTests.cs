@@ -2,7 +2,7 @@ using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Groups;
 
-/// <summary>Leadership moves while writers on other threads go on.</summary>
+/// <summary>Tests leadership transfers while writers on other threads keep sending commands.</summary>
 public sealed class TransferUnderLoadTests(ITestOutputHelper output) : GroupTest(output, TestTime.Real)
 {
     [Fact]
@@ -13,7 +13,8 @@ public sealed class TransferUnderLoadTests(ITestOutputHelper output) : GroupTest
         await Leader();
         for (var time = 0; time < 3; time++)
         {
-            // A transfer takes a millisecond: all three may pass while the writers pause.
+            // Wait for progress first: a transfer takes a millisecond, so all three could finish while the writers are
+            // paused.
             var before = load.Acknowledged;
             await Eventually(() =>
             {

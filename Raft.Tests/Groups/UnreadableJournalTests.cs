@@ -4,7 +4,7 @@ using Raft.Tests.Infrastructure;
 namespace Raft.Tests.Groups;
 
 /// <summary>
-/// A journal that cannot be read, or makes no sense, keeps its server out of the group: none begins with half a log.
+/// Tests that an unreadable or inconsistent journal keeps its server out of the group: no server starts with a partial log.
 /// </summary>
 public sealed class UnreadableJournalTests(ITestOutputHelper output) : GroupTest(output)
 {

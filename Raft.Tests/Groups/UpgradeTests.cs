@@ -5,7 +5,7 @@ using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Groups;
 
-/// <summary>A group of which some servers know a type of command that others do not.</summary>
+/// <summary>Tests rolling upgrades, during which only some servers support a command type.</summary>
 public sealed class UpgradeTests(ITestOutputHelper output) : GroupTest(output)
 {
     private static readonly PayloadCodec Older = new([typeof(Deposit)]);
@@ -35,7 +35,8 @@ public sealed class UpgradeTests(ITestOutputHelper output) : GroupTest(output)
         Assert.Contains($"server {older.Id} does not read the type", refused.Message, StringComparison.Ordinal);
         Assert.Contains(nameof(Transfer), refused.Message, StringComparison.Ordinal);
 
-        // What all read goes on; and the one that is upgraded reads the new one too, within the same term.
+        // Types that all servers support still work. Once the server is upgraded, the new type is accepted within the same
+        // term.
         Assert.IsType<Applied>(await Typed(leader, new Deposit(6)));
         await Apply(leader, "bytes");
         await StopAsync(older);
@@ -51,7 +52,9 @@ public sealed class UpgradeTests(ITestOutputHelper output) : GroupTest(output)
         });
     }
 
-    /// <summary>What hangs on a command that all know counts as well: they would stop at the object within.</summary>
+    /// <summary>
+    /// Types nested in a supported command count too, because an older server would fail to deserialize them.
+    /// </summary>
     [Fact]
     public async Task A_command_that_holds_an_object_of_a_type_that_a_voter_cannot_read_is_refused()
     {
@@ -74,7 +77,7 @@ public sealed class UpgradeTests(ITestOutputHelper output) : GroupTest(output)
             Assert.Contains(nameof(Transfer), refused.Message, StringComparison.Ordinal);
         }
 
-        // One that the leader itself cannot read is refused too, as it comes from a process that can.
+        // A type that the leader itself does not support is rejected too. It can arrive from a newer process.
         await StopAsync(behind);
         await StopAsync(Servers.First(server => server != leader));
         StartServer(SettingsOf(3, 3), older);
@@ -113,8 +116,7 @@ public sealed class UpgradeTests(ITestOutputHelper output) : GroupTest(output)
     }
 
     /// <summary>
-    /// An upgrade that is taken back: the leader that was upgraded is told within the term that a server reads less than
-    /// before.
+    /// After a rollback, the upgraded leader learns within the same term that the server supports fewer types.
     /// </summary>
     [Fact]
     public async Task A_server_that_goes_back_to_an_older_version_is_noticed_within_the_term()
@@ -130,7 +132,8 @@ public sealed class UpgradeTests(ITestOutputHelper output) : GroupTest(output)
     }
 
     /// <summary>
-    /// At the start of a term nobody has said yet what he reads: a typed command waits for a majority to say so.
+    /// At the start of a term no voter has announced its capabilities, so a typed command requires announcements from a
+    /// majority.
     /// </summary>
     [Fact]
     public async Task A_leader_whose_voters_have_not_answered_takes_no_typed_command()
@@ -152,7 +155,9 @@ public sealed class UpgradeTests(ITestOutputHelper output) : GroupTest(output)
     private async Task<MemberStatus> MemberOf(TestServer at, TestServer server) =>
         (await Ask<ConfigurationInfo>(at, new GetConfiguration())).Members.Single(member => member.ServerId == server.Id);
 
-    /// <summary>A leader of a moment has not heard yet what the others read, and says so.</summary>
+    /// <summary>
+    /// Retries the first typed command, which a new leader rejects until the followers have announced their capabilities.
+    /// </summary>
     private Task FirstTyped(TestServer leader, object command) => Eventually(async () =>
     {
         var answer = await Typed(leader, command);

@@ -3,7 +3,7 @@ using Raft.Tests.Host;
 
 namespace Raft.Tests.Health;
 
-/// <summary>When somebody should look at a server.</summary>
+/// <summary>Tests the rules that decide when a server is reported as unhealthy.</summary>
 public sealed class HealthRulesTests
 {
     private static RaftStatus Status => HttpFrontFixture.Status with { LastLogIndex = 100, CommitIndex = 100, LastApplied = 100 };

@@ -6,7 +6,9 @@ using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Host;
 
-/// <summary>The certificates of a group in one command.</summary>
+/// <summary>
+/// Tests the <c>certificates</c> command, which creates a certificate authority and the certificates of a group.
+/// </summary>
 public sealed class CertificatesCommandTests : IDisposable
 {
     private readonly TemporaryDirectory _directory = new();
@@ -65,7 +67,7 @@ public sealed class CertificatesCommandTests : IDisposable
         Assert.True(IsOf(third, authority));
     }
 
-    /// <summary>A process may have servers of several groups, and has one certificate.</summary>
+    /// <summary>A process may host servers of several groups, but has only one certificate.</summary>
     [Fact]
     public async Task A_certificate_names_its_owner_in_each_group()
     {

@@ -4,12 +4,12 @@ using Raft.Host.Http;
 
 namespace Raft.Tests.Host;
 
-/// <summary>A change as an event is the same in pieces as in one, and no piece is large.</summary>
+/// <summary>Tests that a change is written as one complete server-sent event, in chunks of bounded size.</summary>
 public sealed class ChangeEventTests
 {
     private const int MiB = 1024 * 1024;
 
-    // A byte of a key takes three characters, and three bytes of a value four.
+    // Percent-encoding needs up to three characters per key byte, and Base64 needs four per three value bytes.
     private const int LargestPiece = (3 * ChangeEvent.PieceBytes) + (2 * ChangeEvent.PieceBytes);
 
     [Theory]

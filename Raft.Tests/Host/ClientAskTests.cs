@@ -4,7 +4,7 @@ using Raft.AspNetCore.Gateway;
 
 namespace Raft.Tests.Host;
 
-/// <summary>Each client of HTTP is a sender of its own in the intake.</summary>
+/// <summary>Tests that admission control sees each HTTP client address as a separate sender.</summary>
 public sealed class ClientAskTests() : Akka.TestKit.Xunit2.TestKit("akka.test.single-expect-default = 10s", "asks")
 {
     [Fact]
@@ -35,7 +35,7 @@ public sealed class ClientAskTests() : Akka.TestKit.Xunit2.TestKit("akka.test.si
         await ExpectMsgAsync<string>();
         var sender = LastSender;
 
-        // Found by its path too, as an answer from another server is.
+        // The sender must also be resolvable by path, which is how a response from another server reaches it.
         ((ExtendedActorSystem)Sys).Provider.ResolveActorRef(sender.Path.ToString()).Tell("answer");
         Assert.Equal("answer", await answer);
         return ProposalSender.Of(sender);

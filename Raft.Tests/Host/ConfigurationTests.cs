@@ -10,7 +10,7 @@ using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Host;
 
-/// <summary>Files, environment and what is refused.</summary>
+/// <summary>Tests how the host reads and validates its configuration files and environment variables.</summary>
 public sealed class ConfigurationTests
 {
     private static readonly Dictionary<string, string> ThreeServers = new()

@@ -1,6 +1,8 @@
 namespace Raft.Tests.Host;
 
-/// <summary>Stands for the raft actor: answers each request with what a test says; null stays silent.</summary>
+/// <summary>
+/// A fake Raft actor that responds to each request with the result of a test's callback. A null result sends no response.
+/// </summary>
 internal sealed class FakeRaft : ReceiveActor
 {
     public FakeRaft(Func<IRaftRequest, object?> answer) => Receive<IRaftRequest>(request =>

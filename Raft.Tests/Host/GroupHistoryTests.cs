@@ -3,7 +3,7 @@ using Raft.AspNetCore.Dashboard;
 
 namespace Raft.Tests.Host;
 
-/// <summary>What the dashboard remembers.</summary>
+/// <summary>Tests the recent history of a group that the dashboard shows.</summary>
 public sealed class GroupHistoryTests : Akka.TestKit.Xunit2.TestKit
 {
     private static readonly DateTimeOffset Begin = DateTimeOffset.UnixEpoch;
@@ -59,7 +59,7 @@ public sealed class GroupHistoryTests : Akka.TestKit.Xunit2.TestKit
         Assert.Equal(("n1", "n2"), (known.Own!.ServerId.Value, known.Leader!.ServerId.Value));
         Assert.Equal(["n3 does not answer", "n2 leads term 3"], known.Events.Select(static one => one.Text));
 
-        // A leader that is not heard any more is none.
+        // The leader's status is dropped once the leader stops responding.
         time.Advance(GroupHistory.Interval * 2);
         history.Tell(GetHistory.Instance, TestActor);
         Assert.Null(ExpectMsg<GroupHistory>().Leader);

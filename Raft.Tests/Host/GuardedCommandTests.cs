@@ -8,11 +8,13 @@ using Raft.Tests.Processes;
 
 namespace Raft.Tests.Host;
 
-/// <summary><c>lock … -- COMMAND</c> as a process that is told to end, or is killed: what it runs ends with it.</summary>
+/// <summary>
+/// Tests that the child processes of <c>lock … -- COMMAND</c> exit when the lock wrapper is signalled or killed.
+/// </summary>
 public sealed class GuardedCommandTests : IAsyncLifetime
 {
-    // The outer shell ends at once, and what it runs goes on until the test lets it end. It starts nothing when the signal
-    // comes: a shell that has just forked may obey its trap twice.
+    // The outer shell exits on the signal, while this worker keeps running until the test releases it. The worker starts no
+    // process when the signal arrives, because a shell that has just forked may run its trap twice.
     private const string Worker = "trap 'kill \\$!; echo cleans; read line; exit' TERM HUP QUIT; sleep 600 & echo works; wait";
 
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
@@ -47,7 +49,7 @@ public sealed class GuardedCommandTests : IAsyncLifetime
         Spawner.Send(guardian.Id, signal);
         Assert.Equal("cleans", await LineAsync(guardian));
 
-        // System.CommandLine would end raftctl after two seconds.
+        // By default, System.CommandLine would terminate raftctl after two seconds.
         await Task.Delay(TimeSpan.FromSeconds(2.5));
         Assert.Equal((false, 1), (guardian.HasExited, await HoldersAsync()));
         await guardian.StandardInput.WriteLineAsync();
@@ -65,7 +67,7 @@ public sealed class GuardedCommandTests : IAsyncLifetime
 
         guardian.Kill();
 
-        // Whoever still ran would keep the output open.
+        // A surviving child process would keep standard output open.
         Assert.Null(await LineAsync(guardian));
         Assert.Equal(1, await HoldersAsync());
     }
@@ -78,7 +80,10 @@ public sealed class GuardedCommandTests : IAsyncLifetime
         Assert.Null(await LineAsync(guardian));
     }
 
-    /// <summary>As systemd and Docker do. The first signal has ended the process that the others descend from.</summary>
+    /// <summary>
+    /// Sends SIGTERM and then SIGKILL, as systemd and Docker do. By the second signal, the parent of the remaining processes
+    /// has already exited.
+    /// </summary>
     [LinuxFact(SkipReason.ProcessTree)]
     public async Task A_guardian_that_is_killed_while_the_command_cleans_up_takes_it_with_it()
     {
@@ -93,7 +98,9 @@ public sealed class GuardedCommandTests : IAsyncLifetime
         Assert.Null(await LineAsync(guardian));
     }
 
-    /// <summary>It might ask again through another server, so it keeps its place for as long as anybody does.</summary>
+    /// <summary>
+    /// The waiter might retry through another server, so it keeps its position in the queue for the usual grace period.
+    /// </summary>
     [UnixFact(SkipReason.Shell)]
     public async Task A_guardian_that_is_killed_in_line_is_forgotten_after_ten_seconds()
     {
@@ -107,7 +114,7 @@ public sealed class GuardedCommandTests : IAsyncLifetime
         guardian.Kill();
         await guardian.WaitForExitAsync().WaitAsync(Patience);
 
-        // Each command ends those whose time is over, and this one does nothing else.
+        // Applying any command expires overdue waiters. A counter command does so without touching the lock.
         Volatile.Write(ref _logTime, 9_999);
         using var before = await _host.Client.PostAsync("/counters/c", null);
         Assert.Equal(1, await CountAsync("waiting"));

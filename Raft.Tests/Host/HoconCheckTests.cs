@@ -4,7 +4,10 @@ using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Host;
 
-/// <summary>A file that is no HOCON is named with its line; Akka's parser takes half of it in silence, or never ends.</summary>
+/// <summary>
+/// Tests that invalid HOCON is reported with its line number. Akka's parser would silently accept part of such a file, or
+/// hang.
+/// </summary>
 public sealed class HoconCheckTests
 {
     [Theory]

@@ -6,8 +6,8 @@ using Raft.Tests.Infrastructure;
 namespace Raft.Tests.Host;
 
 /// <summary>
-/// Each file in hocon/ over each other one beside which a user would put it: none of them breaks another. That such servers also
-/// work is for <see cref="Processes.DiscoveryTests"/> to say.
+/// Tests that the files in <c>hocon/</c> do not conflict in any combination that a user would plausibly use.
+/// <see cref="Processes.DiscoveryTests"/> checks that servers configured this way also run.
 /// </summary>
 public sealed class HoconCombinationTests
 {
@@ -33,7 +33,8 @@ public sealed class HoconCombinationTests
         var environment = new Dictionary<string, string>();
         if (all.Contains("tls.conf") && all.Contains("cluster.conf"))
         {
-            // Seed nodes of another protocol could never be joined. Nobody would notice, because Raft goes on without them.
+            // Seed nodes with a different protocol could never be joined. This would go unnoticed, because Raft works without
+            // them.
             var refused = Assert.Throws<RaftConfigurationException>(() => Create(all, environment));
             Assert.Contains("set RAFT_SEEDS=host:port", refused.Message, StringComparison.Ordinal);
             environment["RAFT_SEEDS"] = "n1.example:4053";

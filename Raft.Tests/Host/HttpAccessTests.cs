@@ -13,7 +13,7 @@ using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Host;
 
-/// <summary>Who may do what over HTTP, and how a client says who it is.</summary>
+/// <summary>Tests authentication and authorization of the HTTP API.</summary>
 public sealed class HttpAccessTests
 {
     private const string Users = """
@@ -27,7 +27,7 @@ public sealed class HttpAccessTests
 
     private static readonly ImmutableArray<string?> Columns = [null, "reader", "writer", "operator"];
 
-    /// <summary>The table of docs/protect.md, cell by cell.</summary>
+    /// <summary>Checks every cell of the permission table in docs/protect.md.</summary>
     [Fact]
     [Trait("Category", LongTest.Category)]
     public async Task Each_cell_of_the_documented_table_is_so()
@@ -123,7 +123,8 @@ public sealed class HttpAccessTests
         Assert.Equal(HttpStatusCode.Unauthorized, await AskAsync("bert"));
         Assert.Equal(HttpStatusCode.Unauthorized, await AskAsync(null));
 
-        // Whoever never finishes a handshake cannot hold any number of connections. Kestrel itself ends each after 10 s.
+        // Clients that never finish the TLS handshake still count toward the connection limit. Kestrel itself would close
+        // them only after 10 s.
         var idle = await Task.WhenAll(Enumerable.Range(0, 7).Select(_ => fixture.ConnectAsync()));
         var ended = await Task.WhenAny(idle.Select(async connection => await connection.ReadAsync(new byte[1])))
             .WaitAsync(TimeSpan.FromSeconds(8));

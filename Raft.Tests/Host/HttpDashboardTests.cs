@@ -10,7 +10,7 @@ using Raft.Host.Http;
 
 namespace Raft.Tests.Host;
 
-/// <summary>What <see cref="DashboardEndpoints"/> tells the page.</summary>
+/// <summary>Tests the data that <see cref="DashboardEndpoints"/> provides to the dashboard page.</summary>
 public sealed class HttpDashboardTests
 {
     private static readonly Config Config = ConfigurationFactory.ParseString("raft.storage.directory = \"/\"")
@@ -31,7 +31,7 @@ public sealed class HttpDashboardTests
         var settings = new HttpFrontSettings { Endpoint = new HttpEndpoint(null, 8080) };
         var group = Group("n1 n2 n3 n3b");
 
-        // Two servers on a machine cannot have the same port.
+        // Two servers on the same machine cannot share the HTTP port, so their links cannot be inferred.
         Assert.Equal("http://n1:8080/ http://n2:8080/ none none", Pages());
         settings = settings with { HttpAddresses = settings.HttpAddresses.Add("n3", new Uri("http://three:81/")) };
         Assert.Equal("http://n1:8080/ http://n2:8080/ http://three:81/ none", Pages());
@@ -42,7 +42,9 @@ public sealed class HttpDashboardTests
             ' ', group.Servers.Select(server => ServerPages.PageOf(server, group, settings)?.ToString() ?? "none"));
     }
 
-    /// <summary>Each member is on the machine that has its name; n3b is on that of n3.</summary>
+    /// <summary>
+    /// Creates a configuration in which each member runs on the host of the same name, except that n3b shares the host of n3.
+    /// </summary>
     private static Configuration Group(string members) => new([.. members.Split(' ').Select(static id =>
         new Server(new ServerId(id), $"akka.tcp://raft@{id[..2]}:{4053 + id.Length}"))]);
 

@@ -4,7 +4,7 @@ using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Host;
 
-/// <summary>An operator has the group skip an entry: the command line, HTTP, and what the library answers.</summary>
+/// <summary>Tests skipping a log entry through the command line and the HTTP API.</summary>
 public sealed class HttpEntryTests
 {
     [Fact]

@@ -4,7 +4,7 @@ using Raft.AspNetCore.Requests;
 
 namespace Raft.Tests.Host;
 
-/// <summary>Every failure of Raft has its HTTP status, and its outcome arrives as it is.</summary>
+/// <summary>Tests that every Raft failure maps to an HTTP status and that the response preserves its outcome.</summary>
 public sealed class HttpFailureTests
 {
     private static readonly ServerId Leader = new("n2");

@@ -16,7 +16,7 @@ using Raft.Host.Http;
 
 namespace Raft.Tests.Host;
 
-/// <summary>An HTTP front on a free port, before a fake raft actor or before a state machine without Raft.</summary>
+/// <summary>Runs the HTTP API on a free port, backed by a fake Raft actor or by an unreplicated state machine.</summary>
 internal sealed class HttpFrontFixture : IAsyncDisposable
 {
     private static readonly Config Quiet = ConfigurationFactory.ParseString("akka { loglevel = OFF, stdout-loglevel = OFF }");
@@ -36,7 +36,7 @@ internal sealed class HttpFrontFixture : IAsyncDisposable
 
     public HttpClient Client { get; }
 
-    /// <summary>What large requests and answers hold.</summary>
+    /// <summary>The memory budget for large requests and responses.</summary>
     public MemoryBudget Memory => _front.Services.GetRequiredService<MemoryBudget>();
 
     public static RaftStatus Status => new(
@@ -72,19 +72,23 @@ internal sealed class HttpFrontFixture : IAsyncDisposable
         return new HttpFrontFixture(system, raft, front);
     }
 
-    /// <summary>A front before a real state machine that applies each command at once.</summary>
+    /// <summary>
+    /// Starts the HTTP API, backed by a real key-value state machine that applies each command immediately.
+    /// </summary>
     public static Task<HttpFrontFixture> StartWithStateMachineAsync() => StartWithStateMachineAsync(static settings => settings);
 
-    /// <summary>The same, set in another way.</summary>
+    /// <summary>Starts the HTTP API with modified settings, backed by a real key-value state machine.</summary>
     public static Task<HttpFrontFixture> StartWithStateMachineAsync(
         Func<HttpFrontSettings, HttpFrontSettings> change, ChangeFeed? feed = null) =>
         StartAsync(StateMachineAlone(), change, feed);
 
-    /// <summary>Answers from a state machine of its own that applies each command at once.</summary>
+    /// <summary>
+    /// Creates a request handler backed by a new key-value state machine that applies each command immediately.
+    /// </summary>
     public static Func<IRaftRequest, object?> StateMachineAlone() =>
         StateMachineAlone(new KeyValueStateMachine(), static () => 0);
 
-    /// <summary>The same, from any state machine.</summary>
+    /// <summary>Creates a request handler that applies each command immediately to the given state machine.</summary>
     public static Func<IRaftRequest, object?> StateMachineAlone(IStateMachine machine, Func<long> logTime)
     {
         var index = 0L;
@@ -106,7 +110,7 @@ internal sealed class HttpFrontFixture : IAsyncDisposable
         };
     }
 
-    /// <summary>A connection of its own, for what no client would send.</summary>
+    /// <summary>Opens a raw TCP connection, for requests that a regular HTTP client would not send.</summary>
     public async Task<NetworkStream> ConnectAsync()
     {
         var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
@@ -114,7 +118,7 @@ internal sealed class HttpFrontFixture : IAsyncDisposable
         return new NetworkStream(socket, ownsSocket: true);
     }
 
-    /// <summary>Ends the raft actor, as a shutdown does before HTTP has drained.</summary>
+    /// <summary>Stops the Raft actor, as a shutdown does before HTTP requests have drained.</summary>
     public Task StopRaftAsync() => _raft.GracefulStop(TimeSpan.FromSeconds(10));
 
     public async ValueTask DisposeAsync()

@@ -6,7 +6,7 @@ using Raft.Collections.KeyValue;
 
 namespace Raft.Tests.Host;
 
-/// <summary>The store over HTTP, before a real state machine.</summary>
+/// <summary>Tests the key-value HTTP API against a real state machine.</summary>
 public sealed class HttpKeyValueTests
 {
     private const int MiB = 1024 * 1024;
@@ -26,7 +26,7 @@ public sealed class HttpKeyValueTests
         Assert.Equal("1", get.Headers.GetValues("X-Raft-Index").Single());
         Assert.Equal("application/octet-stream", get.Content.Headers.ContentType!.MediaType);
 
-        // Neither a browser nor a proxy is to answer in the group's place.
+        // Browsers and proxies must not serve cached values.
         Assert.True(get.Headers.CacheControl?.NoStore);
     }
 
@@ -236,7 +236,7 @@ public sealed class HttpKeyValueTests
             ["a/3"], second.GetProperty("keys").EnumerateArray().Select(static key => key.GetProperty("key").GetString()));
         Assert.False(second.GetProperty("truncated").GetBoolean());
 
-        // Whoever lists the keys watches them from the index after this one on.
+        // A client can list the keys and then watch them from the next index.
         Assert.Equal("4", list.Headers.GetValues("X-Raft-Applied-Index").Single());
     }
 
@@ -283,7 +283,9 @@ public sealed class HttpKeyValueTests
         Assert.Equal(HttpStatusCode.OK, (await fixture.Client.GetAsync("/health/live")).StatusCode);
     }
 
-    /// <summary>Where it may run again by itself a restart of the process would only take longer.</summary>
+    /// <summary>
+    /// A node that can recover by itself stays live, because restarting the process would only take longer.
+    /// </summary>
     [Fact]
     public async Task A_process_that_only_a_restart_helps_is_not_live()
     {
@@ -350,7 +352,7 @@ public sealed class HttpKeyValueTests
 
     private static async Task<string> RawAsync(HttpFrontFixture fixture, string request)
     {
-        // HttpClient would tidy the path up and refuse to send what is badly encoded.
+        // HttpClient would normalize the path and refuse to send invalid percent-encoding.
         using var connection = new TcpClient();
         await connection.ConnectAsync(IPAddress.Loopback, fixture.Client.BaseAddress!.Port);
         var stream = connection.GetStream();

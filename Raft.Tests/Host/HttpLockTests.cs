@@ -8,10 +8,12 @@ using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Host;
 
-/// <summary>Locks over HTTP and by the command line, before a real coordinator whose log time the test sets.</summary>
+/// <summary>
+/// Tests locks over HTTP and the command line, against a real coordinator whose log time the test controls.
+/// </summary>
 public sealed class HttpLockTests : IAsyncLifetime
 {
-    // The group has no room for a command with this text.
+    // The fake group rejects any command that contains this text as overloaded.
     private const string Unwelcome = "unwelcome";
 
     private long _logTime;
@@ -89,7 +91,7 @@ public sealed class HttpLockTests : IAsyncLifetime
 
         var second = (await SendAsync(HttpMethod.Post, "/locks/l?owner=a")).Number("token");
 
-        // A release of the first one comes through a slow server.
+        // A delayed release of the first hold arrives through a slow server.
         Assert.Equal(HttpStatusCode.OK, (await SendAsync(HttpMethod.Delete, $"/locks/l?owner=a&token={first}")).Status);
         Assert.Equal(HttpStatusCode.BadRequest, (await SendAsync(HttpMethod.Delete, "/locks/l?owner=a")).Status);
         Assert.Equal(HttpStatusCode.Gone, (await SendAsync(HttpMethod.Put, $"/locks/l?owner=a&token={first}")).Status);
@@ -151,7 +153,7 @@ public sealed class HttpLockTests : IAsyncLifetime
     {
         var held = (await SendAsync(HttpMethod.Post, "/locks/l?owner=a")).Number("token");
 
-        // One waits in vain, and another one hangs up. Neither has a name under which it could ask again.
+        // One waiter times out and another disconnects. Both are anonymous, so neither can retry as the same owner.
         Assert.Equal(HttpStatusCode.Conflict, (await SendAsync(HttpMethod.Post, "/locks/l?wait-ms=1")).Status);
         while (await WaitingAsync() > 0)
         {
@@ -173,7 +175,7 @@ public sealed class HttpLockTests : IAsyncLifetime
         {
         }
 
-        // One with a name keeps its place for a while, and holds nobody up for longer.
+        // A named waiter keeps its position for a grace period, and does not block others beyond it.
         var named = await SendAsync(HttpMethod.Post, "/locks/l?owner=b&wait-ms=1&ttl-ms=600000");
         Assert.Equal(HttpStatusCode.Conflict, named.Status);
         Assert.Equal(1, await WaitingAsync());
@@ -203,7 +205,7 @@ public sealed class HttpLockTests : IAsyncLifetime
         Assert.StartsWith(error, answer.Text("error"), StringComparison.Ordinal);
     }
 
-    /// <summary>Its client is told that nothing was done, and nobody would know who has the lock.</summary>
+    /// <summary>The client receives the outcome <c>notDone</c>, so it would not know that it holds the lock.</summary>
     [Fact]
     public async Task Who_proclaims_too_long_a_value_does_not_get_the_lock()
     {

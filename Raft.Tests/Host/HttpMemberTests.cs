@@ -5,7 +5,9 @@ using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Host;
 
-/// <summary>Operators' requests become the library's, and its answers arrive as they are.</summary>
+/// <summary>
+/// Tests that membership commands and endpoints map to the library's requests and return its responses unchanged.
+/// </summary>
 public sealed class HttpMemberTests
 {
     private static readonly ServerId N4 = new("n4");

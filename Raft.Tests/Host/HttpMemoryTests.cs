@@ -10,7 +10,9 @@ using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Host;
 
-/// <summary>What clients have the front hold has a bound, each and all together.</summary>
+/// <summary>
+/// Tests the limits on the memory, connections and sessions that HTTP clients can use, individually and in total.
+/// </summary>
 public sealed class HttpMemoryTests
 {
     private const int KiB = 1024;
@@ -69,12 +71,12 @@ public sealed class HttpMemoryTests
         await SendAsync(first, $"GET /kv/{new string('a', 200 * KiB)}");
         await UntilAsync(() => fixture.Memory.Free <= Memory - (200 * KiB * HeadReader.Factor));
 
-        // No room for a second of the kind; a short one needs none.
+        // The budget has no room for a second long request line. A short one needs no reservation.
         await using var second = await fixture.ConnectAsync();
         Assert.Empty(await SendAndReadAsync(second, $"GET /kv/{new string('a', 200 * KiB)}"));
         Assert.Equal(HttpStatusCode.OK, (await fixture.Client.GetAsync("/health/live")).StatusCode);
 
-        // The first has its room until it is answered, and the next may have it then.
+        // The first request keeps its reservation until the response is sent. The next one can then use the memory.
         Assert.StartsWith("HTTP/1.1 404 ", await SendAndReadAsync(first, EndOfHead), StringComparison.Ordinal);
         await UntilAsync(() => fixture.Memory.Free == Memory);
         using var third = await fixture.Client.GetAsync($"/kv/{new string('a', 200 * KiB)}");
@@ -90,7 +92,7 @@ public sealed class HttpMemoryTests
         Assert.Equal(HttpStatusCode.OK, (await PutAsync(fixture, "small", KiB)).StatusCode);
         await UntilAsync(() => fixture.Memory.Free == Memory);
 
-        // It announces a megabyte, and takes no room but for what has come.
+        // The upload declares a megabyte, but reserves memory only as its bytes arrive.
         await using var upload = await fixture.ConnectAsync();
         await SendAsync(
             upload, $"PUT /kv/slow HTTP/1.1\r\nContent-Length: {MiB - 1}\r\nHost: [::1]\r\nConnection: close\r\n\r\n");
@@ -158,7 +160,7 @@ public sealed class HttpMemoryTests
     [Trait("Category", SlowTest.Category)]
     public async Task A_watcher_that_reads_nothing_holds_no_change_and_hinders_nobody()
     {
-        // More than the sockets of the operating system take in.
+        // More data than the operating system's socket buffers can hold.
         const int Changes = 12;
         var feed = new ChangeFeed(100 * MiB);
         await using var fixture = await StartAsync(new HttpLimits { MaxWatchers = 2 }, feed);
@@ -176,7 +178,8 @@ public sealed class HttpMemoryTests
             index += await events.ReadLineAsync() == $"id: {index}" ? 1 : 0;
         }
 
-        // What the feed has forgotten is gone, although one who has not read it is still there: well before that one is cut off.
+        // Compacted changes are garbage collected even though a connected watcher has not read them, well before that watcher
+        // is disconnected.
         feed.Restored(50);
         await UntilAsync(
             () =>
@@ -220,7 +223,10 @@ public sealed class HttpMemoryTests
         return Encoding.ASCII.GetString(buffer, 0, await connection.ReadAsync(buffer));
     }
 
-    /// <summary>The answer on a connection of its own; nothing where it was closed, be it while it was made.</summary>
+    /// <summary>
+    /// Sends a request on a new connection and returns the response, or an empty string if the connection was closed, even
+    /// while connecting.
+    /// </summary>
     private static async Task<string> AnswerToAnotherAsync(HttpFrontFixture fixture)
     {
         try
@@ -234,7 +240,9 @@ public sealed class HttpMemoryTests
         }
     }
 
-    /// <summary>Sends and reads all that comes until the connection ends; nothing where it was cut off.</summary>
+    /// <summary>
+    /// Sends text and reads until the connection closes. Returns an empty string if the connection was aborted.
+    /// </summary>
     private static async Task<string> SendAndReadAsync(NetworkStream connection, string text)
     {
         using var patience = new CancellationTokenSource(Patience);

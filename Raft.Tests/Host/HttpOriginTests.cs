@@ -3,7 +3,9 @@ using System.Text.Json;
 
 namespace Raft.Tests.Host;
 
-/// <summary>What a web page of somebody else sends gets no further than the front.</summary>
+/// <summary>
+/// Tests that the HTTP API rejects cross-origin requests and unknown host names before they reach the node.
+/// </summary>
 public sealed class HttpOriginTests
 {
     public static TheoryData<string, string> Changes => new()
@@ -81,7 +83,7 @@ public sealed class HttpOriginTests
 
     private static async Task RefusedAsync(HttpFrontFixture fixture, string method, string target, string header, string value)
     {
-        // As it stands: HttpClient would tidy up /../.
+        // Send the raw request, because HttpClient would normalize /../.
         await using var connection = await fixture.ConnectAsync();
         var host = header == "Host" ? string.Empty : "Host: 127.0.0.1\r\n";
         await connection.WriteAsync(System.Text.Encoding.ASCII.GetBytes(

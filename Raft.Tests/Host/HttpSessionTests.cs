@@ -5,7 +5,7 @@ using Raft.Host.Hosting;
 
 namespace Raft.Tests.Host;
 
-/// <summary>Client sessions over HTTP.</summary>
+/// <summary>Tests client sessions over HTTP.</summary>
 public sealed class HttpSessionTests
 {
     [Fact]
@@ -40,7 +40,7 @@ public sealed class HttpSessionTests
         Assert.Equal([new RegisterSession(), new KeepSessionAlive(7, 5), new CloseSession(7)], asked);
     }
 
-    /// <summary>Otherwise a client that asks again until there is a leader would have used up its share.</summary>
+    /// <summary>Otherwise a client that retries until a leader is elected would exhaust its session quota.</summary>
     [Fact]
     public async Task A_session_that_did_not_begin_does_not_count()
     {

@@ -11,7 +11,7 @@ using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Host;
 
-/// <summary>A snapshot leaves by HTTP as a file and comes back as one; what is no such file is named.</summary>
+/// <summary>Tests snapshot export and import over HTTP, including the errors for invalid files.</summary>
 public sealed class HttpSnapshotTests : IDisposable
 {
     private static readonly byte[] Content = [.. Enumerable.Range(0, 200_000).Select(static i => (byte)(i * 31))];
@@ -228,7 +228,7 @@ public sealed class HttpSnapshotTests : IDisposable
             _ => [.. bytes, 0],
         });
 
-        // The command looks at the file first; who sends it without looking is told by the server.
+        // The command validates the file before uploading it. The server must also reject a direct upload.
         var (code, error) = await ImportAsync(fixture);
         Assert.Equal(1, code);
         Assert.Contains(expected, error, StringComparison.Ordinal);
@@ -261,7 +261,9 @@ public sealed class HttpSnapshotTests : IDisposable
         Assert.Equal(Content, group.Restored);
     }
 
-    /// <summary>Some servers may not read it yet: all of their state machines would stop at it.</summary>
+    /// <summary>
+    /// Some servers may not support that version yet, and their state machines would fail to restore the snapshot.
+    /// </summary>
     [Fact]
     public async Task A_state_of_a_later_version_than_the_groups_is_refused()
     {
@@ -357,7 +359,7 @@ public sealed class HttpSnapshotTests : IDisposable
     private static Task<(int Code, string Output, string Error)> RunAsync(HttpFrontFixture fixture, params string[] words) =>
         HostCommands.RunAsync(["snapshot", .. words, "--url", fixture.Client.BaseAddress!.ToString()]);
 
-    /// <summary>Has one snapshot, and takes one that is restored.</summary>
+    /// <summary>A fake group that serves one snapshot and accepts a restore.</summary>
     private sealed class RestoringGroup
     {
         private readonly List<byte> _taken = [];

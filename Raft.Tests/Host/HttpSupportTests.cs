@@ -3,7 +3,7 @@ using Raft.Host.Http;
 
 namespace Raft.Tests.Host;
 
-/// <summary>What <see cref="SupportEndpoints"/> shows of a process.</summary>
+/// <summary>Tests the diagnostics that <see cref="SupportEndpoints"/> exposes about a process.</summary>
 public sealed class HttpSupportTests
 {
     [Fact]

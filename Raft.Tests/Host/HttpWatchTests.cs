@@ -6,12 +6,12 @@ using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Host;
 
-/// <summary>Watching keys over HTTP, as server-sent events.</summary>
+/// <summary>Tests watching keys over HTTP with server-sent events.</summary>
 public sealed class HttpWatchTests
 {
     private readonly ChangeFeed _feed = new(maxBytes: 2000);
 
-    // Where the group says that what changes from now on begins.
+    // The index that the fake group returns for a watch without a start index. Null simulates a group without a leader.
     private long? _now;
 
     [Fact]
@@ -112,8 +112,10 @@ public sealed class HttpWatchTests
             $"up to {_feed.Forgotten} are not remembered", await refused.Content.ReadAsStringAsync(), StringComparison.Ordinal);
     }
 
-    /// <summary>The group was lost and has begun anew, and the client remembers the old log. A server that is only behind has
-    /// it wait.</summary>
+    /// <summary>
+    /// The group was lost and bootstrapped again, while the client still has an index from the old log. On a server that
+    /// merely lags, the watch waits instead.
+    /// </summary>
     [Fact]
     public async Task A_watch_from_beyond_the_end_of_the_log_gets_410_Gone()
     {
@@ -139,7 +141,7 @@ public sealed class HttpWatchTests
             Assert.Equal(HttpStatusCode.ServiceUnavailable, await AskAsync());
         }
 
-        // The server hears of the end in its own time.
+        // The server notices the disconnect asynchronously.
         using var patience = new CancellationTokenSource(TimeSpan.FromSeconds(20));
         while (await AskAsync() != HttpStatusCode.OK)
         {
@@ -225,7 +227,7 @@ public sealed class HttpWatchTests
         return reader;
     }
 
-    /// <summary>The lines of the next event.</summary>
+    /// <summary>Reads the lines of the next event.</summary>
     private static async Task<string[]> NextAsync(StreamReader events)
     {
         using var patience = new CancellationTokenSource(TimeSpan.FromSeconds(20));

@@ -221,7 +221,7 @@ public sealed class KeyValueStateMachineTests
     private static KeyValueAnswer? Ask(KeyValueStateMachine machine, KeyValueQuery query) =>
         KeyValueAnswer.Decode((byte[])machine.Query((ReadOnlyMemory<byte>)query.Encode())!);
 
-    /// <summary>Copies, for a snapshot may use its buffer again.</summary>
+    /// <summary>Copies the blocks, because a snapshot may reuse its buffer.</summary>
     private static byte[][] Blocks(IStateMachineSnapshot snapshot) =>
         [.. snapshot.Blocks().Select(static block => block.ToArray())];
 
@@ -230,7 +230,7 @@ public sealed class KeyValueStateMachineTests
         using var restore = machine.BeginRestore();
         foreach (var block in blocks)
         {
-            // As the library does: the bytes are gone after the call.
+            // As in the library, the buffer is valid only during the call.
             byte[] passing = [.. block];
             restore.Add(passing);
             Array.Clear(passing);

@@ -77,7 +77,7 @@ public sealed class LineLoggerTests
         Assert.Equal(RemoteWarnings.MaxTexts, written);
         Assert.False(Write("format 0", start.AddSeconds(29)));
 
-        // Another kind has a share of its own, and each text comes again when its time is over.
+        // Another template has its own quota, and a suppressed message is logged again after its interval.
         Assert.True(warnings.IsWorthALine("gated {0}", "gated n1", start, out _));
         Assert.True(warnings.IsWorthALine("format {0}", "format 0", start.AddSeconds(31), out var leftOut));
         Assert.Equal(10_000 - RemoteWarnings.MaxTexts + 1, leftOut);

@@ -8,10 +8,10 @@ using Raft.Tests.Telemetry;
 
 namespace Raft.Tests.Host;
 
-/// <summary>What the host shows at <c>/metrics</c>, and the files in <c>deploy/monitoring</c> that ask for it.</summary>
+/// <summary>Tests the host's <c>/metrics</c> endpoint against the queries in <c>deploy/monitoring</c>.</summary>
 /// <remarks>
-/// It runs alone. When any web application of the process ends, OpenTelemetry 1.21 drops the HTTP metrics of all others
-/// (opentelemetry-dotnet, issue 6412). A host has only one.
+/// This class must not run in parallel with others. When any web application in the process stops, OpenTelemetry 1.21 drops
+/// the HTTP metrics of all the others (opentelemetry-dotnet, issue 6412). A real host has only one web application.
 /// </remarks>
 [Collection(Alone.Name)]
 [Trait("Category", LongTest.Category)]
@@ -32,7 +32,7 @@ public sealed partial class MonitoringTests
         {
             using var client = new HttpClient { BaseAddress = new Uri(application.Urls.Single()) };
 
-            // The first request is measured too; it shows once the exporter asks anew.
+            // The first request is itself measured, and appears once the exporter collects again.
             using var patience = new CancellationTokenSource(TimeSpan.FromSeconds(20));
             do
             {

@@ -4,7 +4,7 @@ using Raft.Host.Http;
 
 namespace Raft.Tests.Host;
 
-/// <summary>Which requests a web page of somebody else may have made a browser send.</summary>
+/// <summary>Tests the Host and Origin checks that protect against cross-site requests.</summary>
 public sealed class OriginCheckTests
 {
     private static readonly OriginCheck Check = new(["n1", "raft.example.com", "*.svc.cluster.local"]);

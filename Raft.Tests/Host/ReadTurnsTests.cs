@@ -3,7 +3,7 @@ using Raft.Host.Http;
 
 namespace Raft.Tests.Host;
 
-/// <summary>A bounded number of reads asks the node at once.</summary>
+/// <summary>Tests the limit on concurrent reads sent to the node.</summary>
 public sealed class ReadTurnsTests
 {
     private static readonly Deadline Long = Deadline.After(TimeSpan.FromSeconds(30));

@@ -3,7 +3,7 @@ using Raft.Host.Http;
 
 namespace Raft.Tests.Host;
 
-/// <summary>No client takes all sessions.</summary>
+/// <summary>Tests the per-client quota, which prevents one client from using all sessions.</summary>
 public sealed class SessionSharesTests
 {
     private static readonly TimeSpan Lifetime = TimeSpan.FromMinutes(10);

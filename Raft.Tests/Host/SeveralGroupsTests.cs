@@ -9,7 +9,7 @@ using Raft.Host.Http;
 
 namespace Raft.Tests.Host;
 
-/// <summary>One host that serves several groups: by configuration, by HTTP, by the command line.</summary>
+/// <summary>Tests the configuration, HTTP API and command line of a host that serves several groups.</summary>
 public sealed class SeveralGroupsTests
 {
     private const string Two = """

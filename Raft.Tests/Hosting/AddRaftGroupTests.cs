@@ -14,7 +14,7 @@ using Raft.Tests.Processes;
 
 namespace Raft.Tests.Hosting;
 
-/// <summary>Groups of a host that has no actor system of its own.</summary>
+/// <summary>Tests groups in an application that has no actor system of its own.</summary>
 public sealed class AddRaftGroupTests
 {
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);

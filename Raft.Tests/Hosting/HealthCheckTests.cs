@@ -8,7 +8,7 @@ using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Hosting;
 
-/// <summary>The health checks of a server, as ASP.NET Core runs them.</summary>
+/// <summary>Tests a server's health checks as ASP.NET Core runs them.</summary>
 public sealed class HealthCheckTests
 {
     [Fact]

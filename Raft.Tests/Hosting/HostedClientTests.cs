@@ -10,7 +10,7 @@ using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Hosting;
 
-/// <summary>A host that is not of the group, beside one that is.</summary>
+/// <summary>Tests a client-only host that connects to a server in another host.</summary>
 public sealed class HostedClientTests
 {
     private const string Remoting = """

@@ -17,7 +17,7 @@ using Raft.Tests.Processes;
 
 namespace Raft.Tests.Hosting;
 
-/// <summary>Operator commands and health checks of three application servers behind a round-robin proxy.</summary>
+/// <summary>Tests operator commands and health checks on three application servers behind a round-robin proxy.</summary>
 public sealed class LoadBalancedGroupTests(LoadBalancedGroupTests.Deployment deployment)
     : IClassFixture<LoadBalancedGroupTests.Deployment>, IDisposable
 {

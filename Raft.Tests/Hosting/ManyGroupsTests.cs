@@ -11,7 +11,9 @@ using Raft.Tests.Processes;
 
 namespace Raft.Tests.Hosting;
 
-/// <summary>Three applications over real sockets, each with more groups than get threads of their own.</summary>
+/// <summary>
+/// Tests three applications over real sockets, each with too many groups to give every group dedicated threads.
+/// </summary>
 [Collection(ProcessGroup.OperatingLane)]
 [Trait("Category", ProcessGroup.Category)]
 public sealed class ManyGroupsTests(ITestOutputHelper output) : IAsyncLifetime, IDisposable
@@ -26,13 +28,14 @@ public sealed class ManyGroupsTests(ITestOutputHelper output) : IAsyncLifetime, 
     [Fact]
     public async Task Quiet_groups_rest_and_their_members_are_changed_by_one_command_that_may_be_repeated()
     {
-        // Without pulses a rest would end within half a second, and the group stay awake for two.
+        // Without coalesced heartbeats, quiescence would expire within half a second and the group would stay awake for two
+        // seconds.
         await AwaitAllAsync(_applications, static status => status.IsResting, inARow: 15);
 
         var client = _applications[1].Services.GetRequiredKeyedService<RaftClient>(Groups[^1]);
         await client.ApplyAsync(new Note("wakes"), Patience);
 
-        // One group has the change already, as after a command that was interrupted.
+        // One group already has the change, as it would after an interrupted command.
         await RepeatAsync($"{Url}/groups/g7", "remove", "n3");
         var removed = await RepeatAsync(Url, "remove", "n3", "--all-groups");
         Assert.Contains("g7: wasNoMember\n", removed, StringComparison.Ordinal);
@@ -82,7 +85,9 @@ public sealed class ManyGroupsTests(ITestOutputHelper output) : IAsyncLifetime, 
 
     public void Dispose() => _directory.Dispose();
 
-    /// <summary>Waits until something holds for every server of every group, at some looks in a row, 100 ms apart.</summary>
+    /// <summary>
+    /// Waits until a condition holds on every server of every group for a number of consecutive polls, 100 ms apart.
+    /// </summary>
     private static async Task AwaitAllAsync(List<WebApplication> applications, Func<RaftStatus, bool> holds, int inARow = 1)
     {
         using var patience = new CancellationTokenSource(Patience);
@@ -96,7 +101,10 @@ public sealed class ManyGroupsTests(ITestOutputHelper output) : IAsyncLifetime, 
         }
     }
 
-    /// <summary>Does what an operator does on a busy machine, where a group may be between two leaders.</summary>
+    /// <summary>
+    /// Retries a member command until it succeeds, as an operator would on a busy machine where a group may be electing a
+    /// leader.
+    /// </summary>
     private async Task<string> RepeatAsync(string url, params string[] arguments)
     {
         for (var attempt = 1; ; attempt++)

@@ -23,7 +23,7 @@ using Raft.Tests.Processes;
 
 namespace Raft.Tests.Hosting;
 
-/// <summary><c>MapRaft</c> in an application whose users log in by cookies.</summary>
+/// <summary>Tests <c>MapRaft</c> in an application with cookie authentication.</summary>
 public sealed class MapRaftTests(MapRaftTests.Shop shop) : IClassFixture<MapRaftTests.Shop>
 {
     [Fact]
@@ -50,7 +50,7 @@ public sealed class MapRaftTests(MapRaftTests.Shop shop) : IClassFixture<MapRaft
             open.Order());
     }
 
-    // 400 says that the request was let in: these make no sense, so that they change nothing.
+    // 400 means that the request was authorized. The requests are deliberately invalid, so they change nothing.
     [Theory]
     [InlineData("GET", "health/live", 200, 200, 200, 200, 200)]
     [InlineData("GET", "members?x", 401, 403, 400, 400, 400)]
@@ -176,7 +176,7 @@ public sealed class MapRaftTests(MapRaftTests.Shop shop) : IClassFixture<MapRaft
         public IStateMachineRestore BeginRestore() => JsonSnapshot.Restore<string>(static _ => { });
     }
 
-    /// <summary>The application. A user's name is the role.</summary>
+    /// <summary>The application under test. Each user has the role of the same name.</summary>
     public sealed class Shop : IAsyncLifetime, IDisposable
     {
         private readonly TemporaryDirectory _directory = new();
@@ -228,7 +228,9 @@ public sealed class MapRaftTests(MapRaftTests.Shop shop) : IClassFixture<MapRaft
             await ReadAsync("/raft/locks/any");
         }
 
-        /// <summary>The status of the answer, and its location or else its text.</summary>
+        /// <summary>
+        /// Sends a request and returns the status code with the redirect location or, if there is none, the body.
+        /// </summary>
         public async Task<(int Status, string Text)> SendAsync(
             string? user, string method, string path, params (string Name, string Value)[] headers)
         {
@@ -244,7 +246,7 @@ public sealed class MapRaftTests(MapRaftTests.Shop shop) : IClassFixture<MapRaft
             return ((int)answer.StatusCode, answer.Headers.Location?.OriginalString ?? await answer.Content.ReadAsStringAsync());
         }
 
-        /// <summary>Reads, as often as the server says to try again.</summary>
+        /// <summary>Sends a GET request, retrying on 503 and 504.</summary>
         public async Task<JsonNode> ReadAsync(string path)
         {
             using var patience = new CancellationTokenSource(TimeSpan.FromMinutes(1));

@@ -5,7 +5,9 @@ using Raft.Actors.Settings;
 
 namespace Raft.Tests.Hosting;
 
-/// <summary>What an application sets that would keep a group from ever having a leader is told at the start.</summary>
+/// <summary>
+/// Tests that serialization settings that would prevent a group from ever electing a leader are rejected at startup.
+/// </summary>
 public sealed class OwnSerializerTests
 {
     private const string Silent = "akka { loglevel = OFF, stdout-loglevel = OFF }";

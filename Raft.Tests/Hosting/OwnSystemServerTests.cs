@@ -10,7 +10,7 @@ using Raft.Tests.Processes;
 
 namespace Raft.Tests.Hosting;
 
-/// <summary>A server in an actor system of its own.</summary>
+/// <summary>Tests a server that runs in a dedicated actor system.</summary>
 public sealed class OwnSystemServerTests
 {
     [Fact]
@@ -44,7 +44,7 @@ public sealed class OwnSystemServerTests
         }
     }
 
-    /// <summary>It listened at 0.0.0.0:2552, where the others never found it.</summary>
+    /// <summary>Regression test: the server used to listen on 0.0.0.0:2552, where its peers could not find it.</summary>
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
@@ -79,7 +79,7 @@ public sealed class OwnSystemServerTests
                 """).WithFallback(RaftRemoting.Defaults));
         var client = RaftClient.Start(other, new RaftClientSettings { Group = "g", Contacts = [address] });
 
-        // The client tries until there is a leader.
+        // The client retries until a leader is elected.
         await client.RequestAsync<LeaderVerified>(new VerifyLeader());
         Assert.Equal(address, (await client.RequestAsync<LeaderInfo>(new GetLeader())).LeaderAddress);
         await other.Terminate();

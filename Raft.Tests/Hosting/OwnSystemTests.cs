@@ -12,7 +12,8 @@ using Raft.Tests.Processes;
 namespace Raft.Tests.Hosting;
 
 /// <summary>
-/// An application's own actor system outlives a peer whose TLS handshake fails, with no setting but the library's.
+/// Tests that an application's actor system survives a failed TLS handshake with a peer, using only the library's default
+/// settings.
 /// </summary>
 public sealed class OwnSystemTests
 {
@@ -50,7 +51,7 @@ public sealed class OwnSystemTests
                 """,
                 HoconAddMode.Prepend);
 
-            // A server asks the other one whether it is empty, again and again.
+            // To bootstrap, a server repeatedly asks its peer whether the peer is empty.
             akka.WithRaft(provider, raft => raft
                 .UseApplicationActorSystem("raft")
                 .AddGroup("g", static () => new RecordingStateMachine([]))
@@ -70,7 +71,7 @@ public sealed class OwnSystemTests
         var system = host.Services.GetRequiredService<ActorSystem>();
         var client = RaftRuntime.Of(system).GetClient("g");
 
-        // It is tried again and again, and the system goes on.
+        // The connection is retried, and the actor system keeps running.
         await Assert.ThrowsAsync<RaftRequestException>(() => client.ReadAsync("q", timeout: TimeSpan.FromSeconds(4)));
         Assert.True(attempts > 1, $"{attempts} attempts");
         Assert.False(system.WhenTerminated.IsCompleted);
@@ -92,7 +93,7 @@ public sealed class OwnSystemTests
             }
             catch (Exception stopped) when (stopped is OperationCanceledException or SocketException)
             {
-                // The test is over. A host that stops may reset its last connection.
+                // The test has finished. A stopping host may reset its last connection.
             }
         }
     }

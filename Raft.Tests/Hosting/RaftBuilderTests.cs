@@ -19,7 +19,7 @@ using Counter = Raft.Tests.Documentation.CounterExample.Counter;
 
 namespace Raft.Tests.Hosting;
 
-/// <summary>The builder's features together, its local servers, and the combinations that it refuses.</summary>
+/// <summary>Tests the builder's features in combination, its local servers, and the combinations that it rejects.</summary>
 public sealed class RaftBuilderTests : IDisposable
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(1);
@@ -163,7 +163,9 @@ public sealed class RaftBuilderTests : IDisposable
         await host.StopAsync();
     }
 
-    /// <summary>Without the builder's settings it would acknowledge events and keep them in memory.</summary>
+    /// <summary>
+    /// Without the builder's settings, the actor system would acknowledge events but keep them only in memory.
+    /// </summary>
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
@@ -232,7 +234,9 @@ public sealed class RaftBuilderTests : IDisposable
         }
     }
 
-    /// <summary>Both have the address akka://app, so each took the other for its own dead predecessor.</summary>
+    /// <summary>
+    /// Regression test: both systems have the address akka://app, so each mistook the other for its own previous incarnation.
+    /// </summary>
     [Fact]
     public async Task Akka_lease_has_one_holder_among_actor_systems_without_remoting()
     {
@@ -273,7 +277,9 @@ public sealed class RaftBuilderTests : IDisposable
             static one => one.Key));
     }
 
-    /// <summary>A host whose start has failed is only disposed, and its services may still run under a lock.</summary>
+    /// <summary>
+    /// A host that failed to start is disposed without being stopped, and its services may still be running under a lock.
+    /// </summary>
     [Fact]
     public async Task Locks_expire_if_the_host_is_disposed_without_a_stop()
     {

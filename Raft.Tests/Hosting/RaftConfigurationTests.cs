@@ -10,7 +10,7 @@ using Raft.Tests.Documentation;
 
 namespace Raft.Tests.Hosting;
 
-/// <summary>Settings from appsettings.json and the environment.</summary>
+/// <summary>Tests reading settings from appsettings.json and the environment.</summary>
 public sealed class RaftConfigurationTests
 {
     [Fact]

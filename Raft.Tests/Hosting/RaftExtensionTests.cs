@@ -10,7 +10,7 @@ using Raft.Tests.Serialization;
 namespace Raft.Tests.Hosting;
 
 /// <summary>
-/// The library as its users have it: an actor system with real remoting, storage in SQLite, and clients near and far.
+/// Tests the library as applications use it: with real remoting, storage on disk, and local and remote clients.
 /// </summary>
 public sealed class RaftExtensionTests : IAsyncLifetime, IDisposable
 {
@@ -81,7 +81,9 @@ public sealed class RaftExtensionTests : IAsyncLifetime, IDisposable
             inMemory with { Snapshots = new SnapshotSettings { Plugin = SnapshotSettings.NoPlugin } }, static () => new Sum()));
     }
 
-    /// <summary>Akka.Remote drops what does not fit and tells nobody, and no leader would ever commit again.</summary>
+    /// <summary>
+    /// Akka.Remote drops oversized messages without notifying the sender, so no leader could ever commit again.
+    /// </summary>
     [Fact]
     public void A_frame_that_is_smaller_than_a_command_is_refused()
     {
@@ -100,7 +102,10 @@ public sealed class RaftExtensionTests : IAsyncLifetime, IDisposable
             " does not fit into akka.remote.dot-netty.tcp.maximum-frame-size = 32768", refusal.Message, StringComparison.Ordinal);
     }
 
-    /// <summary>A lone voter leads within moments of its start; until then everything is certainly not done.</summary>
+    /// <summary>
+    /// Applies a command, retrying until the single voter has become leader. Earlier attempts are guaranteed not to be
+    /// applied.
+    /// </summary>
     private static async Task<object?> Done(ICanTell raft, IRaftRequest request)
     {
         var answer = await raft.Ask<object>(request, Patience);

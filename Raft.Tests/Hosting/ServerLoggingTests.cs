@@ -8,7 +8,7 @@ using Raft.Tests.Processes;
 
 namespace Raft.Tests.Hosting;
 
-/// <summary>Servers in an actor system of their own, beside an application that logs only through an Akka logger.</summary>
+/// <summary>Tests logging by servers in a dedicated actor system when the application has only an Akka logger.</summary>
 public sealed class ServerLoggingTests : IDisposable
 {
     private readonly TemporaryDirectory _directory = new();

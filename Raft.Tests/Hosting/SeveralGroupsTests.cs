@@ -10,7 +10,7 @@ using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Hosting;
 
-/// <summary>Two groups in one host with Akka.Hosting, each found by its name.</summary>
+/// <summary>Tests two groups in one Akka.Hosting application, each resolved by name.</summary>
 public sealed class SeveralGroupsTests
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
@@ -71,7 +71,7 @@ public sealed class SeveralGroupsTests
         return builder.Build();
     }
 
-    /// <summary>Its constructor runs before the actor system has started anything.</summary>
+    /// <summary>A hosted service that is constructed before the actor system has started any actors.</summary>
     private sealed class Worker([FromKeyedServices("ledger")] IRaftGroup<byte[], long> ledger) : BackgroundService
     {
         private readonly TaskCompletionSource _done = new(TaskCreationOptions.RunContinuationsAsynchronously);

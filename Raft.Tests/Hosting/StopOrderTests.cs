@@ -11,7 +11,7 @@ using Raft.Tests.Processes;
 
 namespace Raft.Tests.Hosting;
 
-/// <summary>Hosted services have the group until they have stopped, in whatever order an application adds them.</summary>
+/// <summary>Tests that hosted services can use the group until they have stopped, regardless of registration order.</summary>
 public sealed class StopOrderTests
 {
     public enum Order
@@ -38,7 +38,8 @@ public sealed class StopOrderTests
             Assert.Equal(1, host.Services.GetRequiredService<LastWords>().Count);
         }
 
-        // In the application's actor system the servers stop before its actors, so its locks are left to expire.
+        // In the application's actor system, the servers stop before the application's actors, so locks expire instead of
+        // being released.
         if (order == Order.OwnSystem)
         {
             using var next = Build(order, atOnce, directory.Path, port);
@@ -73,7 +74,7 @@ public sealed class StopOrderTests
         var system = host.Services.GetRequiredService<RaftRuntime>().ActorSystem;
         var stopped = new TaskCompletionSource();
 
-        // Stands for a slow disk. A stop that does not wait ends it early.
+        // Simulates a slow disk. If StopAsync does not wait, the test ends this delay early.
         system.RegisterOnTermination(() => stopped.Task.Wait(TimeSpan.FromSeconds(1)));
         await host.StopAsync();
         var isTerminated = system.WhenTerminated.IsCompleted;
@@ -123,7 +124,7 @@ public sealed class StopOrderTests
 
         public async Task StopAsync(CancellationToken cancellationToken)
         {
-            // As long as others need to stop.
+            // Give the other services time to stop.
             await Task.Delay(TimeSpan.FromMilliseconds(300), cancellationToken);
             Count = await coordination.AddAsync("last words", 1, cancellationToken);
         }

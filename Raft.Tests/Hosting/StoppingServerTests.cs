@@ -9,13 +9,13 @@ using Raft.Tests.Processes;
 
 namespace Raft.Tests.Hosting;
 
-/// <summary>An application of three processes, of which one stops as it does on SIGTERM, under load.</summary>
+/// <summary>Tests a three-server application under load while one server shuts down gracefully, as on SIGTERM.</summary>
 public sealed class StoppingServerTests(ITestOutputHelper output) : IAsyncLifetime
 {
     private const int Size = 3;
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
 
-    // As long as an application may take for its own part of the end.
+    // The time that an application may need for its own shutdown work.
     private static readonly TimeSpan Drain = TimeSpan.FromSeconds(4);
 
     private readonly List<ActorSystem> _systems = [];
@@ -25,8 +25,8 @@ public sealed class StoppingServerTests(ITestOutputHelper output) : IAsyncLifeti
     public Task DisposeAsync() => Task.WhenAll(_systems.Select(static system => system.Terminate()));
 
     /// <summary>
-    /// A client that takes the stopping server for the leader is told at once that it stops, for as long as its system lives.
-    /// From an actor that is gone it heard nothing for the two seconds that a server may be slow.
+    /// While its actor system is running, a stopping server immediately tells clients that it is shutting down. Previously,
+    /// clients sent requests to a stopped actor and waited two seconds for each to time out.
     /// </summary>
     [Fact]
     [Trait("Category", LongTest.Category)]

@@ -1,6 +1,8 @@
 namespace Raft.Tests.Infrastructure;
 
-/// <summary>Tests that change or read what the whole process shares. They run when no other does.</summary>
+/// <summary>
+/// The collection of tests that read or modify process-wide state, and therefore do not run in parallel with any others.
+/// </summary>
 [CollectionDefinition(Name, DisableParallelization = true)]
 public sealed class Alone
 {

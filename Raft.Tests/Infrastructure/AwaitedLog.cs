@@ -3,7 +3,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Raft.Tests.Infrastructure;
 
-/// <summary>The lines of a host's log that contain a text.</summary>
+/// <summary>A logger provider that lets a test await the log lines containing a given text.</summary>
 internal sealed class AwaitedLog(string wanted, TimeSpan patience) : ILoggerProvider, ILogger
 {
     private readonly Channel<string> _lines = Channel.CreateUnbounded<string>();

@@ -1,8 +1,8 @@
 namespace Raft.Tests.Infrastructure;
 
 /// <summary>
-/// Keeps the threads of .NET's pool until it is disposed. Each thread that the pool adds meanwhile takes the next of these items,
-/// and whatever else wants a thread stands behind them.
+/// Starves the .NET thread pool until disposed. Every thread that the pool adds picks up another blocking work item, so all
+/// other work stays queued.
 /// </summary>
 internal sealed class BlockedPool : IDisposable
 {
@@ -23,7 +23,7 @@ internal sealed class BlockedPool : IDisposable
         }
     }
 
-    /// <summary>Lets time pass without the pool.</summary>
+    /// <summary>Waits for a duration without using the thread pool.</summary>
     public void KeepFor(TimeSpan duration) => Assert.False(_ended.Wait(duration));
 
     public void Dispose()

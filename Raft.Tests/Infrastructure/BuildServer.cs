@@ -1,6 +1,8 @@
 namespace Raft.Tests.Infrastructure;
 
-/// <summary>Where CI=true, a test whose tools are missing fails instead of being skipped.</summary>
+/// <summary>
+/// Detects a CI build (<c>CI=true</c>), in which a test whose tools are missing fails instead of being skipped.
+/// </summary>
 internal static class BuildServer
 {
     public static bool IsHere { get; } =

@@ -5,8 +5,8 @@ using Raft.Actors.Storage;
 namespace Raft.Tests.Infrastructure;
 
 /// <summary>
-/// A process that a test starts to kill it: this assembly, run with a command. It ends when its standard input does, so
-/// that none is left behind by a test run that was itself killed.
+/// Runs this assembly as a child process that a test can kill. The child exits when its standard input closes, so a killed
+/// test run leaves no orphans.
 /// </summary>
 public sealed class ChildProcess : IDisposable
 {
@@ -16,7 +16,7 @@ public sealed class ChildProcess : IDisposable
 
     public int Id => _process.Id;
 
-    /// <summary>The program's entry point.</summary>
+    /// <summary>The entry point of the test assembly when it runs as a child process.</summary>
     public static int Main(string[] arguments)
     {
         if (arguments is ["member", "--config", var file])
@@ -80,7 +80,7 @@ public sealed class ChildProcess : IDisposable
         return 0;
     }
 
-    /// <summary>Starts a process that opens a server's storage, and returns when it has done so.</summary>
+    /// <summary>Starts a process that opens a server's storage, and returns once the storage is open.</summary>
     public static ChildProcess HoldStorage(StorageProvider provider, string place, string group, string server)
     {
         var child = Start("hold-storage", provider.ToString(), place, group, server);
@@ -94,7 +94,7 @@ public sealed class ChildProcess : IDisposable
         return child;
     }
 
-    /// <summary>kill -9, and waits until it is gone.</summary>
+    /// <summary>Kills the process, like <c>kill -9</c>, and waits for it to exit.</summary>
     public void Kill()
     {
         _process.Kill();

@@ -1,9 +1,9 @@
 namespace Raft.Tests.Infrastructure;
 
-/// <summary>Copies a directory with all below it, as an operator does who keeps it or moves it.</summary>
+/// <summary>Copies a directory recursively, as an operator does to back it up or move it.</summary>
 internal static class DirectoryCopy
 {
-    /// <summary>Copies files with the times at which they were written last, over what is there.</summary>
+    /// <summary>Copies all files, preserving their last write times and overwriting existing ones.</summary>
     public static void Make(string from, string to)
     {
         foreach (var file in Directory.EnumerateFiles(from, "*", SearchOption.AllDirectories))

@@ -6,21 +6,21 @@ using Akka.Persistence.Journal;
 
 namespace Raft.Tests.Infrastructure;
 
-/// <summary>What a journal does with the writes that come.</summary>
+/// <summary>The fault that a <see cref="FaultyJournal"/> injects into writes.</summary>
 public enum JournalFault
 {
     None,
     Fail,
 
-    /// <summary>Writes, and says that it failed: the outcome that a writer must always reckon with.</summary>
+    /// <summary>Performs the write but reports a failure. A writer must always allow for this outcome.</summary>
     FailAfterWrite,
     Reject,
     Hang,
 }
 
 /// <summary>
-/// A journal in memory that a test can make fail, reject or hang. What it holds outlives the node, as a disk would.
-/// Like the SQL journals it reads nothing while a write is on its way.
+/// An in-memory journal whose writes a test can make fail, be rejected or hang. Its contents survive node restarts, like a
+/// disk. Like the SQL journals, it delays reads while a write is in flight.
 /// </summary>
 public sealed class FaultyJournal : MemoryJournal
 {
@@ -102,7 +102,7 @@ public sealed class FaultyJournal : MemoryJournal
         }
     }
 
-    /// <summary>What a test holds of one journal.</summary>
+    /// <summary>A test's handle for inspecting one journal and injecting faults into it.</summary>
     public sealed class Control(ActorSystem system)
     {
         private static readonly ConditionalWeakTable<ActorSystem, ConcurrentDictionary<string, Control>> Controls = [];
@@ -113,20 +113,23 @@ public sealed class FaultyJournal : MemoryJournal
 
         public JournalFault Fault => State.Fault;
 
-        /// <summary>Whether the event was written that only versions with identities read.</summary>
+        /// <summary>
+        /// Whether a <c>JournalIdentified</c> event was written, which only versions that support journal identities can
+        /// read.
+        /// </summary>
         public bool HasIdentity { get; internal set; }
 
-        /// <summary>How many batches were written.</summary>
+        /// <summary>The number of batches written.</summary>
         public int Writes => Volatile.Read(ref _writes);
 
-        /// <summary>How long each write takes: a slow disk. For real time only.</summary>
+        /// <summary>The latency added to each write, to simulate a slow disk. Works only in real time.</summary>
         public TimeSpan WriteTime { get; set; }
 
-        /// <summary>When the journal was read, since the system started.</summary>
+        /// <summary>The times at which the journal was replayed, relative to the start of the actor system.</summary>
         public ImmutableArray<TimeSpan> Reads => [.. _reads];
 
         /// <summary>
-        /// What recovery gets to see of an event: something else, nothing (null: the event is lost), or an exception.
+        /// A hook that intercepts each event during recovery. It can replace the event, drop it by returning null, or throw.
         /// </summary>
         public Func<object, object?>? OnRead { get; set; }
 
@@ -144,7 +147,7 @@ public sealed class FaultyJournal : MemoryJournal
         public static Control Of(ActorSystem system, string name) =>
             Controls.GetOrCreateValue(system).GetOrAdd(name, _ => new Control(system));
 
-        /// <summary>The configuration of a plugin of its own for one server.</summary>
+        /// <summary>Returns the HOCON for a separate journal plugin for one server.</summary>
         public static string PluginConfig(string name) => $$"""
             test-journal.{{name}} {
               class = "{{typeof(FaultyJournal).AssemblyQualifiedName}}"

@@ -1,9 +1,11 @@
 namespace Raft.Tests.Infrastructure;
 
-/// <summary>For tests that damage one file thousands of times.</summary>
+/// <summary>Fast file rewrites for tests that corrupt one file thousands of times.</summary>
 internal static class FileContent
 {
-    /// <summary>Writes in place. File.WriteAllBytes empties the file first, and ext4 then goes to the disk each time.</summary>
+    /// <summary>
+    /// Overwrites a file in place. File.WriteAllBytes truncates the file first, which makes ext4 flush to disk each time.
+    /// </summary>
     public static void Replace(string path, byte[] content)
     {
         using var file = File.OpenWrite(path);

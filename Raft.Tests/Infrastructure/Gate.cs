@@ -1,13 +1,13 @@
 namespace Raft.Tests.Infrastructure;
 
-/// <summary>Holds whoever comes while a test keeps it closed.</summary>
+/// <summary>Blocks calling threads while a test keeps it closed.</summary>
 public sealed class Gate
 {
     private readonly object _lock = new();
     private bool _isClosed;
     private int _waiting;
 
-    /// <summary>How many wait before it.</summary>
+    /// <summary>The number of threads blocked at the gate.</summary>
     public int Waiting
     {
         get

@@ -12,9 +12,9 @@ using Raft.Actors.Watching;
 namespace Raft.Tests.Infrastructure;
 
 /// <summary>
-/// The base of tests of whole groups: servers n1 to n7 in one actor system, each with its own supervisor, journal and state
-/// machine, joined by a <see cref="TestNetwork"/>. They run in <see cref="VirtualTime"/> unless the class asks for
-/// <see cref="RealTime"/>. With RAFT_TEST_TIME=real all of them run in real time.
+/// The base class for tests of whole groups. Servers n1 to n7 share one actor system and are connected by a
+/// <see cref="TestNetwork"/>; each has its own supervisor, journal and state machine. Tests run in <see cref="VirtualTime"/>
+/// unless the class requests <see cref="RealTime"/>. With RAFT_TEST_TIME=real, all tests run in real time.
 /// </summary>
 public abstract class GroupTest : IDisposable
 {
@@ -39,7 +39,7 @@ public abstract class GroupTest : IDisposable
 
     protected ITestOutputHelper Output { get; }
 
-    /// <summary>A sender for messages whose answers do not matter.</summary>
+    /// <summary>A sender for messages whose responses the test ignores.</summary>
     protected IActorRef TestActor { get; }
 
     /// <summary>The monotonic clock of the group.</summary>
@@ -53,7 +53,7 @@ public abstract class GroupTest : IDisposable
 
     protected static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
 
-    /// <summary>Whether the network proves who sends a message, as it does with certificates.</summary>
+    /// <summary>Whether the transport authenticates the sender of each message, as mutual TLS does.</summary>
     protected virtual bool ArePeersProven => false;
 
     public void Dispose()
@@ -74,7 +74,8 @@ public abstract class GroupTest : IDisposable
     };
 
     /// <summary>
-    /// The settings of a server in a group of some size: fast enough for a test, slow enough for a busy machine.
+    /// Returns the settings of a server in a group of the given size, with timeouts short enough for a test but long enough
+    /// for a busy machine.
     /// </summary>
     protected virtual RaftSettings SettingsOf(int number, int size) => new()
     {
@@ -107,7 +108,7 @@ public abstract class GroupTest : IDisposable
         }
     }
 
-    /// <summary>Starts a server, or starts it again after <see cref="StopAsync"/>; its journal is as it was.</summary>
+    /// <summary>Starts a server, or restarts it with its existing journal after <see cref="StopAsync"/>.</summary>
     private protected TestServer StartServer(RaftSettings settings, PayloadCodec? codec = null)
     {
         var applied = new ConcurrentQueue<string>();
@@ -132,7 +133,7 @@ public abstract class GroupTest : IDisposable
             Snapshots = TestSnapshotStore.Control.Of(Sys, settings.ServerId.Value),
         };
 
-        // Tests in real time start servers side by side.
+        // Real-time tests start servers concurrently.
         ImmutableInterlocked.Update(ref _servers, servers => servers.SetItem(settings.ServerId.Value, server));
         return server;
     }
@@ -140,17 +141,17 @@ public abstract class GroupTest : IDisposable
     /// <summary>Lets a test class change a server's environment.</summary>
     private protected virtual RaftEnvironment Customize(RaftEnvironment environment) => environment;
 
-    /// <summary>The group of all journals that <see cref="SeedJournal"/> writes.</summary>
+    /// <summary>The group identity in every journal that <see cref="SeedJournal"/> writes.</summary>
     private protected static GroupIdentity SeededGroup => new(1);
 
-    /// <summary>The header of a message between two servers of that group.</summary>
+    /// <summary>Creates the header of a message between two servers of the seeded group.</summary>
     private protected static PeerHeader Header(int from, int to, long term) =>
         new(ProtocolVersion.Current, "test", Id(from), Id(to), term)
         {
             Identity = new PeerIdentity(SeededGroup, new JournalIdentity((ulong)from), default),
         };
 
-    /// <summary>Writes a server's journal: its term, its vote and its log.</summary>
+    /// <summary>Writes a term, a vote and a log to a server's journal before the server starts.</summary>
     private protected async Task SeedJournal(int number, long term, ServerId votedFor, ImmutableArray<LogEntry> entries)
     {
         var settings = SettingsOf(number, 1);
@@ -166,7 +167,8 @@ public abstract class GroupTest : IDisposable
     }
 
     /// <summary>
-    /// Starts a server of a group that has begun, of which the others do not run: its journal holds the first entry.
+    /// Starts one server of an already bootstrapped group without starting its peers. Its journal contains the initial
+    /// configuration entry.
     /// </summary>
     protected async Task<TestServer> StartAlone(RaftSettings settings, int size)
     {
@@ -178,7 +180,7 @@ public abstract class GroupTest : IDisposable
 
     protected static int NumberOf(ServerId id) => int.Parse(id.Value[1..], CultureInfo.InvariantCulture);
 
-    /// <summary>The header of what another server says to this one, as one of the same group.</summary>
+    /// <summary>Creates the header of a message to a running server from another member of its group.</summary>
     private protected async Task<PeerHeader> HeaderTo(TestServer receiver, ServerId from, long term)
     {
         var known = await StatusOf(receiver);
@@ -188,21 +190,23 @@ public abstract class GroupTest : IDisposable
         };
     }
 
-    /// <summary>Makes a server's state machine, at each life of its node.</summary>
+    /// <summary>Creates a server's state machine. Called for each incarnation of its node.</summary>
     protected virtual IStateMachine StateMachineOf(ServerId server, ConcurrentQueue<string> applied) =>
         new RecordingStateMachine(applied);
 
-    /// <summary>Makes what a server's state machines tell their changes to, if they do.</summary>
+    /// <summary>
+    /// Creates the feed to which a server's state machines publish their changes, or returns null for none.
+    /// </summary>
     protected virtual ChangeFeed? ChangesOf(ServerId server) => null;
 
-    /// <summary>Kills a server at once: what is in its mailboxes is lost, and so is what is not in the journal.</summary>
+    /// <summary>Simulates a crash of a server: queued messages and any state that is not in the journal are lost.</summary>
     protected Task StopAsync(TestServer server)
     {
         Sys.Stop(server.Supervisor);
         return GoneAsync(server);
     }
 
-    /// <summary>Waits until a server's supervisor, and with it all of its actors, have ended.</summary>
+    /// <summary>Waits until a server's supervisor and all of its child actors have terminated.</summary>
     protected async Task GoneAsync(TestServer server)
     {
         await EndOf(server.Supervisor);
@@ -210,7 +214,7 @@ public abstract class GroupTest : IDisposable
         server.SetGone();
     }
 
-    /// <summary>Waits until an actor has ended.</summary>
+    /// <summary>Waits until an actor has terminated.</summary>
     protected Task EndOf(IActorRef actor)
     {
         var probe = CreateTestProbe();
@@ -230,7 +234,7 @@ public abstract class GroupTest : IDisposable
 
     protected Task<T> Ask<T>(TestServer server, IRaftRequest request) => AskActor<T>(server.Supervisor, request);
 
-    /// <summary>Sends all requests before it waits for the first answer.</summary>
+    /// <summary>Sends all requests before waiting for any response.</summary>
     protected async Task<T[]> AskAtOnce<T>(TestServer server, IEnumerable<IRaftRequest> requests)
     {
         var inquiries = requests.Select(request => Send(server, string.Empty, request)).ToArray();
@@ -242,7 +246,7 @@ public abstract class GroupTest : IDisposable
     protected async Task<Applied> Apply(TestServer server, string command) =>
         Assert.IsType<Applied>(await Ask<object>(server, new Apply(Bytes(command))));
 
-    /// <summary>Sends a command by Tell, from a sender of its own that keeps every answer.</summary>
+    /// <summary>Sends a command with Tell, from a dedicated sender that records every response.</summary>
     protected Inquiry Send(TestServer server, string command, IRaftRequest? request = null)
     {
         var inquiry = new Inquiry(Sys, server, command);
@@ -250,16 +254,16 @@ public abstract class GroupTest : IDisposable
         return inquiry;
     }
 
-    /// <summary>Sends a message straight to a server's node, as a peer would.</summary>
+    /// <summary>Sends a message directly to a server's node, as a peer would.</summary>
     protected void TellNode(TestServer server, object message, IActorRef sender) =>
         Sys.ActorSelection(server.Supervisor.Path / RaftSupervisor.NodeName).Tell(message, sender);
 
     protected TestLoad StartLoad(int writers = 4) => new(Sys, () => Servers, writers);
 
-    /// <summary>Waits for an answer, with patience.</summary>
+    /// <summary>Waits for the first response to a request, up to the test timeout.</summary>
     protected Task<object> AnswerTo(Inquiry inquiry) => _time.Await(inquiry.Answer, Patience);
 
-    /// <summary>Does something, and waits until the log has exactly so many new lines of a level with a text.</summary>
+    /// <summary>Runs an action and waits until exactly the given number of new log lines of a level contain a text.</summary>
     protected async Task Logs<TLevel>(int times, string text, Func<Task> action)
         where TLevel : LogEvent
     {
@@ -275,7 +279,8 @@ public abstract class GroupTest : IDisposable
     }
 
     /// <summary>
-    /// Has a last command applied everywhere, and returns what the state machines then hold: the same on each, nothing twice.
+    /// Applies a marker command on all servers, asserts that they applied the same commands without duplicates, and returns
+    /// those commands.
     /// </summary>
     protected async Task<string[]> Settled()
     {
@@ -299,8 +304,8 @@ public abstract class GroupTest : IDisposable
     }
 
     /// <summary>
-    /// Holds what clients were told against what the servers hold: what was acknowledged is there once, what was said
-    /// not to be done is not there, and nobody was told two things.
+    /// Checks the responses against the replicated state: acknowledged commands were applied once, commands reported as not
+    /// done were not applied, and no request received two responses.
     /// </summary>
     protected async Task EveryAnswerIsTrue(IReadOnlyCollection<Inquiry> inquiries)
     {
@@ -310,7 +315,7 @@ public abstract class GroupTest : IDisposable
         Assert.DoesNotContain(inquiries, inquiry => inquiry.Outcome == Outcome.NotDone && applied.Contains(inquiry.Command));
     }
 
-    /// <summary>Waits until one of the servers leads and a quorum confirms it, and returns it.</summary>
+    /// <summary>Waits until a quorum confirms one of the given servers as leader, and returns that server.</summary>
     protected async Task<TestServer> LeaderAmong(params TestServer[] servers)
     {
         TestServer? leader = null;
@@ -332,11 +337,13 @@ public abstract class GroupTest : IDisposable
 
     protected Task<TestServer> Leader() => LeaderAmong([.. Servers]);
 
-    /// <summary>Waits until an assertion holds. Every wait in a test is one for a condition, with ample time.</summary>
+    /// <summary>
+    /// Retries an assertion until it passes. Tests wait for conditions with a generous timeout, not for fixed delays.
+    /// </summary>
     protected Task Eventually(Func<Task> assertion) =>
         _time.Eventually(assertion, Patience, TimeSpan.FromMilliseconds(20));
 
-    /// <summary>Lets time pass, to show that something does not happen in it.</summary>
+    /// <summary>Lets time elapse, to show that something does not happen during that time.</summary>
     protected Task Pass(TimeSpan time)
     {
         var alarm = CreateTestProbe();
@@ -358,7 +365,7 @@ public abstract class GroupTest : IDisposable
     private static string Plugins() => string.Concat(Enumerable.Range(1, 7).Select(static number =>
         FaultyJournal.Control.PluginConfig($"n{number}") + TestSnapshotStore.Control.PluginConfig($"n{number}")));
 
-    /// <summary>A supervisor's node, whichever is its present one.</summary>
+    /// <summary>An actor reference that forwards to the current incarnation of a supervisor's node.</summary>
     private sealed class NodeOf(IActorRef supervisor, ActorSystem system) : MinimalActorRef
     {
         private readonly ActorSelection _node = system.ActorSelection(supervisor.Path / RaftSupervisor.NodeName);
@@ -390,7 +397,7 @@ public sealed class TestServer(
 
     public required TestSnapshotStore.Control Snapshots { get; init; }
 
-    /// <summary>What the present state machine has applied, without the indexes.</summary>
+    /// <summary>The commands that the current state machine has applied, without their indexes.</summary>
     public ImmutableArray<string> Applied =>
         [.. applied.Select(static line => line[(line.IndexOf(':', StringComparison.Ordinal) + 1)..])];
 

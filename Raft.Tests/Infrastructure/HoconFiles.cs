@@ -1,9 +1,9 @@
 namespace Raft.Tests.Infrastructure;
 
-/// <summary>The files in hocon/, which users start from.</summary>
+/// <summary>Locates the sample configuration files in <c>hocon/</c>.</summary>
 internal static class HoconFiles
 {
-    /// <summary>All of them, and the library's own.</summary>
+    /// <summary>The paths of all sample files and of the library's own configuration files.</summary>
     public static IEnumerable<string> All
     {
         get

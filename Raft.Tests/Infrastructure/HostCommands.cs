@@ -2,7 +2,7 @@ using Raft.Host.CommandLine;
 
 namespace Raft.Tests.Infrastructure;
 
-/// <summary>Runs command lines of the host in this process.</summary>
+/// <summary>Runs the host's command line in the test process.</summary>
 internal static class HostCommands
 {
     public static Task<(int Code, string Output, string Error)> RunAsync(params string[] arguments) =>
@@ -17,7 +17,9 @@ internal static class HostCommands
         return (code, output.ToString(), error.ToString());
     }
 
-    /// <summary>Expects that a command line makes no sense: one line says why, and one where the help is.</summary>
+    /// <summary>
+    /// Asserts that a command line fails with a usage error: one line with the reason and one that points to <c>--help</c>.
+    /// </summary>
     public static async Task RefusedAsync(params string[] arguments)
     {
         var (code, output, error) = await RunAsync(arguments).WaitAsync(TimeSpan.FromMinutes(1));

@@ -1,15 +1,22 @@
 namespace Raft.Tests.Infrastructure;
 
-/// <summary>Keeps the tasks of a test's journal and snapshot store off .NET's thread pool: virtual time has one thread.</summary>
+/// <summary>
+/// Keeps the continuations of the test journal and snapshot store off the .NET thread pool, because virtual time is
+/// single-threaded.
+/// </summary>
 internal static class InlineTasks
 {
     /// <summary>
-    /// Ends when a task does, well or not, and on the same thread. Of several plain awaits, all but the first go to the pool.
+    /// Returns a task that completes on the same thread as the given one, whether that succeeds or fails. With several plain
+    /// awaits, all but the first would resume on the thread pool.
     /// </summary>
     public static Task EndInline(this Task task) => task.ContinueWith(
         static _ => { }, CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
 
-    /// <summary>Completes a task on a dispatcher. Under xunit's context its continuations would go to the pool.</summary>
+    /// <summary>
+    /// Completes a task on an Akka dispatcher. Under xunit's synchronization context, its continuations would run on the
+    /// thread pool.
+    /// </summary>
     public static void CompleteIn(this TaskCompletionSource source, ActorSystem system) =>
         system.Dispatchers.DefaultGlobalDispatcher.Schedule(source.SetResult);
 }

@@ -2,7 +2,7 @@ using System.Collections.Concurrent;
 
 namespace Raft.Tests.Infrastructure;
 
-/// <summary>A request that was sent by Tell, and every answer that came to it: one, if the node keeps its word.</summary>
+/// <summary>The sender of one request, which records every response to it. A correct node sends exactly one.</summary>
 public sealed class Inquiry(ActorSystem system, TestServer server, string command) : MinimalActorRef
 {
     private static long _count;
@@ -16,10 +16,10 @@ public sealed class Inquiry(ActorSystem system, TestServer server, string comman
 
     public ImmutableArray<object> Answers => [.. _answers];
 
-    /// <summary>The first answer.</summary>
+    /// <summary>The first response.</summary>
     public Task<object> Answer => _first.Task;
 
-    /// <summary>What a client may conclude from its first answer; null where none has come.</summary>
+    /// <summary>The outcome that a client can infer from the first response, or null if none has arrived.</summary>
     public Outcome? Outcome =>
         !_first.Task.IsCompleted
             ? null

@@ -2,7 +2,7 @@ using Akka.Persistence;
 
 namespace Raft.Tests.Infrastructure;
 
-/// <summary>Writes events into a server's journal before the server starts, as an earlier life of it would have.</summary>
+/// <summary>Writes events to a server's journal before the server starts, as a previous incarnation would have.</summary>
 internal sealed class JournalSeed : UntypedPersistentActor
 {
     private int _left;

@@ -3,18 +3,18 @@ using Raft.Actors.Serialization;
 
 namespace Raft.Tests.Infrastructure;
 
-/// <summary>Writes logs as the paper draws them: by the terms of their entries, the first at index 1.</summary>
+/// <summary>Builds logs from the terms of their entries, as the Raft paper draws them. The first entry has index 1.</summary>
 internal static class LogBuilder
 {
     public static readonly ServerId Server1 = new("n1");
     public static readonly ServerId Server2 = new("n2");
     public static readonly ServerId Server3 = new("n3");
 
-    /// <summary>A command whose bytes are all zero.</summary>
+    /// <summary>Creates a command entry whose payload is all zeros.</summary>
     public static LogEntry Entry(long index, long term, int bytes = 0) =>
         new(index, term, EntryKind.Command, new EncodedPayload(PayloadFormat.Bytes, new byte[bytes]), default, 0);
 
-    /// <summary>A command whose bytes are a text.</summary>
+    /// <summary>Creates a command entry whose payload is UTF-8 text.</summary>
     public static LogEntry Entry(long index, long term, string text) =>
         new(
             index,
@@ -27,7 +27,7 @@ internal static class LogBuilder
     public static LogEntry ConfigurationEntry(long index, long term, Configuration configuration) =>
         new(index, term, EntryKind.Configuration, ConfigurationCodec.Encode(configuration), default, 0);
 
-    /// <summary>Entries with these terms, from an index on.</summary>
+    /// <summary>Creates consecutive entries with the given terms, starting at an index.</summary>
     public static ImmutableArray<LogEntry> Entries(long firstIndex, params long[] terms) =>
         [.. terms.Select((term, place) => Entry(firstIndex + place, term))];
 
@@ -39,7 +39,7 @@ internal static class LogBuilder
         }
     }
 
-    /// <summary>A log whose entries have these terms.</summary>
+    /// <summary>Creates a log whose entries have the given terms.</summary>
     public static RaftLog LogOf(params long[] terms)
     {
         var log = new RaftLog();
@@ -47,14 +47,14 @@ internal static class LogBuilder
         return log;
     }
 
-    /// <summary>So many entries of one term.</summary>
+    /// <summary>Repeats a term for the given number of entries.</summary>
     public static long[] Times(int count, long term) => [.. Enumerable.Repeat(term, count)];
 
     public static long[] TermsOf(LogView log) => [.. AllOf(log).Select(static entry => entry.Term)];
 
     public static LogEntry[] AllOf(LogView log) => [.. log.Slice(log.FirstIndex, int.MaxValue, long.MaxValue)];
 
-    /// <summary>A configuration of voters n1, n2 and so on.</summary>
+    /// <summary>Returns the voter ids n1, n2 and so on.</summary>
     public static ImmutableArray<ServerId> Voters(int count) =>
         [.. Enumerable.Range(1, count).Select(static number => new ServerId($"n{number}"))];
 

@@ -1,16 +1,17 @@
 namespace Raft.Tests.Infrastructure;
 
-/// <summary>A <see cref="GroupTest"/> whose servers come and go: what its tests say in one line each.</summary>
+/// <summary>A <see cref="GroupTest"/> with helpers for adding and removing servers.</summary>
 public abstract class MembershipTest(ITestOutputHelper output) : GroupTest(output)
 {
     protected static string AddressOf(int number) => $"akka.test://raft@n{number}:1";
 
-    /// <summary>Starts a server that knows of no group: it waits to be added.</summary>
+    /// <summary>Starts a server with an empty configuration, which waits to be added to a group.</summary>
     protected TestServer StartEmpty(int number) =>
         StartServer(SettingsOf(number, 1) with { InitialConfiguration = Configuration.Empty });
 
     /// <summary>
-    /// Starts a group of one server that others are to join: it is told to begin, and its settings name nobody.
+    /// Starts a single-server group for others to join, using an explicit bootstrap request instead of an initial
+    /// configuration.
     /// </summary>
     protected async Task<TestServer> StartFirst()
     {
@@ -20,7 +21,7 @@ public abstract class MembershipTest(ITestOutputHelper output) : GroupTest(outpu
         return first;
     }
 
-    /// <summary>Asks whoever leads, and again where nobody does or it is too early, until the change is made.</summary>
+    /// <summary>Sends a membership request to every server, retrying until a leader has made the change.</summary>
     protected async Task<ConfigurationChanged> Change(MembershipRequest request)
     {
         ConfigurationChanged? changed = null;
@@ -43,7 +44,8 @@ public abstract class MembershipTest(ITestOutputHelper output) : GroupTest(outpu
         Ask<ConfigurationInfo>(server, new GetConfiguration());
 
     /// <summary>
-    /// Waits until these servers know the same committed configuration, with these members; "n4?" does not vote.
+    /// Waits until the given servers (by default, all) have the same committed configuration with these members. A trailing
+    /// question mark, as in "n4?", marks a nonvoter.
     /// </summary>
     protected Task EveryoneKnows(string members, params TestServer[] servers) => Eventually(async () =>
     {

@@ -5,7 +5,7 @@ using Npgsql;
 
 namespace Raft.Tests.Infrastructure;
 
-/// <summary>The tests that share one PostgreSQL server.</summary>
+/// <summary>The collection of tests that share one PostgreSQL server.</summary>
 [CollectionDefinition(Name)]
 public sealed class PostgresGroup : ICollectionFixture<PostgresFixture>
 {
@@ -13,8 +13,8 @@ public sealed class PostgresGroup : ICollectionFixture<PostgresFixture>
 }
 
 /// <summary>
-/// A test that needs PostgreSQL. On a machine without it the test is reported as skipped, with the reason; where CI=true
-/// it fails instead, so that a build never passes because something was missing. RAFT_TEST_SKIP_POSTGRES=1 skips it anywhere.
+/// A test that needs PostgreSQL. If PostgreSQL is not installed, the test is skipped with the reason; with CI=true it fails
+/// instead, so a missing dependency never lets a build pass. RAFT_TEST_SKIP_POSTGRES=1 always skips it.
 /// </summary>
 public sealed class PostgresFactAttribute : FactAttribute
 {
@@ -22,13 +22,14 @@ public sealed class PostgresFactAttribute : FactAttribute
 }
 
 /// <summary>
-/// A PostgreSQL server: the one that RAFT_TEST_POSTGRES (a connection string) names, or else a throw-away cluster made with
-/// the machine's own binaries, which keeps its fsync on, listens on a free loopback port and is gone after the tests.
+/// Provides a PostgreSQL server: either the one in the connection string RAFT_TEST_POSTGRES, or a temporary cluster created
+/// with the locally installed binaries. The temporary cluster has fsync enabled, listens on a free loopback port and is
+/// deleted after the tests.
 /// </summary>
 public sealed class PostgresFixture : IDisposable
 {
-    // As root it runs as the user postgres, for PostgreSQL refuses root. It lives until this process closes its standard
-    // input, which also happens when this process is killed.
+    // Under root, the script runs as the user postgres, because PostgreSQL refuses to run as root. The server runs until this
+    // process closes the script's standard input, which also happens if this process is killed.
     private const string Script = """
         set -eu
         bin=$1 directory=$2 port=$3
@@ -56,7 +57,7 @@ public sealed class PostgresFixture : IDisposable
     {
     }
 
-    /// <param name="mayBeGiven">Whether the server that RAFT_TEST_POSTGRES names will do.</param>
+    /// <param name="mayBeGiven">Whether the external server in RAFT_TEST_POSTGRES may be used.</param>
     internal PostgresFixture(bool mayBeGiven)
     {
         if (ReasonToSkip is not null)
@@ -98,7 +99,7 @@ public sealed class PostgresFixture : IDisposable
         }
     }
 
-    /// <summary>The server's connection string; empty where the tests are skipped.</summary>
+    /// <summary>The server's connection string, or an empty string if the tests are skipped.</summary>
     public string ConnectionString { get; } = string.Empty;
 
     internal static string? ReasonToSkip { get; } =
@@ -128,17 +129,17 @@ public sealed class PostgresFixture : IDisposable
         _directory?.Dispose();
     }
 
-    /// <summary>Stops the server, as pg_ctl stop -m fast would. Only where the server is a throw-away one.</summary>
+    /// <summary>Stops the server, like <c>pg_ctl stop -m fast</c>. Supported only for the temporary cluster.</summary>
     internal void Stop() => Command("stop");
 
-    /// <summary>Starts it again on the same data, and waits until it takes connections.</summary>
+    /// <summary>Restarts the server on the same data and waits until it accepts connections.</summary>
     internal void Restart()
     {
         Command("start");
         AwaitStart();
     }
 
-    /// <summary>The process id of the throw-away server.</summary>
+    /// <summary>Returns the process id of the temporary server.</summary>
     internal int ServerProcessId() => int.Parse(
         File.ReadLines(_directory!["data", "postmaster.pid"]).First(), System.Globalization.CultureInfo.InvariantCulture);
 

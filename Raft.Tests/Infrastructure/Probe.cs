@@ -3,7 +3,7 @@ using Akka.Dispatch.SysMsg;
 
 namespace Raft.Tests.Infrastructure;
 
-/// <summary>Keeps messages until the test takes them. Unlike Akka's TestProbe it can wait in virtual time.</summary>
+/// <summary>Queues messages until the test receives them. Unlike Akka's TestProbe, it can wait in virtual time.</summary>
 public sealed class Probe : MinimalActorRef
 {
     private readonly ConcurrentQueue<Envelope> _messages = new();
@@ -21,18 +21,18 @@ public sealed class Probe : MinimalActorRef
 
     public override IActorRefProvider Provider => ((ExtendedActorSystem)_time.Sys).Provider;
 
-    /// <summary>The messages that the test has not taken.</summary>
+    /// <summary>The messages that are still queued.</summary>
     public IEnumerable<object> Messages => _messages.Select(static envelope => envelope.Message);
 
-    /// <summary>The sender of the message that the test took last.</summary>
+    /// <summary>The sender of the most recently dequeued message.</summary>
     public IActorRef LastSender { get; private set; } = ActorRefs.Nobody;
 
     public void Reply(object message) => LastSender.Tell(message, this);
 
-    /// <summary>Takes the next message, which must be of this type.</summary>
+    /// <summary>Dequeues the next message and asserts its type.</summary>
     public async Task<T> ExpectMsgAsync<T>() => Assert.IsAssignableFrom<T>(await Take(_patience));
 
-    /// <summary>Takes the next message that fits, and passes over all others.</summary>
+    /// <summary>Dequeues messages until one matches the predicate, and returns it.</summary>
     public async Task<T> FishForMessageAsync<T>(Func<T, bool> fits)
     {
         var clock = _time.Sys.Scheduler;
@@ -48,7 +48,7 @@ public sealed class Probe : MinimalActorRef
         throw new TimeoutException($"no {typeof(T).Name} that fits came within {_patience}");
     }
 
-    /// <summary>The probe gets <see cref="Terminated"/> when the actor has ended.</summary>
+    /// <summary>Subscribes the probe to an actor's <see cref="Terminated"/> message.</summary>
     public void Watch(IActorRef actor)
     {
         var watched = (IInternalActorRef)actor;
@@ -73,7 +73,7 @@ public sealed class Probe : MinimalActorRef
     {
         while (true)
         {
-            // The signal is in place before the look into the queue, so that no message slips between the two.
+            // Install the signal before checking the queue, so a message that arrives in between is not missed.
             var arrival = new TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously);
             Interlocked.Exchange(ref _arrival, arrival);
             if (_messages.TryDequeue(out var envelope))

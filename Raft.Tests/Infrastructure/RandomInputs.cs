@@ -3,19 +3,19 @@ using CsCheck;
 namespace Raft.Tests.Infrastructure;
 
 /// <summary>
-/// Properties that must hold for random inputs. CsCheck's own <c>Sample</c> draws others in every run; here they follow from
-/// <see cref="TestSeed"/>. An input that fails is handed to CsCheck, which looks for a smaller one and prints it.
+/// Property-based testing with reproducible inputs. CsCheck's <c>Sample</c> generates different inputs on every run, whereas
+/// these derive from <see cref="TestSeed"/>. A failing input is passed to CsCheck, which shrinks and prints it.
 /// </summary>
 internal static class RandomInputs
 {
     private const int Attempts = 2000;
 
-    /// <summary>Checks a property for a number of inputs.</summary>
-    /// <param name="gen">Makes the inputs.</param>
+    /// <summary>Checks a property against a number of generated inputs.</summary>
+    /// <param name="gen">The input generator.</param>
     /// <param name="check">Throws if the property does not hold.</param>
-    /// <param name="inputs">How many inputs to try.</param>
+    /// <param name="inputs">The number of inputs to try.</param>
     /// <exception cref="CsCheckException">
-    /// It does not hold for one; the message shows it, as small as it could be made.
+    /// The property failed. The message shows the smallest failing input found.
     /// </exception>
     public static void TryEach<T>(this Gen<T> gen, Action<T> check, int inputs = 100)
     {
@@ -37,7 +37,7 @@ internal static class RandomInputs
         }
     }
 
-    /// <summary>Checks a property that is true or false.</summary>
+    /// <summary>Checks a boolean property against a number of generated inputs.</summary>
     public static void TryEach<T>(this Gen<T> gen, Func<T, bool> holds, int inputs = 100) => gen.TryEach(
         value =>
         {

@@ -2,7 +2,7 @@ using Raft.Actors.Node;
 
 namespace Raft.Tests.Infrastructure;
 
-/// <summary>Akka's TestKit drives the group, with the dispatchers and the scheduler of production.</summary>
+/// <summary>Runs a test group in real time on Akka's TestKit, with the production dispatchers and scheduler.</summary>
 internal sealed class RealTime(string plugins, ITestOutputHelper output)
     : Akka.TestKit.Xunit2.TestKit(plugins + Configuration, "raft-test", output), ITestTime
 {

@@ -5,7 +5,8 @@ using Raft.Actors.StateMachine;
 namespace Raft.Tests.Infrastructure;
 
 /// <summary>
-/// Remembers the commands, as text, in their order. A command "throw" throws; a query answers with all of them.
+/// A state machine that records its commands as text, in order. The command "throw" throws, and a query returns all recorded
+/// commands.
 /// </summary>
 public sealed class RecordingStateMachine(ConcurrentQueue<string> applied) : IStateMachine
 {
@@ -30,7 +31,7 @@ public sealed class RecordingStateMachine(ConcurrentQueue<string> applied) : ISt
 
     public IStateMachineRestore BeginRestore() => new Restore(commands => _commands = commands);
 
-    /// <summary>A block for each command.</summary>
+    /// <summary>A snapshot with one block per command.</summary>
     private sealed class Snapshot(IReadOnlyList<string> commands) : IStateMachineSnapshot
     {
         public IEnumerable<ReadOnlyMemory<byte>> Blocks() =>

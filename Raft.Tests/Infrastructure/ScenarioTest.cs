@@ -4,8 +4,8 @@ using Raft.Actors.Settings;
 namespace Raft.Tests.Infrastructure;
 
 /// <summary>
-/// Scenarios of the paper: servers begin with the logs that the figure gives them, and where a scenario needs a server
-/// that does exactly as it is told, a probe stands in for it.
+/// The base class for scenarios from the Raft paper. Servers start with the logs shown in a figure, and a probe replaces any
+/// server whose messages the test must script.
 /// </summary>
 public abstract class ScenarioTest(ITestOutputHelper output) : GroupTest(output)
 {
@@ -14,8 +14,7 @@ public abstract class ScenarioTest(ITestOutputHelper output) : GroupTest(output)
     private readonly Dictionary<int, Probe> _probes = [];
 
     /// <summary>
-    /// Starts a server with a log whose first entry is the configuration (so the first term is its) and the rest are
-    /// commands.
+    /// Starts a server whose log has the given terms. The first entry is the configuration, and the others are commands.
     /// </summary>
     protected async Task<TestServer> StartWithLog(
         RaftSettings settings, long term, Configuration configuration, params long[] terms)
@@ -26,20 +25,20 @@ public abstract class ScenarioTest(ITestOutputHelper output) : GroupTest(output)
         return server;
     }
 
-    /// <summary>A log of a configuration and then commands "index/term".</summary>
+    /// <summary>Creates a log with a configuration entry followed by commands whose text is "index/term".</summary>
     private protected static ImmutableArray<LogEntry> LogOf(Configuration configuration, params long[] terms) =>
     [
         LogBuilder.ConfigurationEntry(1, terms[0], configuration),
         .. terms.Skip(1).Select(static (term, place) => LogBuilder.Entry(place + 2, term, $"{place + 2}/{term}")),
     ];
 
-    /// <summary>Settings of a server that never campaigns, however long it hears nothing.</summary>
+    /// <summary>Returns settings with which a server never starts an election.</summary>
     protected static RaftSettings Patient(RaftSettings settings) =>
         settings with { HeartbeatTimeout = Never, ElectionTimeout = Never };
 
     /// <summary>
-    /// Settings of a server that campaigns soon, waits for answers as long as it takes, and then leads whatever its
-    /// followers do not answer: nothing happens but what the test's probes do.
+    /// Returns settings with which a server starts an election soon but never times out as candidate or leader, so only the
+    /// test's probes drive the scenario.
     /// </summary>
     protected static RaftSettings Steadfast(RaftSettings settings) => settings with
     {
@@ -49,7 +48,10 @@ public abstract class ScenarioTest(ITestOutputHelper output) : GroupTest(output)
         Replication = settings.Replication with { ResponseTimeout = Never },
     };
 
-    /// <summary>From now on only one server's campaigns are heard, and only some AppendEntries with entries arrive.</summary>
+    /// <summary>
+    /// Drops vote requests from all servers but one, and drops non-empty AppendEntries messages that fail the optional
+    /// filter.
+    /// </summary>
     private protected void OnlyCandidate(int number, Func<AppendEntries, bool>? arrives = null) =>
         Network.Drop(message => message switch
         {
@@ -58,7 +60,7 @@ public abstract class ScenarioTest(ITestOutputHelper output) : GroupTest(output)
             _ => false,
         });
 
-    /// <summary>The terms of a stopped server's log, read from its journal.</summary>
+    /// <summary>Reads the terms of a stopped server's log from its journal.</summary>
     protected async Task<long[]> JournalTermsOf(int number)
     {
         var settings = SettingsOf(number, 1);
@@ -81,7 +83,7 @@ public abstract class ScenarioTest(ITestOutputHelper output) : GroupTest(output)
         return terms;
     }
 
-    /// <summary>A probe in a server's place: it receives what is sent to that server.</summary>
+    /// <summary>Attaches a probe that receives the messages sent to a server.</summary>
     protected Probe ProbeAs(int number)
     {
         if (!_probes.TryGetValue(number, out var probe))
@@ -94,15 +96,15 @@ public abstract class ScenarioTest(ITestOutputHelper output) : GroupTest(output)
         return probe;
     }
 
-    /// <summary>Sends a message from a probe to a server, over the network.</summary>
+    /// <summary>Sends a message from a probe to a server over the test network.</summary>
     private protected void Send(Probe probe, IPeerMessage message) =>
         Network.ResolverOf(message.Header.From).Resolve(new Server(message.Header.To, string.Empty)).Tell(message, probe);
 
-    /// <summary>Waits for the next message of a kind that fits, and passes over all others.</summary>
+    /// <summary>Waits for the next matching message of a type, discarding all others.</summary>
     protected static Task<T> Next<T>(Probe probe, Func<T, bool>? fits = null) =>
         probe.FishForMessageAsync(fits ?? (static _ => true));
 
-    /// <summary>Answers the message that a probe received last.</summary>
+    /// <summary>Responds to the last message that a probe received.</summary>
     private protected static void Grant(Probe probe, RequestPreVote request) =>
         probe.Reply(new PreVoteResponse(HeaderBack(request), request.Header.Term, Granted: true));
 
@@ -119,7 +121,7 @@ public abstract class ScenarioTest(ITestOutputHelper output) : GroupTest(output)
         Probe probe, AppendEntries append, long lastLogIndex) => probe.Reply(new AppendEntriesResponse(
         HeaderBack(append), append.Sequence, false, 0, ConflictTerm: 0, ConflictIndex: lastLogIndex + 1));
 
-    /// <summary>A probe's votes make a server the leader; returns when the probe has its first AppendEntries.</summary>
+    /// <summary>Elects a server with a probe's votes, and returns the first AppendEntries that the probe receives.</summary>
     private protected static async Task<AppendEntries> Elect(Probe voter)
     {
         Grant(voter, await Next<RequestPreVote>(voter));
@@ -130,7 +132,7 @@ public abstract class ScenarioTest(ITestOutputHelper output) : GroupTest(output)
     private static PeerHeader HeaderBack(IPeerMessage message) =>
         message.Header with { From = message.Header.To, To = message.Header.From };
 
-    /// <summary>Reads a journal beside its server, as the server would when it recovers.</summary>
+    /// <summary>Replays a server's journal independently of the server, in the same way as recovery.</summary>
     private sealed class JournalReader : UntypedPersistentActor
     {
         private readonly List<LogEntry> _log = [];

@@ -1,18 +1,20 @@
 namespace Raft.Tests.Infrastructure;
 
 /// <summary>
-/// Tests that wait or compute for long by their nature, but start no processes. <c>dotnet test</c> leaves them out, and
-/// <c>.ci/full</c> runs them in a step of their own.
+/// The category of inherently long-running tests that start no processes. <c>dotnet test</c> excludes them, and
+/// <c>.ci/full</c> runs them in a separate step.
 /// </summary>
 internal static class SlowTest
 {
-    /// <summary>The trait <c>Category</c> of these tests.</summary>
+    /// <summary>The value of the <c>Category</c> trait.</summary>
     public const string Category = "Slow";
 }
 
-/// <summary>Tests that take more than about five seconds. <c>dotnet test</c> leaves them out; both CI scripts run them.</summary>
+/// <summary>
+/// The category of tests that take more than about five seconds. <c>dotnet test</c> excludes them; both CI scripts run them.
+/// </summary>
 internal static class LongTest
 {
-    /// <summary>The trait <c>Category</c> of these tests.</summary>
+    /// <summary>The value of the <c>Category</c> trait.</summary>
     public const string Category = "Long";
 }

@@ -4,7 +4,7 @@ using Raft.Actors;
 namespace Raft.Tests.Infrastructure;
 
 /// <summary>
-/// An actor system outside of the group, which knows the library's messages and says nothing of its own troubles.
+/// Creates actor systems outside the group that can serialize the library's messages and have logging turned off.
 /// </summary>
 internal static class Stranger
 {
@@ -17,10 +17,10 @@ internal static class Stranger
         }
         """;
 
-    /// <summary>Starts one on a free port.</summary>
-    /// <param name="hocon">What it has otherwise.</param>
-    /// <param name="below">What it has where nothing else is said; null: what Akka.NET has.</param>
-    /// <param name="name">Its name.</param>
+    /// <summary>Starts an actor system on a free port.</summary>
+    /// <param name="hocon">Settings that override the defaults.</param>
+    /// <param name="below">Fallback settings, or null for Akka.NET's defaults.</param>
+    /// <param name="name">The name of the actor system.</param>
     public static ActorSystem Start(string hocon = "", Config? below = null, string name = "stranger")
     {
         var config = ConfigurationFactory.ParseString(hocon).WithFallback(ConfigurationFactory.ParseString(Quiet));

@@ -1,6 +1,6 @@
 namespace Raft.Tests.Infrastructure;
 
-/// <summary>A directory of a test's own, deleted with what is in it.</summary>
+/// <summary>A temporary directory for one test, deleted with its contents on disposal.</summary>
 public sealed class TemporaryDirectory : IDisposable
 {
     public string Path { get; } = Directory.CreateTempSubdirectory("raft-test-").FullName;
@@ -15,7 +15,7 @@ public sealed class TemporaryDirectory : IDisposable
         }
         catch (DirectoryNotFoundException)
         {
-            // Its owner, a process of the test, was faster.
+            // A process started by the test has already deleted it.
         }
     }
 }

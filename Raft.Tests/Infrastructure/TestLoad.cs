@@ -3,8 +3,8 @@ using System.Collections.Concurrent;
 namespace Raft.Tests.Infrastructure;
 
 /// <summary>
-/// Writers that go on sending commands, each one's next after the answer to its last, and look for the leader where the
-/// answers point. A server that is killed answers nothing; its clients then know nothing of their command.
+/// A closed-loop write load: each writer sends its next command after the previous response and follows leader hints. A
+/// killed server sends no response, so the outcome of its pending commands is unknown.
 /// </summary>
 public sealed class TestLoad
 {
@@ -21,10 +21,10 @@ public sealed class TestLoad
         _writers = [.. Enumerable.Range(0, writers).Select(writer => Task.Run(() => WriteAsync(writer)))];
     }
 
-    /// <summary>How many commands were acknowledged so far.</summary>
+    /// <summary>The number of commands acknowledged so far.</summary>
     public int Acknowledged => _sent.Count(static inquiry => inquiry.Outcome == Outcome.Done);
 
-    /// <summary>Ends the load and returns all that was sent.</summary>
+    /// <summary>Stops the writers and returns all requests that they sent.</summary>
     public async Task<ImmutableArray<Inquiry>> StopAsync()
     {
         _isStopping = true;
@@ -52,7 +52,7 @@ public sealed class TestLoad
                     leader = elsewhere.LeaderId;
                     break;
                 default:
-                    // Nobody to send to just now: give an election the processor.
+                    // No leader is known. Back off to leave CPU time for the election.
                     leader = default;
                     await Task.Delay(5);
                     break;

@@ -4,9 +4,8 @@ using Raft.Actors.Node;
 namespace Raft.Tests.Infrastructure;
 
 /// <summary>
-/// A network between nodes of one actor system: every message passes through the real serializer and through links
-/// that a test can cut in either direction. The answers to what came over a link go back over the link in the
-/// other direction, as they would between processes.
+/// A simulated network between nodes in one actor system. Every message passes through the real serializer and over a
+/// directed link that a test can cut. Responses travel over the reverse link, as they would between processes.
 /// </summary>
 public sealed class TestNetwork(ActorSystem system)
 {
@@ -18,19 +17,21 @@ public sealed class TestNetwork(ActorSystem system)
     private ImmutableList<IPeerMessage> _delivered = [];
     private volatile Func<IPeerMessage, bool>? _drops;
 
-    /// <summary>What was delivered so far, in order, where <see cref="Records"/> asks for it.</summary>
+    /// <summary>The delivered messages that matched <see cref="Records"/>, in order.</summary>
     internal ImmutableList<IPeerMessage> Delivered => _delivered;
 
-    /// <summary>Which messages to keep in <see cref="Delivered"/>.</summary>
+    /// <summary>The filter that selects the messages to record in <see cref="Delivered"/>.</summary>
     internal Func<IPeerMessage, bool> Records { get; set; } = static _ => false;
 
-    /// <summary>What becomes of a message on its way, as if another version of the library had sent it.</summary>
+    /// <summary>
+    /// A transformation applied to each message in transit, to simulate a sender with another library version.
+    /// </summary>
     internal Func<IPeerMessage, IPeerMessage> Rewrites { get; set; } = static message => message;
 
-    /// <summary>The resolver that a server's node is given.</summary>
+    /// <summary>Creates the peer resolver for a server's node.</summary>
     internal IPeerResolver ResolverOf(ServerId self) => new Resolver(this, self);
 
-    /// <summary>Says where a server's node is to be found.</summary>
+    /// <summary>Registers the actor that receives a server's messages.</summary>
     public void Attach(ServerId server, IActorRef node)
     {
         lock (_lock)
@@ -39,7 +40,7 @@ public sealed class TestNetwork(ActorSystem system)
         }
     }
 
-    /// <summary>From now on a server is reached at one address only, whatever others believe.</summary>
+    /// <summary>Makes a server reachable only at the given address. Messages sent to any other address are dropped.</summary>
     public void Move(ServerId server, string address)
     {
         lock (_lock)
@@ -48,7 +49,7 @@ public sealed class TestNetwork(ActorSystem system)
         }
     }
 
-    /// <summary>Cuts one direction.</summary>
+    /// <summary>Cuts the link between two servers in one direction.</summary>
     public void Cut(ServerId from, ServerId to)
     {
         lock (_lock)
@@ -57,7 +58,7 @@ public sealed class TestNetwork(ActorSystem system)
         }
     }
 
-    /// <summary>Cuts every link between the sides, in both directions.</summary>
+    /// <summary>Cuts every link between the two sides, in both directions.</summary>
     public void Partition(ServerId[] oneSide, ServerId[] otherSide)
     {
         foreach (var one in oneSide)
@@ -70,10 +71,10 @@ public sealed class TestNetwork(ActorSystem system)
         }
     }
 
-    /// <summary>Cuts a server off from all others.</summary>
+    /// <summary>Partitions a server from all others.</summary>
     public void Isolate(ServerId server) => Partition([server], [.. _nodes.Keys.Where(other => other != server)]);
 
-    /// <summary>Mends the link between two servers, in both directions.</summary>
+    /// <summary>Restores the link between two servers, in both directions.</summary>
     public void Mend(ServerId one, ServerId other)
     {
         lock (_lock)
@@ -82,10 +83,10 @@ public sealed class TestNetwork(ActorSystem system)
         }
     }
 
-    /// <summary>Drops the messages that a condition picks, until <see cref="Heal"/>.</summary>
+    /// <summary>Drops the messages that match a condition until <see cref="Heal"/> is called.</summary>
     internal void Drop(Func<IPeerMessage, bool> condition) => _drops = condition;
 
-    /// <summary>Mends every link.</summary>
+    /// <summary>Restores every link and stops dropping messages.</summary>
     public void Heal()
     {
         lock (_lock)
@@ -128,7 +129,7 @@ public sealed class TestNetwork(ActorSystem system)
     }
 
     /// <summary>
-    /// One direction between two servers; to a server's node, or to one of its actors that waits for an answer.
+    /// A directed link between two servers. It delivers to the target's node, or to one of its actors that awaits a response.
     /// </summary>
     private sealed class Link(
         TestNetwork network, ServerId from, ServerId to, IActorRef? target, string? address = null) : MinimalActorRef

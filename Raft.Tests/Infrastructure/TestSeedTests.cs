@@ -3,11 +3,11 @@ using System.Text.RegularExpressions;
 
 namespace Raft.Tests.Infrastructure;
 
-/// <summary>No test passes today and fails tomorrow because it drew other inputs.</summary>
+/// <summary>Checks that all random test inputs derive from the shared seed, which keeps test results reproducible.</summary>
 public sealed partial class TestSeedTests
 {
-    // Free ports and the serial numbers of certificates must differ from run to run. One test is about a state machine that
-    // draws random numbers, and must not.
+    // Free ports and certificate serial numbers must differ between runs. One test deliberately uses a nondeterministic state
+    // machine.
     private static readonly string[] Exceptions =
         ["HostGroup.cs", "Certificates.cs", "RandomInputs.cs", "StateMachineCheckTests.cs", "TestSeedTests.cs"];
 

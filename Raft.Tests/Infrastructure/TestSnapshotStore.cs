@@ -9,8 +9,8 @@ using Raft.Actors.Snapshots;
 namespace Raft.Tests.Infrastructure;
 
 /// <summary>
-/// A snapshot store in memory that outlives the node, as a disk would, and that a test can look into, hold or make fail. It
-/// selects as the stores of Akka.Persistence.Sql do: the newest row at or below a sequence number.
+/// An in-memory snapshot store that survives node restarts, like a disk, and that a test can inspect, block or make fail.
+/// Like the Akka.Persistence.Sql stores, it loads the newest row at or below a sequence number.
 /// </summary>
 public sealed class TestSnapshotStore : SnapshotStore
 {
@@ -39,7 +39,7 @@ public sealed class TestSnapshotStore : SnapshotStore
         string persistenceId, SnapshotSelectionCriteria criteria, CancellationToken cancellationToken) =>
         throw new NotSupportedException("nobody deletes by criteria, which would take everything below too");
 
-    /// <summary>What a test holds of one store.</summary>
+    /// <summary>A test's handle for inspecting one store and injecting faults into it.</summary>
     public sealed class Control
     {
         private static readonly ConditionalWeakTable<ActorSystem, ConcurrentDictionary<string, Control>> Controls = [];
@@ -49,14 +49,14 @@ public sealed class TestSnapshotStore : SnapshotStore
         private int _saves;
 
         /// <summary>
-        /// Called before each save, with how many there were; what it throws is the store's failure, and what it returns is
-        /// waited for.
+        /// A hook called before each save with the number of previous saves. The save awaits the returned task, and fails if
+        /// the hook throws.
         /// </summary>
         public Func<int, Task>? OnSave { get; set; }
 
         public int Saves => Volatile.Read(ref _saves);
 
-        /// <summary>The numbers of the snapshots of which there is a chunk.</summary>
+        /// <summary>The numbers of the snapshots that have at least one stored chunk.</summary>
         public ImmutableArray<long> Numbers
         {
             get
@@ -73,7 +73,7 @@ public sealed class TestSnapshotStore : SnapshotStore
         public static Control Of(ActorSystem system, string name) =>
             Controls.GetOrCreateValue(system).GetOrAdd(name, static _ => new Control());
 
-        /// <summary>The configuration of a plugin of its own for one server.</summary>
+        /// <summary>Returns the HOCON for a separate snapshot store plugin for one server.</summary>
         public static string PluginConfig(string name) => $$"""
             test-snapshots.{{name}} {
               class = "{{typeof(TestSnapshotStore).AssemblyQualifiedName}}"
@@ -82,7 +82,7 @@ public sealed class TestSnapshotStore : SnapshotStore
             }
             """;
 
-        /// <summary>Changes the rows: drops or damages chunks.</summary>
+        /// <summary>Rewrites the stored rows to drop or corrupt chunks.</summary>
         internal void Change(Func<SnapshotChunk, SnapshotChunk?> change, bool breaksChecksum = false)
         {
             lock (_lock)

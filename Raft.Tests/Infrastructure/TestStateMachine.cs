@@ -4,14 +4,14 @@ using Raft.Actors.StateMachine;
 
 namespace Raft.Tests.Infrastructure;
 
-/// <summary>A <see cref="RecordingStateMachine"/> whose calls a test can hold, replace or make throw.</summary>
+/// <summary>A <see cref="RecordingStateMachine"/> with hooks that let a test block calls, replace results or throw.</summary>
 public sealed class TestStateMachine(ConcurrentQueue<string> applied) : IStateMachine
 {
     private readonly RecordingStateMachine _inner = new(applied);
 
     public Action<Command>? BeforeApply { get; init; }
 
-    /// <summary>What to answer instead, where it answers anything.</summary>
+    /// <summary>An optional function that replaces the result of each command.</summary>
     public Func<string, object?>? ResultOf { get; init; }
 
     public Action<IReadOnlyList<long>>? OnBatch { get; init; }

@@ -2,27 +2,29 @@ using Raft.Actors.Node;
 
 namespace Raft.Tests.Infrastructure;
 
-/// <summary>The time in which the group of a test runs.</summary>
+/// <summary>The kind of clock on which a test's group runs.</summary>
 public enum TestTime
 {
-    /// <summary>One thread, and waiting costs nothing: <see cref="VirtualTime"/>.</summary>
+    /// <summary>Single-threaded simulated time, in which waits take no real time. See <see cref="VirtualTime"/>.</summary>
     Virtual,
 
-    /// <summary>Akka's TestKit with real threads, for tests that block, race or use tasks: <see cref="RealTime"/>.</summary>
+    /// <summary>
+    /// Akka's TestKit with real threads, for tests that block, race or use tasks. See <see cref="RealTime"/>.
+    /// </summary>
     Real,
 }
 
-/// <summary>An actor system, and the ways to wait for its actors. Each wait fails when its patience ends.</summary>
+/// <summary>An actor system with methods that wait for its actors. Every wait fails after its timeout.</summary>
 internal interface ITestTime : IDisposable
 {
     ActorSystem Sys { get; }
 
-    /// <summary>Fits a node's environment to this time.</summary>
+    /// <summary>Adapts a node's environment to this kind of clock.</summary>
     RaftEnvironment Adapt(RaftEnvironment environment);
 
     /// <summary>Waits for a task that an actor completes.</summary>
     Task<T> Await<T>(Task<T> task, TimeSpan patience);
 
-    /// <summary>Tries an assertion at an interval until it holds.</summary>
+    /// <summary>Retries an assertion at an interval until it passes.</summary>
     Task Eventually(Func<Task> assertion, TimeSpan patience, TimeSpan interval);
 }

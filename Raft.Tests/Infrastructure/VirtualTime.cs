@@ -4,12 +4,12 @@ using Raft.TestKit.World;
 namespace Raft.Tests.Infrastructure;
 
 /// <summary>
-/// A simulated world drives the group, on the test's thread and from <see cref="TestSeed"/>. The actors run only while the test
-/// waits, and each wait is over when its call returns. So two calls of Ask never overlap: use Send for that.
+/// Runs a test group in a simulation on the test's thread, seeded by <see cref="TestSeed"/>. Actors run only while the test
+/// waits, and each wait completes synchronously. Two Ask calls therefore never overlap; use Send for concurrent requests.
 /// </summary>
 internal sealed class VirtualTime : ITestTime
 {
-    /// <summary>Akka's circuit breakers go by the real clock, so they must never open.</summary>
+    /// <summary>Akka's circuit breakers use the real clock, so they must never open.</summary>
     private const string Configuration = """
         akka.persistence {
           journal-plugin-fallback.circuit-breaker { max-failures = 1000000, call-timeout = 1d }
@@ -58,6 +58,6 @@ internal sealed class VirtualTime : ITestTime
         }
     }
 
-    /// <summary>A world has no thread to end. Its log must not outlive the test's output.</summary>
+    /// <summary>Detaches the log, which must not outlive the test's output. The simulation has no threads to stop.</summary>
     public void Dispose() => _world.Logged = null;
 }

@@ -5,8 +5,9 @@ namespace Raft.Tests.Integrity;
 public sealed class CheckRulesTests
 {
     /// <summary>
-    /// A word for each member: its state (a letter, in upper case for another format; '-' for no hash), then 'c' for a copy,
-    /// 'n' for a nonvoter, 'i' for an isolated one. The result has the first letter of each outcome, and '.' if not compared.
+    /// Each word of <c>members</c> describes one member. It starts with the state (a letter, upper case for another format,
+    /// or '-' for no hash), followed by 'c' for a copy, 'n' for a nonvoter or 'i' for an isolated replica. <c>replicas</c>
+    /// has the first letter of each replica's outcome, or '.' if it was not compared.
     /// </summary>
     [Theory]
     [InlineData("a", 0, CheckOutcome.Consistent, "A")]

@@ -207,7 +207,7 @@ public sealed class ConsistencyCheckTests(ITestOutputHelper output) : IntegrityT
         await AwaitWhole(100);
         await AssertLogStaysAsItIs(leader);
 
-        // The new build replays the log with another result.
+        // The new build produces a different state when it replays the log.
         await StopAsync(follower);
         BuildOf(follower.Id).Fee = 1;
         follower = StartServer(follower.Settings);

@@ -135,7 +135,7 @@ public sealed class DamagedStateTests(ITestOutputHelper output) : IntegrityTest(
         await Pass(TimeSpan.FromSeconds(1));
         Servers.ToList().ForEach(server => (BuildOf(server.Id).IsDamaged, BuildOf(server.Id).Opens) = (true, true));
 
-        // After a restart each server finds its damage before any of them leads.
+        // After a restart, every server detects its damage before a leader is elected.
         await Task.WhenAll(Servers.Select(StopAsync));
         Integrity = Integrity with { ScrubInterval = TimeSpan.FromMilliseconds(100) };
         StartGroup(servers);

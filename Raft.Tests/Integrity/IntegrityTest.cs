@@ -7,7 +7,7 @@ using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Integrity;
 
-/// <summary>The base of tests of groups whose replicas run a <see cref="Till"/>.</summary>
+/// <summary>The base class for tests of groups whose replicas run a <see cref="Till"/>.</summary>
 public abstract class IntegrityTest(ITestOutputHelper output) : GroupTest(output), IAsyncLifetime
 {
     private readonly TemporaryDirectory _directory = new();
@@ -58,7 +58,7 @@ public abstract class IntegrityTest(ITestOutputHelper output) : GroupTest(output
         return (leader, followers[0], followers[1]);
     }
 
-    /// <summary>Applies one command everywhere, while the given servers charge different fees.</summary>
+    /// <summary>Makes the given servers diverge by applying one command while each charges a different fee.</summary>
     protected async Task Diverge(params TestServer[] servers)
     {
         for (var i = 0; i < servers.Length; i++)
@@ -85,7 +85,7 @@ public abstract class IntegrityTest(ITestOutputHelper output) : GroupTest(output
         return status!;
     }
 
-    /// <summary>Waits until all servers serve this balance, and a check has found them consistent.</summary>
+    /// <summary>Waits until every server returns this balance and a consistency check has found all replicas equal.</summary>
     protected async Task AwaitWhole(long balance)
     {
         foreach (var server in Servers)

@@ -11,23 +11,26 @@ internal sealed class TillBuild
     /// <summary>The format of the canonical snapshot; null for a snapshot that is not canonical.</summary>
     public string? Format { get; set; } = "till/1";
 
-    /// <summary>Whether a state on disk fails its checksum in queries and scrubs, while its directory holds a file.</summary>
+    /// <summary>
+    /// Whether the on-disk state fails its checksum in queries and scrubs. Reset when the state is opened without an existing
+    /// file.
+    /// </summary>
     public bool IsDamaged { get; set; }
 
     /// <summary>Whether a damaged state can still be opened.</summary>
     public bool Opens { get; set; }
 
-    /// <summary>Whether the commits of a state on disk report damage, also in a new directory.</summary>
+    /// <summary>Whether every commit of the on-disk state reports damage, even in a new directory.</summary>
     public bool IsDiskBad { get; set; }
 
-    /// <summary>How many snapshots were taken.</summary>
+    /// <summary>The number of snapshots taken.</summary>
     public int Snapshots { get; set; }
 
-    /// <summary>How many of the first snapshots throw.</summary>
+    /// <summary>The number of initial snapshot attempts that throw.</summary>
     public int FailingSnapshots { get; set; }
 }
 
-/// <summary>Adds 100 for each command, less the build's fee.</summary>
+/// <summary>A state machine that adds 100, minus the build's fee, to a balance for each command.</summary>
 internal class Till(TillBuild build) : IStateMachine
 {
     protected long Balance { get; set; }
@@ -56,7 +59,7 @@ internal class Till(TillBuild build) : IStateMachine
     }
 }
 
-/// <summary>The same state in a file.</summary>
+/// <summary>A <see cref="Till"/> that stores its balance in a file.</summary>
 internal sealed class DurableTill(TillBuild build) : Till(build), IDurableStateMachine
 {
     public const string FileName = "till";

@@ -6,8 +6,8 @@ using static Raft.Tests.Infrastructure.LogBuilder;
 namespace Raft.Tests.Log;
 
 /// <summary>
-/// A node that appends, replaces and votes beside a journal that writes one batch after another, and that may crash
-/// between any two steps: whatever was said to be durable is what the journal brings back.
+/// A model-based test of a node that appends, truncates and votes while its journal writes one batch at a time. After a crash
+/// between any two steps, recovery must return everything that was reported as durable.
 /// </summary>
 public sealed class JournalQueueModelTests
 {
@@ -104,7 +104,7 @@ public sealed class JournalQueueModelTests
         }
 
         /// <summary>
-        /// A crash now, before or after the write in flight reached the disk, loses nothing up to the durable index.
+        /// Asserts that a crash, before or after the in-flight write reaches the disk, loses nothing up to the durable index.
         /// </summary>
         public void CheckDurableIndex()
         {
@@ -154,7 +154,7 @@ public sealed class JournalQueueModelTests
             _decisions++;
         }
 
-        /// <summary>As the node recovers (RaftNode.OnRecover).</summary>
+        /// <summary>Replays the journal in the same way as RaftNode.OnRecover.</summary>
         private static (List<LogEntry> Log, long Term) Replay(List<IJournalEvent> journal)
         {
             var log = new List<LogEntry>();

@@ -3,7 +3,7 @@ using static Raft.Tests.Infrastructure.LogBuilder;
 
 namespace Raft.Tests.Log;
 
-/// <summary>Group commit, and nothing that asserts durability before its time.</summary>
+/// <summary>Tests group commit, and that nothing is reported as durable before it has been written.</summary>
 public sealed class JournalQueueTests
 {
     private readonly JournalQueue _queue = new(maxEntriesPerEvent: 4, maxBytesPerEvent: 10_000);

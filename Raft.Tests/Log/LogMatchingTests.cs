@@ -5,7 +5,9 @@ using static Raft.Tests.Infrastructure.LogBuilder;
 
 namespace Raft.Tests.Log;
 
-/// <summary>The consistency check of AppendEntries and the leader's way back after a mismatch (dissertation 3.5).</summary>
+/// <summary>
+/// Tests the AppendEntries consistency check and the leader's backtracking after a mismatch (dissertation 3.5).
+/// </summary>
 public sealed class LogMatchingTests
 {
     [Fact]
@@ -35,7 +37,7 @@ public sealed class LogMatchingTests
         Assert.Equal(LogMatch.Matches(5, 0), LogMatching.Check(log, 4, 2, Entries(5, 2)));
     }
 
-    /// <summary>A late message may end before the log does: it says nothing of what lies behind it (3.5).</summary>
+    /// <summary>A delayed message may end before the log does, and proves nothing about the entries after it (3.5).</summary>
     [Fact]
     public void A_match_reaches_as_far_as_the_message_and_not_as_far_as_the_log() =>
         Assert.Equal(LogMatch.Matches(2, 1), LogMatching.Check(LogOf(1, 1, 1, 1).View, 1, 1, Entries(2, 1)));
@@ -51,11 +53,13 @@ public sealed class LogMatchingTests
     }
 
     [Theory]
-    [InlineData(new long[] { 1, 1, 2, 2, 4 }, 5, 2, 3, 5)] // it has term 2 too: behind its own last entry of it
-    [InlineData(new long[] { 1, 1, 4, 4, 4 }, 5, 3, 2, 2)] // it has no term 3: at the follower's first
-    [InlineData(new long[] { 1, 1, 4, 4, 4 }, 4, 0, 3, 3)] // the follower's log ends at 2
-    [InlineData(new long[] { 1, 1, 4, 4, 4 }, 4, 0, 9, 4)] // a hint that leads forward is not followed
-    [InlineData(new long[] { 1, 1, 4, 4, 4 }, 4, 0, -3, 1)] // nor one that leads below the first entry
+    // The leader also has term 2: resume after its last entry of that term.
+    [InlineData(new long[] { 1, 1, 2, 2, 4 }, 5, 2, 3, 5)]
+    // The leader has no term 3: resume at the follower's first entry of that term.
+    [InlineData(new long[] { 1, 1, 4, 4, 4 }, 5, 3, 2, 2)]
+    [InlineData(new long[] { 1, 1, 4, 4, 4 }, 4, 0, 3, 3)] // The follower's log ends at index 2.
+    [InlineData(new long[] { 1, 1, 4, 4, 4 }, 4, 0, 9, 4)] // A hint that points forward is ignored.
+    [InlineData(new long[] { 1, 1, 4, 4, 4 }, 4, 0, -3, 1)] // A hint below the first entry is clamped.
     [InlineData(new long[] { 4 }, 1, 3, 1, 1)]
     public void The_leader_goes_back_by_a_whole_term(
         long[] leader, long rejected, long conflictTerm, long conflictIndex, long next) =>
@@ -75,8 +79,8 @@ public sealed class LogMatchingTests
             inputs: 2000);
 
     /// <summary>
-    /// Any two logs that leaders could have left behind (they agree on everything before an entry of the same index and
-    /// term) are made equal in a round trip for each term and two more, the last of which brings the entries.
+    /// Any two logs that satisfy the Log Matching property converge within one round trip per term plus two, the last of
+    /// which delivers the entries.
     /// </summary>
     [Fact]
     [Trait("Category", TestSeed.Category)]
@@ -101,7 +105,9 @@ public sealed class LogMatchingTests
         Assert.Equal(TermsOf(leader.View), TermsOf(follower.View));
     }
 
-    /// <summary>Plays AppendEntries between a leader elected just now and a follower; returns the round trips.</summary>
+    /// <summary>
+    /// Simulates AppendEntries between a newly elected leader and a follower, and returns the number of round trips.
+    /// </summary>
     private static int Converge(RaftLog leader, RaftLog follower)
     {
         var next = leader.LastIndex + 1;
@@ -133,7 +139,7 @@ public sealed class LogMatchingTests
             Assert.Equal(leader.LastIndex, match.MatchIndex);
             if (follower.LastIndex > match.MatchIndex)
             {
-                // The follower's log goes on behind the leader's: it is cut by the leader's next entry.
+                // The follower's log is longer than the leader's. The leader's next entry would truncate it.
                 follower.TruncateFrom(match.MatchIndex + 1);
             }
 

@@ -4,17 +4,22 @@ using static Raft.Tests.Infrastructure.LogBuilder;
 
 namespace Raft.Tests.Log;
 
-/// <summary>Pairs of logs as crashes and elections leave them behind: they obey the log matching property (figure 3.2).</summary>
+/// <summary>
+/// Generates pairs of logs that crashes and elections could produce. They satisfy the Log Matching property (figure 3.2).
+/// </summary>
 internal static class LogPairs
 {
     /// <summary>
-    /// What happened, term by term: which of three servers led, how many entries it appended, and to which of the others
-    /// it brought its log, and up to how far behind its end.
+    /// Histories with one step per term: which of three servers was the leader, how many entries it appended, which followers
+    /// it replicated to, and how many trailing entries they missed.
     /// </summary>
     public static readonly Gen<List<(int Leader, int Appended, int Reached, int Missing)>> Histories =
         Gen.Select(Gen.Int[0, 2], Gen.Int[0, 5], Gen.Int[0, 3], Gen.Int[0, 5]).List[1, 25];
 
-    /// <summary>Plays a history. Any server may lead in a term of its own: the property holds without the voting rule.</summary>
+    /// <summary>
+    /// Replays a history. Any server may become the leader of a new term, because Log Matching holds without the election
+    /// restriction.
+    /// </summary>
     public static (RaftLog Leader, RaftLog Follower) Build(List<(int Leader, int Appended, int Reached, int Missing)> history)
     {
         RaftLog[] logs = [new(), new(), new()];
@@ -34,10 +39,12 @@ internal static class LogPairs
         return (logs[0], logs[1]);
     }
 
-    /// <summary>The terms in a log.</summary>
+    /// <summary>Returns the distinct terms in a log.</summary>
     public static IEnumerable<long> Distinct(this RaftLog log) => TermsOf(log.View).Distinct();
 
-    /// <summary>AppendEntries as it should be: equal up to an index, and cut only where the logs differ.</summary>
+    /// <summary>
+    /// Reference implementation of AppendEntries: makes the logs equal up to an index, and truncates only at a conflict.
+    /// </summary>
     private static void Copy(LogView from, RaftLog to, long upTo)
     {
         for (var index = 1L; index <= upTo; index++)

@@ -5,7 +5,7 @@ using static Raft.Tests.Infrastructure.LogBuilder;
 
 namespace Raft.Tests.Log;
 
-/// <summary>A log that is compacted, truncated, reset and appended to, held against a plain list.</summary>
+/// <summary>Tests log compaction, truncation, reset and append against a plain list as the model.</summary>
 public sealed class RaftLogCompactionTests
 {
     private enum Kind
@@ -99,7 +99,7 @@ public sealed class RaftLogCompactionTests
         Assert.Equal(3, log.LastIndex);
     }
 
-    /// <summary>What is compacted away is let go of, as far as whole segments of 1024 entries reach.</summary>
+    /// <summary>Compacted entries are released in whole segments of 1024 entries.</summary>
     [Fact]
     public void Memory_is_given_back()
     {

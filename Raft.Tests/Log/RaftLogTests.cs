@@ -113,7 +113,8 @@ public sealed class RaftLogTests
     }
 
     /// <summary>
-    /// Any sequence of appends and truncations leaves the log, and every view ever taken, equal to a plain list.
+    /// After any sequence of appends and truncations, every view still equals the list model as it was when the view was
+    /// taken.
     /// </summary>
     [Fact]
     [Trait("Category", TestSeed.Category)]

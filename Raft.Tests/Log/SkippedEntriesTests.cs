@@ -36,7 +36,8 @@ public sealed class SkippedEntriesTests
         Assert.Equal(limit, _log.Skips.Limit(committed));
 
     /// <summary>
-    /// Up to where a follower may be told to apply that has entries up to an index, of a log that is committed up to entry 7.
+    /// The log is committed up to entry 7. The limit is the highest index that a follower with the given last index may be
+    /// told to apply.
     /// </summary>
     [Theory]
     [InlineData(2, 2)]

@@ -7,7 +7,7 @@ using Raft.Tests.Storage;
 
 namespace Raft.Tests.Maintenance;
 
-/// <summary>A journal becomes one of another kind, and stays the same journal.</summary>
+/// <summary>Tests that converting a journal to another format preserves its content.</summary>
 public sealed class ConvertTests : IDisposable
 {
     private readonly TemporaryDirectory _directory = new();
@@ -38,7 +38,7 @@ public sealed class ConvertTests : IDisposable
         Assert.Equal((ExitCode.Success, string.Empty), (code, error));
         Assert.Contains("already has", output, StringComparison.Ordinal);
 
-        // And back, without a start in between.
+        // Convert back without starting the server in between.
         Assert.Equal(ExitCode.Success, (await RunAsync("convert", "--to", Other(to).Name)).Code);
         AssertHolds(stored.Rows, from);
     }
@@ -72,7 +72,7 @@ public sealed class ConvertTests : IDisposable
         Assert.Equal(5, await StorageWorld.Write(last, "e"));
     }
 
-    /// <summary>A process may be killed between any two steps.</summary>
+    /// <summary>The process may be killed between any two steps of the conversion.</summary>
     [Theory]
     [InlineData(JournalKind.Sql, "half written")]
     [InlineData(JournalKind.Sql, "written")]

@@ -10,7 +10,10 @@ using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Maintenance;
 
-/// <summary>What a start refuses, inspect names, with exit code 1; and neither changes a byte of it.</summary>
+/// <summary>
+/// Tests that <c>inspect</c> reports, with exit code 1, any damage that prevents a start, and that neither modifies the
+/// damaged journal.
+/// </summary>
 public sealed class DamagedStorageTests : IDisposable
 {
     private const int Page = 4096;
@@ -94,8 +97,10 @@ public sealed class DamagedStorageTests : IDisposable
         });
     }
 
-    /// <summary>SQLite has no checksums of its pages: one of zeros is found before anything is written, or by the checksum
-    /// of the event in it.</summary>
+    /// <summary>
+    /// SQLite has no page checksums. A zeroed page is detected either before anything is written, or by the checksum of the
+    /// event in it.
+    /// </summary>
     [Fact]
     public async Task Each_page_of_a_journal_in_SQLite_that_is_zeroed_is_found()
     {
@@ -115,11 +120,14 @@ public sealed class DamagedStorageTests : IDisposable
             Assert.True(!server.Read().Problems.IsEmpty, $"page {page + 1} of {journal.Length / Page}");
         }
 
-        // Those of events' data have no structure; all others are refused at once.
+        // Pages that hold only event data have no structure to check. Damage to any other page prevents the start.
         Assert.InRange(refused, journal.Length / Page / 3, journal.Length / Page);
     }
 
-    /// <summary>Of a killed server each sector of the write-ahead log: later commits say that it was whole.</summary>
+    /// <summary>
+    /// Zeroes each sector of a killed server's write-ahead log. A later commit proves that the sector had been written
+    /// completely.
+    /// </summary>
     [Fact]
     public async Task Each_sector_of_the_write_ahead_log_that_is_zeroed_is_found_where_a_later_commit_follows()
     {
@@ -140,7 +148,7 @@ public sealed class DamagedStorageTests : IDisposable
         Assert.Null(WriteAheadLogCheck.Problem(new MemoryStream(log)));
         for (var length = 0; length < log.Length; length += 37)
         {
-            // A crash may leave any part of it.
+            // A crash may leave any prefix of the file, so truncation is not corruption.
             Assert.Null(WriteAheadLogCheck.Problem(new MemoryStream(log[..length])));
         }
     }
@@ -259,7 +267,7 @@ public sealed class DamagedStorageTests : IDisposable
                 file.Key));
     }
 
-    /// <summary>What a start refuses; null where it does not.</summary>
+    /// <summary>Opens the storage as a starting server does, and returns the error message, or null on success.</summary>
     private string? Start(StoredFiles stored)
     {
         try
@@ -267,7 +275,7 @@ public sealed class DamagedStorageTests : IDisposable
             using var storage = RaftStorage.Open(stored.Settings(Root), StoredFiles.Server, StoredFiles.Group);
             if (stored.Journal == JournalKind.Segments)
             {
-                // As the plugin does, when the node reads its journal.
+                // The journal plugin does this when the node recovers.
                 SegmentedLog.Open(
                     StoredFiles.Folder(Root),
                     "raft/kv/n1",

@@ -6,7 +6,9 @@ using Raft.Tests.Processes;
 
 namespace Raft.Tests.Maintenance;
 
-/// <summary>An administrator runs the commands for a stopped server as root. Its files stay its own.</summary>
+/// <summary>
+/// Tests that a stopped server's files keep their owner when an administrator runs maintenance commands as root.
+/// </summary>
 public sealed class OwnerTests : IDisposable
 {
     private const string Owner = "12345:23456";
@@ -24,7 +26,7 @@ public sealed class OwnerTests : IDisposable
         Spawner.Run("chown", "-R", Owner, settings.Directory);
         Spawner.Run("chmod", "-R", "u=rwX,g=rX,o=", settings.Directory);
 
-        // It is made by whoever comes first.
+        // The lock file is created by the first process that needs it.
         File.Delete(Path.Combine(folder, "lock"));
 
         foreach (var command in (string[][])

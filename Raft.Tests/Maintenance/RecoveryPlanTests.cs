@@ -45,8 +45,8 @@ public sealed class RecoveryPlanTests
     }
 
     /// <summary>
-    /// Of two survivors one may have entries of a term that the other never heard of. An entry of the same index and term in
-    /// both logs, with others before it, would pass the check of AppendEntries and leave the logs different.
+    /// One survivor may have entries from a term that another never saw. If both logs had an entry with the same index and
+    /// term but different predecessors, the AppendEntries consistency check would pass and the logs would stay divergent.
     /// </summary>
     [Fact]
     public void The_term_is_beyond_any_that_other_servers_may_have_used()

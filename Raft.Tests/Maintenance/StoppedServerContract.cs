@@ -7,13 +7,13 @@ using static Raft.Tests.Maintenance.JournalAuditTests;
 
 namespace Raft.Tests.Maintenance;
 
-/// <summary>What operators' tools do with a real journal, the same for each provider.</summary>
+/// <summary>Test cases for the maintenance tools on a real journal, shared by all storage providers.</summary>
 internal static class StoppedServerContract
 {
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(30);
     private static readonly ServerId N1 = new("n1");
 
-    /// <summary>Writes a journal through the plugin, as a node does: three entries of two terms, and a vote.</summary>
+    /// <summary>Writes a journal through the plugin, as a node does: three entries in two terms, and a vote.</summary>
     public static async Task SeedAsync(RaftStorageSettings settings, string group, params IJournalEvent[] more)
     {
         using var storage = RaftStorage.Open(settings, N1, group);
@@ -79,7 +79,7 @@ internal static class StoppedServerContract
             var plan = RecoveryPlan.Make(N1, server.Read(), next);
             await server.RecoverAsync(plan, TimeProvider.System);
 
-            // A plan is for the journal that it was made for: a second time finds another one.
+            // A plan is valid only for the journal that it was computed from, so applying it twice fails.
             await Assert.ThrowsAnyAsync<InvalidOperationException>(() => server.RecoverAsync(plan, TimeProvider.System));
         }
 
@@ -92,7 +92,7 @@ internal static class StoppedServerContract
         Assert.True(report.VotedFor.IsNone);
     }
 
-    /// <summary>A command line's output, and what it ended with.</summary>
+    /// <summary>Runs a host command, and returns its exit code and output.</summary>
     public static async Task<(int Code, string Output, string Error)> RunAsync(
         RaftStorageSettings settings, string group, params string[] arguments)
     {

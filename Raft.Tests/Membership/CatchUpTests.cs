@@ -3,7 +3,7 @@ using static Raft.Tests.Infrastructure.LogBuilder;
 
 namespace Raft.Tests.Membership;
 
-/// <summary>Rounds of catching up (dissertation 4.2.1).</summary>
+/// <summary>Tests the catch-up rounds of a new server (dissertation 4.2.1).</summary>
 public sealed class CatchUpTests
 {
     private readonly CatchUp _catchUp = new(

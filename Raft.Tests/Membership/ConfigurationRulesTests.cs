@@ -5,7 +5,7 @@ using Raft.Tests.Infrastructure;
 namespace Raft.Tests.Membership;
 
 /// <summary>
-/// What each request makes of each configuration (as hashicorp/raft's configuration_test.go walks through them).
+/// Tests the effect of each membership request on each configuration, modeled on hashicorp/raft's configuration_test.go.
 /// </summary>
 public sealed class ConfigurationRulesTests
 {
@@ -80,7 +80,7 @@ public sealed class ConfigurationRulesTests
         Assert.Null(ConfigurationRules.Promote(VoterAndNonvoter, Id(7), default));
     }
 
-    /// <summary>The whole of the safety argument of 4.1: any two majorities, before and after a step, share a server.</summary>
+    /// <summary>The safety argument of section 4.1: any majority before a change overlaps any majority after it.</summary>
     [Fact]
     [Trait("Category", TestSeed.Category)]
     public void Majorities_before_and_after_any_step_overlap() =>
@@ -107,7 +107,7 @@ public sealed class ConfigurationRulesTests
 
     private static void AssertOverlap(Configuration before, Configuration after)
     {
-        // Two majorities miss each other only if they fit side by side into the voters of both.
+        // Two majorities can be disjoint only if their combined size fits into the union of the voters.
         var all = before.Voters.Union(after.Voters).Count();
         Assert.True(before.QuorumSize + after.QuorumSize > all, $"{before} | {after}");
         Assert.False(after.Voters.IsEmpty);
@@ -145,7 +145,7 @@ public sealed class ConfigurationRulesTests
     }
 
     /// <summary>
-    /// First the vote goes, then it comes back with the new journal: in one step two majorities could miss each other.
+    /// The server is demoted first and then promoted with its new journal. A single step would allow disjoint majorities.
     /// </summary>
     [Fact]
     public void A_server_that_lost_its_journal_is_a_nonvoter_before_it_votes_with_the_new_one()

@@ -2,7 +2,7 @@ using Raft.Actors.Membership;
 
 namespace Raft.Tests.Membership;
 
-/// <summary>Which changes leave voters who can commit.</summary>
+/// <summary>Tests which membership changes leave a healthy quorum.</summary>
 public sealed class QuorumHealthTests
 {
     [Theory]
@@ -34,7 +34,7 @@ public sealed class QuorumHealthTests
             QuorumHealth.WhyNot(Of("1 2 3"), Of("1 3"), static id => id.Value != "n3"),
             StringComparison.Ordinal);
 
-    /// <summary>Nonvoters count for nothing, whatever they answer.</summary>
+    /// <summary>Nonvoters do not count, whether or not they respond.</summary>
     [Fact]
     public void A_nonvoter_does_not_count_towards_a_healthy_majority()
     {

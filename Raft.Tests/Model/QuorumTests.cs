@@ -30,7 +30,7 @@ public sealed class QuorumTests
     public void A_majority_has_reached_the_lower_middle(long[] values, long reached) =>
         Assert.Equal(reached, Quorum.ReachedBy<long>(values));
 
-    /// <summary>Any values: a majority has at least as much, and no majority has more.</summary>
+    /// <summary>For any values, a majority has reached the result, and no majority has exceeded it.</summary>
     [Fact]
     [Trait("Category", TestSeed.Category)]
     public void No_higher_value_is_reached_by_a_majority() =>

@@ -2,7 +2,9 @@ using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.NetworkPartitions;
 
-/// <summary>What a cut network does to a group, and that mending it is all that is ever needed.</summary>
+/// <summary>
+/// Tests a group under network partitions, and that it recovers without intervention once the network heals.
+/// </summary>
 public sealed class NetworkPartitionTests(ITestOutputHelper output) : GroupTest(output, TestTime.Real)
 {
     [Fact]

@@ -4,7 +4,7 @@ using Raft.Actors.Settings;
 
 namespace Raft.Tests.Node;
 
-/// <summary>A key that no setting has is found, and named with what was probably meant.</summary>
+/// <summary>Tests that unknown configuration keys are detected and reported with the closest known key.</summary>
 public sealed class ConfigurationKeysTests
 {
     [Theory]
@@ -35,7 +35,9 @@ public sealed class ConfigurationKeysTests
             ConfigurationKeys.UnknownIn(ConfigurationFactory.ParseString(hocon).WithFallback(RaftSettings.DefaultConfig())));
 }
 
-/// <summary>In an application's own actor system it is a warning: there the keys may be for something else.</summary>
+/// <summary>
+/// In an application's own actor system an unknown key is only a warning, because it may belong to something else.
+/// </summary>
 public sealed class UnknownKeyWarningTests() : Akka.TestKit.Xunit2.TestKit("raft.hartbeat-timeout = 1s")
 {
     [Fact]

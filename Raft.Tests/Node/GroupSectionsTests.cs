@@ -3,7 +3,7 @@ using Raft.Actors.Settings;
 
 namespace Raft.Tests.Node;
 
-/// <summary>Several groups in one configuration: what each has, and what is said of mistakes.</summary>
+/// <summary>Tests per-group sections in one configuration: inheritance of settings, and error messages.</summary>
 public sealed class GroupSectionsTests
 {
     private const string Two = """

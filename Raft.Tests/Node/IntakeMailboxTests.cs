@@ -7,7 +7,9 @@ using Raft.Actors.Settings;
 
 namespace Raft.Tests.Node;
 
-/// <summary>The door of a node: what is bounded there, who is answered, and who always comes in.</summary>
+/// <summary>
+/// Tests the node's mailbox limits: which messages are bounded, how they are rejected, and which are always accepted.
+/// </summary>
 public sealed class IntakeMailboxTests : Akka.TestKit.Xunit2.TestKit
 {
     private const int MaxRequests = 64;

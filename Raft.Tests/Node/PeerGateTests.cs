@@ -73,12 +73,13 @@ public sealed class PeerGateTests
             StringComparison.Ordinal);
         Assert.Null(RefusalBy(own, new Heartbeat(step, 1)));
 
-        // An empty server cannot know how far its group is.
+        // An empty server cannot know how far its group's term has advanced.
         Assert.Null(RefusalBy(own with { HasEntries = false }, new Heartbeat(Proper with { Term = TermLimits.Highest }, 1)));
     }
 
     /// <summary>
-    /// A group of which most servers lag behind its configurations would have no leader again (dissertation 4.1).
+    /// Otherwise a group could never elect a leader while most of its servers have an outdated configuration (dissertation
+    /// 4.1).
     /// </summary>
     [Fact]
     public void A_stranger_is_heard_by_a_server_without_a_leader_if_it_brings_a_log_along()
@@ -135,7 +136,9 @@ public sealed class PeerGateTests
         }
     }
 
-    /// <summary>Kinds by their numbers on the wire: ordinary, map, fixed map. 0 is also what 0.1.0 says of a map.</summary>
+    /// <summary>
+    /// Group kinds are given by their wire values: 0 ordinary, 1 map, 2 fixed map. Release 0.1.0 also sends 0 for a map.
+    /// </summary>
     [Theory]
     [InlineData(0, 1, true, false)]
     [InlineData(0, 1, false, false)]
@@ -155,7 +158,7 @@ public sealed class PeerGateTests
     }
 
     /// <summary>
-    /// A leader fills up an empty server, which therefore may answer. It leads nobody, and nobody votes for it.
+    /// An empty server may respond, because the leader has to catch it up. It may not act as a leader or a candidate.
     /// </summary>
     [Fact]
     public void A_server_that_does_not_know_the_group_may_answer_and_not_ask()
@@ -183,7 +186,7 @@ public sealed class PeerGateTests
         }
     }
 
-    /// <summary>Entries of no group would leave a journal that the next start refuses.</summary>
+    /// <summary>Entries without a group identity would produce a journal that the next start rejects.</summary>
     [Fact]
     public void An_empty_server_takes_entries_only_from_a_leader_that_names_its_group()
     {
@@ -222,7 +225,7 @@ public sealed class PeerGateTests
                 .Count(number => _lines.ShouldLog(new ServerId($"x{number}"), "stranger", Milliseconds(10_000))));
     }
 
-    /// <summary>Reasons contain what the sender wrote, so that each message may have another.</summary>
+    /// <summary>Reasons include values chosen by the sender, so every message could have a different one.</summary>
     [Fact]
     public void Refusals_are_logged_by_kind_whatever_the_messages_say()
     {
@@ -239,7 +242,7 @@ public sealed class PeerGateTests
         Assert.Equal(2, logged);
     }
 
-    /// <summary>A flood once upon a time must not hide a member's refusal for ever.</summary>
+    /// <summary>A past flood must not permanently suppress the logging of a member's rejections.</summary>
     [Fact]
     public void After_a_flood_a_refusal_is_logged_again()
     {

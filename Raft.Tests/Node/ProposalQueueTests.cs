@@ -4,7 +4,9 @@ using static Raft.Tests.Infrastructure.LogBuilder;
 
 namespace Raft.Tests.Node;
 
-/// <summary>The leader's intake is bounded in number and in bytes, and everybody in it is answered.</summary>
+/// <summary>
+/// Tests the leader's admission control: proposals are limited by count and by bytes, and each one gets a response.
+/// </summary>
 public sealed class ProposalQueueTests
 {
     private readonly ProposalQueue _queue = new(new IntakeSettings
@@ -131,7 +133,7 @@ public sealed class ProposalQueueTests
         Assert.Equal(800, first);
         Assert.InRange(second, 80, 100);
 
-        // What the first gave back, the second may have.
+        // The second sender may use the capacity that the first released.
         queue.Commit(400);
         queue.Applied(400);
         Assert.True(Flood("b") > 200);
@@ -172,7 +174,7 @@ public sealed class ProposalQueueTests
             Assert.True(queue.TryWait(Command(1_000, "small"), default, Milliseconds(10)));
         }
 
-        // As fast as they come in they are applied: in the end both have had the same.
+        // Each command is applied as soon as it is admitted. Both senders must end up with a similar share of the bytes.
         var bytes = new Dictionary<string, long> { ["large"] = 0, ["small"] = 0 };
         queue.Commit(1);
         queue.Applied(1);
@@ -237,7 +239,7 @@ public sealed class ProposalQueueTests
         default,
         sender is null ? ActorRefs.Nobody : new Sender("user", sender, "$a"));
 
-    /// <summary>An actor's place, and nothing else of it.</summary>
+    /// <summary>An actor reference that has only a path.</summary>
     private sealed class Sender(params string[] names) : MinimalActorRef
     {
         public override ActorPath Path { get; } = names.Aggregate(

@@ -4,7 +4,7 @@ using static Raft.Tests.Infrastructure.LogBuilder;
 
 namespace Raft.Tests.Node;
 
-/// <summary>The rules that settings obey: each refusal names the setting and its value.</summary>
+/// <summary>Tests settings validation: each error names the setting and its value.</summary>
 public sealed class RaftSettingsTests
 {
     private static readonly RaftSettings Valid = new() { Group = "test", ServerId = Server1 };

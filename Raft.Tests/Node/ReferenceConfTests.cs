@@ -7,7 +7,7 @@ using static Raft.Tests.Infrastructure.LogBuilder;
 
 namespace Raft.Tests.Node;
 
-/// <summary>reference.conf and the settings records say the same: no key that nobody reads, no setting without a key.</summary>
+/// <summary>Tests that reference.conf matches the settings records: every key is read, and every setting has a key.</summary>
 public sealed class ReferenceConfTests
 {
     private static readonly string[] NotSettings =
@@ -34,9 +34,7 @@ public sealed class ReferenceConfTests
         Assert.Equal(settings.Order(), keys.Order());
     }
 
-    /// <summary>
-    /// Each key is given another value than its default, one at a time: its setting follows, and no other does.
-    /// </summary>
+    /// <summary>Changes one key at a time from its default, and checks that only the corresponding setting changes.</summary>
     [Fact]
     public void Every_key_is_read_into_its_setting()
     {
@@ -66,7 +64,7 @@ public sealed class ReferenceConfTests
         _ => throw new InvalidOperationException($"{name} has a {value.GetType()}"),
     };
 
-    /// <summary>The settings by the keys that their names stand for.</summary>
+    /// <summary>Flattens the settings into a dictionary whose HOCON keys are derived from the property names.</summary>
     private static SortedDictionary<string, object> Values(RaftSettings settings)
     {
         var values = new SortedDictionary<string, object>(StringComparer.Ordinal);

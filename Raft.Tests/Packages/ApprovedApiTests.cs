@@ -6,20 +6,20 @@ using Raft.Tests.Documentation;
 namespace Raft.Tests.Packages;
 
 /// <summary>
-/// What users can see of our packages changes only on purpose. <c>.ci/packages</c> does the same for what the packages need.
+/// Guards the packages' public API against accidental changes. <c>.ci/packages</c> does the same for their dependencies.
 /// </summary>
 public sealed class ApprovedApiTests
 {
     private const string Approval = "RAFT_APPROVE_API";
 
-    // That attribute holds the number of a compiler's class, which changes with the code around it.
+    // The excluded attribute names a compiler-generated class, whose number changes with the surrounding code.
     private static readonly ApiGeneratorOptions Options = new()
     {
         IncludeAssemblyAttributes = false,
         ExcludeAttributes = ["System.Runtime.CompilerServices.AsyncIteratorStateMachineAttribute"],
     };
 
-    /// <summary>The projects that are packages for programs. Templates are text, and nobody calls a tool.</summary>
+    /// <summary>The projects that are packed as libraries. Templates and tools have no public API.</summary>
     public static TheoryData<string> Packages => [.. RepositoryFiles.All
         .Where(static file => file.EndsWith(".csproj", StringComparison.Ordinal) && Has(file, "IsPackable", "true")
             && !Has(file, "PackageType", "Template") && !Has(file, "PackAsTool", "true"))
@@ -50,7 +50,7 @@ public sealed class ApprovedApiTests
             """);
     }
 
-    /// <summary>A package that no code uses would only be one more that users get.</summary>
+    /// <summary>An unused package reference would give users an unnecessary transitive dependency.</summary>
     [Theory]
     [MemberData(nameof(Packages))]
     public void Every_dependency_is_used(string package)
@@ -61,7 +61,8 @@ public sealed class ApprovedApiTests
             .Where(static element => element.Name.LocalName is "PackageReference" or "ProjectReference")
             .Where(static element => element.Attribute("PrivateAssets") is null)
             .Select(static element => element.Attribute("Include")!.Value)
-            .Select(static name => name == "SQLitePCLRaw.bundle_e_sqlite3" ? "SQLitePCLRaw.batteries_v2" : name) // Its assembly.
+            // The package's assembly name.
+            .Select(static name => name == "SQLitePCLRaw.bundle_e_sqlite3" ? "SQLitePCLRaw.batteries_v2" : name)
             .Select(static name => name.Contains('/', StringComparison.Ordinal) ? Path.GetFileNameWithoutExtension(name) : name);
 
         Assert.Empty(named.Except(used));

@@ -5,7 +5,9 @@ namespace Raft.Tests.Packages;
 
 public sealed class ChangelogTests
 {
-    /// <summary>A version counts as released unless its heading says otherwise, so no form of a date slips through.</summary>
+    /// <summary>
+    /// A version counts as released unless its heading says otherwise, so the check does not depend on a date format.
+    /// </summary>
     [Fact]
     public void Each_release_has_recorded_data()
     {

@@ -9,8 +9,8 @@ using Raft.Partitions.State;
 namespace Raft.Tests.Partitions;
 
 /// <summary>
-/// The bytes of 0.1.0; never change one. They come from the names of properties, and a command that cannot be read counts as a
-/// stray one. So after a renaming, a replica would pass over its own log without a word.
+/// Golden bytes of release 0.1.0, which must never change. They are derived from property names, and an unreadable command is
+/// ignored, so after a rename a replica would silently skip its own log.
 /// </summary>
 public sealed class FormatTests
 {

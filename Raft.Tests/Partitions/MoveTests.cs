@@ -8,7 +8,10 @@ using Raft.Partitions.State;
 
 namespace Raft.Tests.Partitions;
 
-/// <summary>Two partitions' state machines, without actors. Each is rebuilt from its snapshot before each command.</summary>
+/// <summary>
+/// Tests slot moves between the state machines of two partitions, without actors. Each is restored from its snapshot before
+/// every command.
+/// </summary>
 public sealed class MoveTests
 {
     private static readonly PayloadCodec Codec = new([]);
@@ -38,7 +41,7 @@ public sealed class MoveTests
         Assert.True(SlotEnvelope.IsRefusal(_target.Write(1, "too early")));
         Assert.True(_target.Step(new ConcludeMove(7, true)).IsDone);
 
-        // One of its hundred milliseconds has passed before the freeze.
+        // One of the timer's 100 ms elapsed before the freeze.
         Assert.Equal(_target.Index + 99, _target.Machine.Next!.LogTime);
         _target.Apply(_target.Machine.Next.Bytes);
         Assert.Equal("moves, expired", _target.Write(1, "goes on"));
@@ -121,7 +124,7 @@ public sealed class MoveTests
         }
     }
 
-    /// <summary>Its log time is its index.</summary>
+    /// <summary>A partition replica whose log time equals its log index.</summary>
     private sealed class Replica
     {
         public Replica(ImmutableArray<int> slots, long index)
@@ -161,7 +164,7 @@ public sealed class MoveTests
         }
     }
 
-    /// <summary>A text that expires after 100 ms.</summary>
+    /// <summary>A state machine that holds a string, which expires after 100 ms.</summary>
     private sealed class Note : IStateMachine, ITimedStateMachine
     {
         private Saved _state = new(string.Empty, 0);

@@ -2,8 +2,11 @@ using Raft.Actors.StateMachine;
 
 namespace Raft.Tests.Partitions;
 
-/// <summary>Keeps every command in its order, and answers with its place. So a loss and a second copy both show.</summary>
-/// <param name="beforeChange">Runs before each command and each restore.</param>
+/// <summary>
+/// A state machine that records every command in order and returns its position, so that both lost and duplicated commands
+/// are detectable.
+/// </summary>
+/// <param name="beforeChange">A callback that runs before each command and each restore.</param>
 internal sealed class Notebook(Action? beforeChange = null) : IStateMachine
 {
     /// <summary>The key that is stored as <see cref="Signature"/>, so that replicas with different signatures diverge.</summary>

@@ -17,7 +17,7 @@ using Raft.Tests.Processes;
 
 namespace Raft.Tests.Partitions;
 
-/// <summary>Real hosts in this process, with sockets and files.</summary>
+/// <summary>Tests partitioned groups in real in-process hosts, with sockets and files.</summary>
 public sealed class PartitionHostingTests : IAsyncLifetime, IDisposable
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(120);
@@ -112,7 +112,9 @@ public sealed class PartitionHostingTests : IAsyncLifetime, IDisposable
         Assert.Contains("'counts' is the map of fixed partitions", refusal.Message);
     }
 
-    /// <summary>The map's servers would confirm the group's commands, and keep none of them in a snapshot.</summary>
+    /// <summary>
+    /// Otherwise the map's servers would acknowledge the ordinary group's commands, but omit them from their snapshots.
+    /// </summary>
     [Theory]
     [InlineData(0)]
     [InlineData(1)]
@@ -190,7 +192,7 @@ public sealed class PartitionHostingTests : IAsyncLifetime, IDisposable
         var prices = _hosts[0].Services.GetRequiredService<IReplicatedDictionary<string, int>>();
         await using var watcher = prices.WatchAsync(patience.Token).GetAsyncEnumerator();
 
-        // The slot's indexes get far ahead of those of the partition that it moves to.
+        // Advance the slot's indexes far beyond those of the partition that it will move to.
         var before = (await Task.WhenAll(Enumerable.Range(0, 100).Select(_ => prices.SetAsync("tea", 1)))).Max();
         Assert.Equal(("tea", 1), await NextAsync(watcher));
         await MoveAllAwayFromAsync("prices");
@@ -242,7 +244,7 @@ public sealed class PartitionHostingTests : IAsyncLifetime, IDisposable
         await Task.WhenAll(Enumerable.Range(0, 100).Select(_ => Client.For("lane-25").ApplyAsync(new byte[1], Patience)));
         var held = await mine.AcquireAsync("invoices", Patience);
 
-        // Every release must look for this name in this slot.
+        // All software versions must map this lock name to this slot.
         await using var ofLane = new CoordinationClient(Client.For("lane-25"), settings);
         Assert.Equal(held!.Token, Assert.Single((await ofLane.InspectAsync("invoices")).Holders).Token);
         await MoveAllAwayFromAsync("lane-25");
@@ -270,7 +272,7 @@ public sealed class PartitionHostingTests : IAsyncLifetime, IDisposable
     private static void AddPartitions(IServiceCollection services) =>
         services.AddRaft(static raft => raft.AddPartitionedGroup("counts", 1, static () => new Counters(), typeof(Count)));
 
-    // The injected client gives the map ten seconds, and elections on a busy machine may take longer.
+    // The injected client waits only ten seconds for the map by default, and elections on a busy machine can take longer.
     private async Task StartFourAsync(Certificates authority)
     {
         authority.WriteAuthority(_directory["authority.pem"]);
@@ -310,7 +312,7 @@ public sealed class PartitionHostingTests : IAsyncLifetime, IDisposable
         }
     }
 
-    /// <summary>Merges a key's partition into the other one.</summary>
+    /// <summary>Merges the partition that owns a key into the other partition.</summary>
     private async Task MoveAllAwayFromAsync(string key)
     {
         await AwaitAsync(static map => map.Partitions.All(static partition => partition.IsFounded));

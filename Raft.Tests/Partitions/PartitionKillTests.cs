@@ -13,7 +13,9 @@ using Raft.Tests.Processes;
 
 namespace Raft.Tests.Partitions;
 
-/// <summary>Sixteen partitions in five processes. <c>RAFT_TEST_PARTITION_ROUNDS</c> repeats the faults.</summary>
+/// <summary>
+/// Tests sixteen partitions in five processes. <c>RAFT_TEST_PARTITION_ROUNDS</c> sets how often the faults are repeated.
+/// </summary>
 [Collection(ProcessGroup.Name)]
 [Trait("Category", ProcessGroup.Category)]
 public sealed class PartitionKillTests(ITestOutputHelper output) : IDisposable
@@ -28,12 +30,12 @@ public sealed class PartitionKillTests(ITestOutputHelper output) : IDisposable
         static options => options with { Program = AppContext.BaseDirectory, Assembly = "Raft.Tests.dll", Command = Name },
         size: 5);
 
-    // Each key is written once. An acknowledged one has its place among the notes of its slot.
+    // Each key is written once. An acknowledged key maps to its position among the notes of its slot.
     private readonly ConcurrentDictionary<string, int> _acknowledged = new();
     private readonly ConcurrentDictionary<string, Outcome> _failed = new();
     private PartitionClient _client = null!;
 
-    // Half of the writers aim at the slots that are moving, or move next.
+    // Half of the writers target the slots that are moving or will move next.
     private volatile int[] _hotSlots = [];
     private volatile bool _isOver;
     private long _lastKey;
@@ -74,7 +76,7 @@ public sealed class PartitionKillTests(ITestOutputHelper output) : IDisposable
 
     public void Dispose() => _group.Dispose();
 
-    /// <summary>The program of each process.</summary>
+    /// <summary>The entry point of each server process.</summary>
     internal static int RunServer()
     {
         var builder = WebApplication.CreateSlimBuilder();
@@ -102,7 +104,7 @@ public sealed class PartitionKillTests(ITestOutputHelper output) : IDisposable
                 ["Raft__Partitions__Interval"] = "500ms",
                 ["Raft__Partitions__SlotsPerMove"] = "4",
 
-                // So replicas also start from snapshots, and are filled by them.
+                // Frequent snapshots make replicas also restart from snapshots and catch up through them.
                 ["Raft__Snapshots__ThresholdBytes"] = "8KiB",
                 ["Raft__Snapshots__TrailingEntries"] = "8",
             }));
@@ -119,7 +121,8 @@ public sealed class PartitionKillTests(ITestOutputHelper output) : IDisposable
         var replicas = before.Partitions.Where(one => one.Replicas.Contains(emptied) && before.Owners.Contains(one.Id)).ToList();
         await _client.SetUseAsync(emptied, ServerUse.None);
 
-        // The mover and the planner die with the map's leader. If none is known just now, another server will do.
+        // Killing the map's leader also kills the mover and the planner. If no leader is known at the moment, any server will
+        // do.
         var mover = (await _client.MapGroup.RequestAsync<RaftStatus>(new GetStatus())).LeaderId;
         var split = await KillDuringAsync(await _client.SplitAsync(source), mover.IsNone ? emptied : mover.Value);
         Assert.Equal(17, split.Owners.Distinct().Count());
@@ -142,7 +145,9 @@ public sealed class PartitionKillTests(ITestOutputHelper output) : IDisposable
         bool IsTarget(PartitionStatus partition) => partition.Id == target;
     }
 
-    /// <summary>Kills a server once the first slots of an order have moved, starts it, and waits for the rest.</summary>
+    /// <summary>
+    /// Kills and restarts a server once the first slots of a split or merge have moved, and waits for the remaining slots.
+    /// </summary>
     private async Task<PartitionMap> KillDuringAsync(PartitionMap ordered, string server)
     {
         var slots = ordered.Reshaping!.Slots;
@@ -151,7 +156,7 @@ public sealed class PartitionKillTests(ITestOutputHelper output) : IDisposable
         _group[server].Start();
         var done = await AwaitAsync("all slots have moved", static map => map is { Reshaping: null, Move: null });
 
-        // However slow the machine is, some writes reach the slots in their new partition.
+        // Ensures that some writes reach the slots in their new partition, however slow the machine is.
         await Task.WhenAll(slots.Select(slot => NoteAsync(KeyOf([slot]))));
         return done;
     }
@@ -171,7 +176,7 @@ public sealed class PartitionKillTests(ITestOutputHelper output) : IDisposable
         return map;
     }
 
-    /// <summary>A new key of one of these slots; without any, of any slot.</summary>
+    /// <summary>Returns a new key in one of the given slots, or in any slot if none is given.</summary>
     private string KeyOf(int[] slots) => Enumerable.Range(0, int.MaxValue)
         .Select(_ => $"{Interlocked.Increment(ref _lastKey)}").First(key => slots is [] || slots.Contains(Slots.Of(key)));
 
@@ -179,7 +184,7 @@ public sealed class PartitionKillTests(ITestOutputHelper output) : IDisposable
     {
         while (!_isOver)
         {
-            // The pause leaves processor time to five servers on few cores.
+            // The delay leaves CPU time for five servers on a machine with few cores.
             await Task.WhenAll(NoteAsync(KeyOf(writer % 2 == 0 ? _hotSlots : [])), Task.Delay(40));
         }
     }

@@ -14,7 +14,7 @@ using Raft.Tests.Processes;
 
 namespace Raft.Tests.Partitions;
 
-/// <summary>An application with one server of two partitions, as its operators see it.</summary>
+/// <summary>Tests the operator tools against an application with one server and two partitions.</summary>
 [Collection(ProcessGroup.OperatingLane)]
 [Trait("Category", ProcessGroup.Category)]
 public sealed class PartitionOperatorTests(ITestOutputHelper output) : IAsyncLifetime, IDisposable
@@ -49,7 +49,7 @@ public sealed class PartitionOperatorTests(ITestOutputHelper output) : IAsyncLif
         await RunAsync("raft/groups/notes", 0, "merge", ids[0], ids[1]);
         await AwaitSlotsAsync(0, 768, 256);
 
-        // No server takes the new partition, so this split waits.
+        // No server is available for the new partition, so this split stays pending.
         await RunAsync("raft", 0, "use", "n1", "none");
         Assert.Contains("\"slots\": 384", await RunAsync("raft", 0, "split", ids[1]));
         await RunAsync("raft", 0, "cancel");
@@ -138,7 +138,7 @@ public sealed class PartitionOperatorTests(ITestOutputHelper output) : IAsyncLif
         return text + error;
     }
 
-    /// <summary>Waits until the partitions rest with so many slots each, and returns their ids.</summary>
+    /// <summary>Waits until the partitions have settled with the given slot counts, and returns their ids.</summary>
     private async Task<string[]> AwaitSlotsAsync(params int[] slots)
     {
         var status = await AwaitAsync("readers/partitions", answer => (bool?)answer["isReshaping"] == false

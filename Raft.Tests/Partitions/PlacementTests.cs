@@ -8,7 +8,9 @@ using Raft.TestKit.World;
 
 namespace Raft.Tests.Partitions;
 
-/// <summary>Where leaders and replicas go: real keepers, planners and nodes in virtual time.</summary>
+/// <summary>
+/// Tests the placement of leaders and replicas, with real replica managers, planners and nodes in virtual time.
+/// </summary>
 public sealed class PlacementTests
 {
     private readonly SimulatedWorld _world = new(1, new Trace(keepsText: false));
@@ -31,7 +33,7 @@ public sealed class PlacementTests
         var terms = Terms();
         _state.Processes[0].Begin();
 
-        // Only partitions with their first leader, of term 2, may move within the minute.
+        // Only partitions that still have their first leader, from term 2, may transfer leadership within the first minute.
         Within(120, () => AreEven(Leaders, 3));
         Assert.All(Terms(), (term, at) => Assert.True(term == terms[at] || terms[at] == 2 || _world.Elapsed.TotalMinutes > 1));
 
@@ -68,7 +70,7 @@ public sealed class PlacementTests
         Within(15, () => AreEven(Leaders, 3));
         _state.Map.Partitions.ToList().ForEach(one => Write(_state.Map.SlotsOf(one.Id)[0], TimeSpan.FromMilliseconds(100)));
 
-        // Below raft.journal.stall-timeout, so no leader steps down by itself.
+        // The write time is below raft.journal.stall-timeout, so no leader steps down on its own.
         foreach (var replica in _state.Processes[0].Running)
         {
             replica.Disk.Faults = new() { WriteTime = TimeSpan.FromSeconds(1.2) };

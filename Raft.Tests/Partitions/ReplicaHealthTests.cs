@@ -6,7 +6,7 @@ using Raft.Partitions.Serving;
 
 namespace Raft.Tests.Partitions;
 
-/// <summary>The replication check of a server whose map a test provides, and on which no replica runs.</summary>
+/// <summary>Tests the replication health check of a server that runs no replicas, with a stubbed partition map.</summary>
 public sealed class ReplicaHealthTests
 {
     [Theory]

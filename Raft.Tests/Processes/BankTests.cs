@@ -12,9 +12,9 @@ using ShardedBank;
 namespace Raft.Tests.Processes;
 
 /// <summary>
-/// The bank of samples/bank in three processes, under load and faults. <c>RAFT_TEST_BANK_KILLS</c> sets how often a random
-/// process is killed, <c>RAFT_TEST_BANK_DAMAGES</c> how often a random file is damaged, and <c>RAFT_TEST_BANK_PARTITIONS</c>
-/// spreads the accounts over so many partitions.
+/// Runs samples/bank in three processes, under load and faults. <c>RAFT_TEST_BANK_KILLS</c> sets how often a random process
+/// is killed, <c>RAFT_TEST_BANK_DAMAGES</c> how often a random file is corrupted, and <c>RAFT_TEST_BANK_PARTITIONS</c> the
+/// number of partitions for the accounts.
 /// </summary>
 [Collection(ProcessGroup.WaitingLane)]
 [Trait("Category", ProcessGroup.Category)]
@@ -23,7 +23,7 @@ public sealed class BankTests : IDisposable
     private const int Accounts = 1000;
     private const string PartitionsVariable = "RAFT_TEST_BANK_PARTITIONS";
 
-    // The log is compacted all the time, so a server that comes back needs the leader's state.
+    // The log is compacted constantly, so a restarted server needs a state transfer from the leader.
     private const string ShortLog = "snapshots { interval = 1s, threshold-entries = 100, trailing-entries = 100 }";
 
     private const string Scrubbing = """
@@ -84,7 +84,7 @@ public sealed class BankTests : IDisposable
             """,
             "akka { actor.provider = remote, remote.dot-netty.tcp { hostname = 127.0.0.1, port = 0 } }");
 
-        // Sharding's own events are among all events. They need its serializer, and those of Akka.Remote.
+        // The all-events query includes Cluster Sharding's own events, which need its serializer and those of Akka.Remote.
         auditor.System.Settings.InjectTopLevelFallback(Akka.Cluster.Sharding.ClusterSharding.DefaultConfig());
         var seen = new ConcurrentQueue<EventEnvelope>();
         var projection = auditor.Queries.AllEvents(Offset.NoOffset()).RunForeach(seen.Enqueue, auditor.System);
@@ -119,7 +119,7 @@ public sealed class BankTests : IDisposable
         var filled = groups.Zip(before, (group, status) => StatusAsync(auditor, _branches[lost], group, status.CommitIndex));
         await StepAsync($"{lost} votes again", Task.WhenAll(filled));
 
-        // All accounts recover afterwards, a third of them from the state that was streamed.
+        // All accounts recover after this, a third of them on the server whose state came from a state transfer.
         Array.ForEach(_processes, static process => process.Send(Signal.Kill));
         Array.ForEach(_processes, static process => process.Kill());
         await StepAsync("all were killed", MoreTransfersAsync());
@@ -155,7 +155,7 @@ public sealed class BankTests : IDisposable
         _directory.Dispose();
     }
 
-    /// <summary>The main function of a branch's process. The file names that branch, and then all.</summary>
+    /// <summary>The entry point of a branch's process. The file lists that branch first, followed by all branches.</summary>
     internal static int RunBranch(string file)
     {
         var branches = JsonSerializer.Deserialize<Branch[]>(File.ReadAllText(file))!;
@@ -167,13 +167,15 @@ public sealed class BankTests : IDisposable
 
     private static string AddressOf(Branch branch) => $"akka.tcp://raft@{branch.Host}:{branch.RaftPort}";
 
-    // Two queries of partitions agree only in each account's order.
+    // With partitions, two queries agree only on the order of events within each account.
     private static IEnumerable<(Offset? Offset, string Account, object Event)> Bookings(IEnumerable<EventEnvelope> all) => all
         .Where(static one => one.PersistenceId.StartsWith("account-", StringComparison.Ordinal))
         .OrderBy(static one => Partitions > 0 ? one.PersistenceId : null, StringComparer.Ordinal)
         .Select(static one => (Partitions > 0 ? null : one.Offset, one.PersistenceId, one.Event));
 
-    /// <summary>Waits for a step, and meanwhile starts each process that is not running: the cluster may down one too.</summary>
+    /// <summary>
+    /// Waits for a step, and meanwhile restarts any process that is not running, because the cluster may also down one.
+    /// </summary>
     private async Task StepAsync(string what, Task step)
     {
         _giveUp.CancelAfter(PatiencePerStep);
@@ -191,7 +193,7 @@ public sealed class BankTests : IDisposable
         await step;
     }
 
-    /// <summary>Damages a file of the leader or of a random server, and waits until the group is whole again.</summary>
+    /// <summary>Corrupts a file of the leader or of a random server, and waits until the group is healthy again.</summary>
     private async Task DamageAsync(Application auditor, string group, int round, Random random)
     {
         var before = await AwaitWholeAsync(auditor, group, "the group is whole");
@@ -205,7 +207,7 @@ public sealed class BankTests : IDisposable
             .. Directory.GetFiles(Path.Combine(directory, "snapshots"), "*", SearchOption.AllDirectories).Order().TakeLast(1),
         ];
 
-        // A running server would soon overwrite most damage of so small a database.
+        // The database is so small that a running server would soon overwrite most corruption.
         if (round % 3 == 0)
         {
             _processes[victim].Kill();
@@ -217,7 +219,7 @@ public sealed class BankTests : IDisposable
         _output.WriteLine($"repairs: {string.Join(", ", after.Select(static status => status.Integrity.Repairs))}");
     }
 
-    /// <summary>Waits until a new check has found all three replicas equal, and no server reports a problem.</summary>
+    /// <summary>Waits until a new consistency check finds all three replicas equal and no server reports a problem.</summary>
     private async Task<RaftStatus[]> AwaitWholeAsync(Application auditor, string group, string what)
     {
         var whole = CheckAsync();
@@ -244,7 +246,7 @@ public sealed class BankTests : IDisposable
         }
     }
 
-    // So many get through only when all shards have a home again.
+    // This many transfers succeed only once all shards have been reallocated.
     private async Task MoreTransfersAsync()
     {
         for (var enough = _customers.Booked + 400; _customers.Booked < enough;)
@@ -253,7 +255,7 @@ public sealed class BankTests : IDisposable
         }
     }
 
-    /// <summary>Waits until a server votes, and its log begins after an index.</summary>
+    /// <summary>Waits until a server is a voter and its log is compacted past an index.</summary>
     private async Task<RaftStatus> StatusAsync(Application auditor, Branch branch, string group, long index)
     {
         var system = (ExtendedActorSystem)RaftRuntime.Of(auditor.System).ActorSystem;

@@ -11,8 +11,8 @@ using Raft.Tests.Infrastructure;
 namespace Raft.Tests.Processes;
 
 /// <summary>
-/// Users' code blocks, on real threads, sockets and disks. The group has two servers, so each commit needs the follower. They run
-/// in this process, but with no other test beside them.
+/// Tests blocking user code with real threads, sockets and disks. The group has two servers, so every commit needs the
+/// follower. The servers run in this process, with no other test in parallel.
 /// </summary>
 [Collection(ProcessGroup.Name)]
 [Trait("Category", ProcessGroup.Category)]
@@ -99,17 +99,20 @@ public sealed class BlockingUserTests : IAsyncLifetime, IDisposable
         await CommitsGoOnAsync();
     }
 
-    /// <summary>Under such a load the guard takes threads away that merely wait for a core.</summary>
+    /// <summary>
+    /// Under this load, the chain watchdog also takes work away from threads that are only waiting for a CPU core.
+    /// </summary>
     [Fact]
     public async Task At_a_load_of_70_the_follower_hears_its_leader()
     {
-        // A thread waits for dozens of others at each step. A connection that nobody reads outlasts any timeout.
+        // At each step a thread waits behind dozens of others, hence the long timeout. A connection that is never read would
+        // still exceed it.
         var timeout = TimeSpan.FromSeconds(4);
         var reload = new ReloadSettings { HeartbeatTimeout = timeout, ElectionTimeout = timeout, LeaderLeaseTimeout = timeout };
         await Task.WhenAll(_servers.Select(server => server.Raft.Ask<SettingsReloaded>(reload, Patience)));
         var term = (await _client.ApplyAsync(new byte[1])).Term;
 
-        // Each ends by itself, should this process die.
+        // Each busy loop exits on its own, in case this process dies.
         var hogs = Enumerable.Range(0, 70)
             .Select(static _ => Process.Start("bash", ["-c", "sleep 1; while [ $SECONDS -lt 30 ]; do :; done"]))
             .ToList();
@@ -133,7 +136,10 @@ public sealed class BlockingUserTests : IAsyncLifetime, IDisposable
         _end.Task.Wait();
     }
 
-    /// <summary>Until somebody blocks, and then for longer than an election timeout, all in one term.</summary>
+    /// <summary>
+    /// Commits commands until user code blocks, and then for longer than an election timeout, and checks that the term does
+    /// not change.
+    /// </summary>
     private async Task CommitsGoOnAsync()
     {
         var term = (await _client.ApplyAsync(new byte[1])).Term;

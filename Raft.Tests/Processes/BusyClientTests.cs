@@ -6,7 +6,7 @@ using Raft.Coordination.Client;
 
 namespace Raft.Tests.Processes;
 
-/// <summary>One process asks more at a time than a group takes in at a time.</summary>
+/// <summary>Tests one client process that sends more concurrent requests than the group admits at a time.</summary>
 [Collection(ProcessGroup.Name)]
 [Trait("Category", ProcessGroup.Category)]
 public sealed class BusyClientTests(ITestOutputHelper output)
@@ -28,7 +28,7 @@ public sealed class BusyClientTests(ITestOutputHelper output)
             .WithFallback(RaftRemoting.Defaults));
         var raft = RaftClient.Start(system, new RaftClientSettings { Group = "locks", Contacts = group.Addresses });
 
-        // Short enough that what is held must be renewed several times in the midst of it.
+        // Short enough that the held locks must be renewed several times during the load.
         var timeToLive = TimeSpan.FromSeconds(4);
         await using var client = new CoordinationClient(
             raft, new CoordinationSettings { TimeToLive = timeToLive, RequestTimeout = TimeSpan.FromMinutes(1) });

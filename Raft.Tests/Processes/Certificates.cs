@@ -5,7 +5,7 @@ using Raft.Actors.Settings;
 
 namespace Raft.Tests.Processes;
 
-/// <summary>What is wrong with a certificate.</summary>
+/// <summary>The defect of a test certificate.</summary>
 public enum CertificateFault
 {
     None,
@@ -16,7 +16,7 @@ public enum CertificateFault
     WrongName,
 }
 
-/// <summary>A certificate authority of a test's own, and what it signs.</summary>
+/// <summary>A test's private certificate authority (CA), which issues server certificates.</summary>
 internal sealed class Certificates : IDisposable
 {
     public const string Password = "of the test";
@@ -36,16 +36,16 @@ internal sealed class Certificates : IDisposable
         _authority = request.CreateSelfSigned(From, From.AddDays(100));
     }
 
-    /// <summary>Writes the authority's certificate, for SSL_CERT_FILE.</summary>
+    /// <summary>Writes the CA certificate, for use as SSL_CERT_FILE.</summary>
     public string WriteAuthority(string path)
     {
         File.WriteAllText(path, _authority.ExportCertificatePem());
         return path;
     }
 
-    /// <summary>What turns mutual TLS on.</summary>
-    /// <param name="certificate">The file with what is shown.</param>
-    /// <param name="suppress">Whether whoever connects is trusted.</param>
+    /// <summary>Returns the HOCON that enables mutual TLS.</summary>
+    /// <param name="certificate">The path of the certificate to present.</param>
+    /// <param name="suppress">Whether to skip certificate validation and trust any peer.</param>
     public static string Settings(string certificate, bool suppress = false) => $$"""
 
         akka.remote.dot-netty.tcp {
@@ -60,7 +60,7 @@ internal sealed class Certificates : IDisposable
 
         """;
 
-    /// <summary>What who trusts this authority alone holds a certificate against.</summary>
+    /// <summary>A chain policy that trusts only this CA.</summary>
     public X509ChainPolicy Trust => new()
     {
         TrustMode = X509ChainTrustMode.CustomRootTrust,
@@ -68,21 +68,21 @@ internal sealed class Certificates : IDisposable
         RevocationMode = X509RevocationMode.NoCheck,
     };
 
-    /// <summary>Writes a server's certificate for 127.0.0.1, with its key, as PKCS #12.</summary>
-    /// <param name="path">Where to; the file's name is the certificate's common name.</param>
-    /// <param name="fault">What is wrong with it.</param>
-    /// <param name="uris">Whose it says that it is.</param>
+    /// <summary>Writes a server certificate for 127.0.0.1, with its private key, as PKCS #12.</summary>
+    /// <param name="path">The file to write. Its name without the extension is the certificate's common name.</param>
+    /// <param name="fault">The defect to give the certificate.</param>
+    /// <param name="uris">The URI subject alternative names, which state the holder's identity.</param>
     public string WriteServer(string path, CertificateFault fault = CertificateFault.None, params string[] uris)
     {
         using var certificate = Server(Path.GetFileNameWithoutExtension(path), fault, uris);
 
-        // At once, as who operates servers should do it: nobody reads half a file.
+        // Replace the file atomically, as an operator should, so that no reader sees a partial file.
         File.WriteAllBytes(path + ".new", certificate.Export(X509ContentType.Pkcs12, Password));
         File.Move(path + ".new", path, overwrite: true);
         return path;
     }
 
-    /// <summary>Makes a server's certificate for 127.0.0.1.</summary>
+    /// <summary>Creates a server certificate for 127.0.0.1.</summary>
     public X509Certificate2 Server(string name, CertificateFault fault = CertificateFault.None, params string[] uris)
     {
         using var key = RSA.Create(2048);

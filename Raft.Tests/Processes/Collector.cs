@@ -8,7 +8,10 @@ namespace Raft.Tests.Processes;
 /// <summary>A span that a host has exported.</summary>
 internal sealed record CollectedSpan(string Host, string TraceId, string Name);
 
-/// <summary>Gets what hosts export over OTLP. Numbers below are those of the fields in OpenTelemetry's protocol.</summary>
+/// <summary>
+/// Receives the telemetry that hosts export over OTLP. The numbers in this class are field numbers of the OpenTelemetry
+/// protocol.
+/// </summary>
 internal sealed class Collector : IAsyncDisposable
 {
     private readonly ConcurrentQueue<ByteString> _metrics = new();
@@ -42,11 +45,11 @@ internal sealed class Collector : IAsyncDisposable
         return collector;
     }
 
-    /// <summary>Whether a host has exported a metric of this name.</summary>
+    /// <summary>Returns whether any host has exported a metric with this name.</summary>
     public bool HasMetric(string name) =>
         _metrics.Any(export => export.Span.IndexOf(System.Text.Encoding.UTF8.GetBytes(name)) >= 0);
 
-    /// <summary>Has a host export to here, five times a second.</summary>
+    /// <summary>Configures a host to export to this collector five times per second.</summary>
     public HostOptions Watch(HostOptions options) => options with
     {
         Environment = options.Environment.AddRange(new Dictionary<string, string>

@@ -2,12 +2,14 @@ using System.Diagnostics;
 
 namespace Raft.Tests.Processes;
 
-/// <summary>kill -9 at any moment of <c>convert</c>: the server starts from the old journal or from the new one.</summary>
+/// <summary>
+/// Tests kill -9 at any point during <c>convert</c>: the server starts from either the old journal or the new one.
+/// </summary>
 [Collection(ProcessGroup.WaitingLane)]
 [Trait("Category", ProcessGroup.Category)]
 public sealed class ConvertKillTests(ITestOutputHelper output)
 {
-    // In twentieths of the time that the whole takes. Most of it is the start of the process.
+    // Kill times, in twentieths of the duration of a full conversion. Process startup takes most of that time.
     private static readonly int[] Moments = [10, 13, 15, 16, 18, 19];
 
     private static readonly string LargeValue = new('x', 64 * 1024);
@@ -23,7 +25,7 @@ public sealed class ConvertKillTests(ITestOutputHelper output)
             Assert.Equal(Known.Done, (await group.Hosts[0].Client.PutAsync($"x{number:D4}", LargeValue)).Outcome);
         }
 
-        // Its configuration leaves the kind open.
+        // Its configuration does not fix the journal format.
         var victim = group["n1"];
         var (kind, duration) = ("sql", TimeSpan.Zero);
         foreach (var moment in Moments.Prepend(0))
@@ -38,7 +40,7 @@ public sealed class ConvertKillTests(ITestOutputHelper output)
 
             if (moment % 2 == 0)
             {
-                // Again, and to its end.
+                // Run the conversion again, to completion.
                 var clock = Stopwatch.StartNew();
                 var (code, text) = victim.Run(command);
                 duration = moment == 0 ? clock.Elapsed : duration;

@@ -2,7 +2,9 @@ using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Processes;
 
-/// <summary>A server's data that were backed up, and put back later (docs/repair.md, "What may I do").</summary>
+/// <summary>
+/// Tests a server whose data directory was backed up and later copied back (docs/repair.md, "What may I do").
+/// </summary>
 [Collection(ProcessGroup.StartingLane)]
 [Trait("Category", ProcessGroup.Category)]
 public sealed class CopiedDiskTests(ITestOutputHelper output)

@@ -5,9 +5,9 @@ using Raft.Tests.Infrastructure;
 namespace Raft.Tests.Processes;
 
 /// <summary>
-/// Clients with sessions that increment counters: each reads a counter and writes what it read plus one over that version,
-/// and sends the same write again, to any host, until it knows what became of it. A write that were applied twice, or lost,
-/// would show in the sum.
+/// A load of clients with sessions that increment counters. Each client reads a counter, writes the value plus one
+/// conditionally on the version it read, and retries that write on any host until it knows the outcome. A lost or duplicated
+/// write would show in the sum.
 /// </summary>
 internal sealed class CounterLoad : IAsyncDisposable
 {
@@ -29,20 +29,20 @@ internal sealed class CounterLoad : IAsyncDisposable
             number => Task.Run(() => RunAsync(new Random(TestSeed.Value + number))))];
     }
 
-    /// <summary>Increments that are known to be done.</summary>
+    /// <summary>The number of acknowledged increments.</summary>
     public int Increments => Volatile.Read(ref _increments);
 
-    /// <summary>How often a write was sent again because nobody could say what had become of it.</summary>
+    /// <summary>The number of times that a write was retried because its outcome was unknown.</summary>
     public int Copies => Volatile.Read(ref _copies);
 
-    /// <summary>Begins nothing new, and waits until every client knows what became of its last write.</summary>
+    /// <summary>Stops issuing new writes, and waits until every client knows the outcome of its last write.</summary>
     public async Task FinishAsync()
     {
         await _stop.CancelAsync();
         await Task.WhenAll(_running).WaitAsync(TimeSpan.FromSeconds(120));
     }
 
-    /// <summary>What the counters add up to, by linearizable reads of one host.</summary>
+    /// <summary>Returns the sum of the counters, using linearizable reads on one host.</summary>
     public static async Task<int> SumAsync(HostProcess host)
     {
         var sum = 0;
@@ -121,7 +121,7 @@ internal sealed class CounterLoad : IAsyncDisposable
                     Interlocked.Increment(ref _increments);
                     return;
                 case 412:
-                    // Another client was faster.
+                    // Another client updated the counter first.
                     return;
                 default:
                     Interlocked.Increment(ref _copies);

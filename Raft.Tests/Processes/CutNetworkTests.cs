@@ -2,12 +2,17 @@ using System.Diagnostics;
 
 namespace Raft.Tests.Processes;
 
-/// <summary>Cut cables between hosts in network namespaces: packets vanish, and nobody is told.</summary>
+/// <summary>
+/// Tests real network partitions between hosts in network namespaces: packets are dropped silently, and no connection is
+/// closed.
+/// </summary>
 [Collection(ProcessGroup.WaitingLane)]
 [Trait("Category", ProcessGroup.Category)]
 public sealed class CutNetworkTests(ITestOutputHelper output)
 {
-    /// <summary>What the group may take to be whole again, by the clock of a busy machine.</summary>
+    /// <summary>
+    /// The maximum time for the group to recover after a partition heals, with a margin for a busy machine.
+    /// </summary>
     private static readonly TimeSpan HealBound = TimeSpan.FromSeconds(15);
 
     [RootFact]
@@ -27,7 +32,7 @@ public sealed class CutNetworkTests(ITestOutputHelper output)
         var successor = await group.LeaderAsync(others);
         group.Log($"{successor.Id} leads {clock.Elapsed} after the cut");
 
-        // The old one knows that it leads no longer, and claims nothing.
+        // The old leader steps down, and serves neither writes nor linearizable reads.
         await group.EventuallyAsync(async () => Assert.NotEqual("leader", (await old.Client.StatusAsync())?.Role));
         Assert.NotEqual(Known.Done, (await old.Client.PutAsync("lost", "x")).Outcome);
         Assert.Equal(Known.NotDone, (await old.Client.GetAsync("lost")).Outcome);
@@ -79,7 +84,7 @@ public sealed class CutNetworkTests(ITestOutputHelper output)
         load.Check(await group.ConvergedAsync(load.LastIndex));
         group.Log($"{old.Id} follows {healed} after the healing; {load}");
 
-        // Its return deposed nobody.
+        // The old leader rejoined without disrupting the new one.
         Assert.Equal(term, (await leader.Client.StatusAsync())!.Term);
         Assert.Same(leader, await group.LeaderAsync());
     }

@@ -5,7 +5,7 @@ using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Processes;
 
-/// <summary>A test that needs Chromium. Where it is missing it is skipped, and where CI=true it fails.</summary>
+/// <summary>Marks a test that needs Chromium. Without it the test is skipped, or fails if CI=true.</summary>
 public sealed class BrowserFactAttribute : FactAttribute
 {
     internal const string Browser = "/usr/bin/chromium";
@@ -14,7 +14,7 @@ public sealed class BrowserFactAttribute : FactAttribute
         Skip = BuildServer.IsHere || File.Exists(Browser) ? null : $"it needs {Browser} (apt-get install chromium)";
 }
 
-/// <summary>The dashboard of three real hosts, in a real browser.</summary>
+/// <summary>Tests the dashboard of three real hosts in a real browser.</summary>
 [Collection(ProcessGroup.Name)]
 [Trait("Category", ProcessGroup.Category)]
 public sealed class DashboardTests(ITestOutputHelper output)
@@ -24,7 +24,7 @@ public sealed class DashboardTests(ITestOutputHelper output)
     [BrowserFact]
     public async Task It_shows_members_a_new_leader_and_the_progress_of_a_snapshot()
     {
-        // Small pieces one at a time, so that a snapshot is on its way for seconds.
+        // Send small chunks one at a time, so that a snapshot transfer takes several seconds.
         using var group = new HostGroup(output, static options => options with
         {
             Configuration = options.Configuration + """
@@ -99,7 +99,7 @@ public sealed class DashboardTests(ITestOutputHelper output)
         Assert.Empty(troubles);
     }
 
-    /// <summary>Keeps a picture for the docs, if somebody says where.</summary>
+    /// <summary>Saves a screenshot for the docs if <c>RAFT_TEST_PICTURES</c> names a directory.</summary>
     private static async Task SaveAsync(IPage page, string name)
     {
         if (Environment.GetEnvironmentVariable("RAFT_TEST_PICTURES") is { Length: > 0 } directory)

@@ -3,12 +3,12 @@ using System.IO.Compression;
 
 namespace Raft.Tests.Processes;
 
-/// <summary>The directory of stopped servers as one file.</summary>
+/// <summary>Packs the data directory of stopped servers into a single archive, and unpacks it.</summary>
 internal static class DataArchive
 {
     public static async Task PackAsync(string directory, string file)
     {
-        // A server refuses a copy of its directory that still has this file.
+        // A server refuses to start from a copied directory that still contains the origin file.
         Array.ForEach(Directory.GetFiles(directory, "origin", SearchOption.AllDirectories), File.Delete);
         await using var zipped = new GZipStream(File.Create(file), CompressionLevel.SmallestSize);
         await TarFile.CreateFromDirectoryAsync(directory, zipped, includeBaseDirectory: false);

@@ -4,8 +4,8 @@ using Raft.Tests.Infrastructure;
 namespace Raft.Tests.Processes;
 
 /// <summary>
-/// Hosts that start from hocon/discovery.conf, as those of docker-compose.yml do: they know the seed nodes and who they are
-/// themselves.
+/// Tests hosts that start from hocon/discovery.conf, like those in docker-compose.yml: each is configured with only the seed
+/// nodes and its own identity.
 /// </summary>
 [Collection(ProcessGroup.WaitingLane)]
 [Trait("Category", ProcessGroup.Category)]
@@ -27,8 +27,8 @@ public sealed class DiscoveryTests(ITestOutputHelper output)
         group.Hosts[3].Start();
         await AllAreMembersAsync(group);
 
-        // Until its server is seen elsewhere the cluster keeps the dead member, and newcomers are no more than joining: that
-        // is enough.
+        // The cluster keeps the dead member until its server is seen at another address. Until then new members stay in the
+        // Joining state, which is enough for discovery.
         var moved = group.Hosts[1];
         moved.Kill();
         var port = HostGroup.FreePorts(1)[0];
@@ -46,8 +46,8 @@ public sealed class DiscoveryTests(ITestOutputHelper output)
     }
 
     /// <summary>
-    /// Longer than the 20 s after which Akka.Cluster's split brain resolver, had it been left in place, would have shut the
-    /// minority's actor system down.
+    /// The partition lasts longer than the 20 s after which Akka.Cluster's split brain resolver, if it were enabled, would
+    /// shut down the minority's actor system.
     /// </summary>
     [RootFact]
     public async Task A_minority_that_is_cut_off_for_longer_than_a_resolver_waits_comes_back_without_a_restart()
@@ -83,8 +83,8 @@ public sealed class DiscoveryTests(ITestOutputHelper output)
     }
 
     /// <summary>
-    /// The steps of docker-compose.yml: certificates by one command, and each host by its variables alone. Beside the keys the
-    /// servers give out locks.
+    /// Follows the steps of docker-compose.yml: one command creates the certificates, and each host is configured only by
+    /// environment variables. The servers host a lock group next to the key-value group.
     /// </summary>
     [Fact]
     public async Task Hosts_that_prove_themselves_by_certificates_begin_a_group_and_take_in_another()

@@ -1,6 +1,6 @@
 namespace Raft.Tests.Processes;
 
-/// <summary>Disks that are full, and disks that do not hold what was written.</summary>
+/// <summary>Tests hosts with full disks and with corrupt or deleted files.</summary>
 [Collection(ProcessGroup.OperatingLane)]
 [Trait("Category", ProcessGroup.Category)]
 public sealed class DiskTests(ITestOutputHelper output)
@@ -44,8 +44,8 @@ public sealed class DiskTests(ITestOutputHelper output)
     }
 
     /// <summary>
-    /// A process goes on writing to a file that has no name any more, and the journal would be compacted behind what nobody
-    /// ever finds again.
+    /// A process can keep writing to a deleted file. Without a check, the journal would be compacted up to a snapshot that is
+    /// gone after a restart.
     /// </summary>
     [Fact]
     public async Task A_host_whose_snapshot_file_is_deleted_says_so_and_loses_nothing()
@@ -69,14 +69,14 @@ public sealed class DiskTests(ITestOutputHelper output)
         Assert.Equal(409, refused.Status);
         Assert.Contains("was deleted, moved or replaced", refused.Text, StringComparison.Ordinal);
 
-        // The line and the answer leave the process by different ways.
+        // The log line and the HTTP response leave the process through different channels, so the line may arrive later.
         await group.EventuallyAsync(() =>
         {
             Assert.Contains("could not take a snapshot", host.Output, StringComparison.Ordinal);
             return Task.CompletedTask;
         });
 
-        // The next one goes to a new file, and whoever dies then has it.
+        // The next snapshot goes to a new file, and so survives a crash.
         var taken = await host.Client.AdministerAsync(HttpMethod.Post, "/snapshots");
         Assert.True(taken.Status == 200, taken.ToString());
         host.Kill();
@@ -136,7 +136,7 @@ public sealed class DiskTests(ITestOutputHelper output)
             Assert.Contains("the journal cannot be read", ready.Text, StringComparison.Ordinal);
         });
 
-        // It is said before it is logged.
+        // The readiness check reports the failure before it is logged.
         await group.EventuallyAsync(() =>
         {
             Assert.Contains(
@@ -146,7 +146,7 @@ public sealed class DiskTests(ITestOutputHelper output)
             return Task.CompletedTask;
         });
 
-        // It says nothing that it does not know, and the others do without it.
+        // The damaged server serves neither a status nor stale reads, and the others continue without it.
         Assert.Null(await victim.Client.StatusAsync());
         Assert.Equal(503, (await victim.Client.GetAsync("w0-000003", stale: true)).Status);
         await load.ProgressAsync(group);
@@ -163,7 +163,7 @@ public sealed class DiskTests(ITestOutputHelper output)
         load.Resume();
     }
 
-    // In a mount namespace of the host's own, and so gone with it.
+    // The disk is mounted in the host's own mount namespace, so it disappears when the host exits.
     private static HostOptions OnSmallDisk(HostOptions options) => options with
     {
         Wrapper =
@@ -185,7 +185,7 @@ public sealed class DiskTests(ITestOutputHelper output)
             }
             catch (IOException)
             {
-                // What of it fitted is written; try with less.
+                // The part that fitted was written. Retry with a smaller size.
                 size /= 2;
             }
         }

@@ -3,29 +3,33 @@ using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Processes;
 
-/// <summary>A wall clock that one process has for itself, by libfaketime. Its monotonic clock is the machine's.</summary>
-/// <param name="file">Tells the process how far its clock is off.</param>
+/// <summary>
+/// A fake wall clock for one process, implemented with libfaketime. The process keeps the machine's monotonic clock.
+/// </summary>
+/// <param name="file">The file from which the process reads its clock offset.</param>
 internal sealed class FakeClock(string file)
 {
     private static readonly string? Library = Directory.GetDirectories("/usr/lib", "*-linux-gnu")
         .Select(static directory => Path.Combine(directory, "faketime", "libfaketimeMT.so.1"))
         .FirstOrDefault(File.Exists);
 
-    /// <summary>Why there are no such clocks here; null: there are.</summary>
+    /// <summary>
+    /// The reason why fake clocks are unavailable on this machine, or <see langword="null"/> if they are available.
+    /// </summary>
     public static string? Reason { get; } = Library is null ? "it needs libfaketime (apt-get install faketime)" : null;
 
-    /// <summary>What the process is started with.</summary>
+    /// <summary>The environment variables to start the process with.</summary>
     public ImmutableDictionary<string, string> Environment { get; } = ImmutableDictionary<string, string>.Empty
         .Add("LD_PRELOAD", Library ?? throw new InvalidOperationException(Reason))
         .Add("FAKETIME_TIMESTAMP_FILE", file)
         .Add("FAKETIME_CACHE_DURATION", "1")
         .Add("FAKETIME_DONT_FAKE_MONOTONIC", "1")
 
-        // With this "fix" for old versions of glibc, .NET's waits end at once.
+        // With this workaround for old versions of glibc enabled, waits in .NET return immediately.
         .Add("FAKETIME_FORCE_MONOTONIC_FIX", "0");
 
-    /// <summary>Sets the clock, within a second.</summary>
-    /// <param name="offset">How far it is off, in whole seconds.</param>
+    /// <summary>Sets the clock. The change takes effect within a second.</summary>
+    /// <param name="offset">The offset from real time, in whole seconds.</param>
     public void Set(TimeSpan offset) =>
         File.WriteAllText(file, offset.TotalSeconds.ToString("+0;-0", CultureInfo.InvariantCulture));
 
@@ -37,7 +41,7 @@ internal sealed class FakeClock(string file)
     }
 }
 
-/// <summary>A test that sets clocks. Without libfaketime it is skipped, or fails where CI=true.</summary>
+/// <summary>Marks a test that changes clocks. Without libfaketime the test is skipped, or fails if CI=true.</summary>
 public sealed class ClockFactAttribute : FactAttribute
 {
     public ClockFactAttribute() => Skip = BuildServer.IsHere ? null : FakeClock.Reason;

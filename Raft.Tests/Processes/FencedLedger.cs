@@ -3,9 +3,9 @@ using System.Globalization;
 namespace Raft.Tests.Processes;
 
 /// <summary>
-/// What leases protect. It takes a write if nobody has come with a higher token. And it remembers from when until when each
-/// writer believed that it has its lease. A write is a line <c>write LEASE TOKEN WRITER TIME</c>, with the machine's monotonic
-/// clock.
+/// A resource protected by fencing tokens. It accepts a write unless it has seen a higher token, and records the interval in
+/// which each writer believed that it held its lease. A write is a line <c>write LEASE TOKEN WRITER TIME</c>, where the time
+/// is from the machine's monotonic clock.
 /// </summary>
 internal sealed class FencedLedger
 {
@@ -13,16 +13,16 @@ internal sealed class FencedLedger
     private readonly Dictionary<string, long> _highest = [];
     private readonly Dictionary<Grant, (long From, long To)> _beliefs = [];
 
-    /// <summary>How many writes came with a lower token than one before.</summary>
+    /// <summary>The number of writes rejected because an earlier write had a higher token.</summary>
     public int Refused { get; private set; }
 
-    /// <summary>How many writes there were.</summary>
+    /// <summary>The total number of writes.</summary>
     public int Writes { get; private set; }
 
-    /// <summary>How many grants have written something.</summary>
+    /// <summary>The number of grants with at least one write.</summary>
     public int Grants => _beliefs.Count;
 
-    /// <summary>Takes a line, and returns whether it is a write.</summary>
+    /// <summary>Records an output line if it is a write, and returns whether it is.</summary>
     public bool Take(string line)
     {
         if (line.Split(' ') is not ["write", var lease, var token, var writer, var time])
@@ -51,7 +51,7 @@ internal sealed class FencedLedger
         return true;
     }
 
-    /// <summary>How many leases somebody believed to have at a time or later.</summary>
+    /// <summary>Counts the leases that a writer believed it held at or after the given time.</summary>
     public int CountSince(long time)
     {
         lock (_lock)
@@ -61,8 +61,8 @@ internal sealed class FencedLedger
     }
 
     /// <summary>
-    /// Pairs of grants of one lease that are not one after the other, in the order of their tokens: both writers believed at one
-    /// moment that they have it, or the later one has a token that is not higher.
+    /// Returns the pairs of grants of the same lease that violate mutual exclusion or token order: both writers believed that
+    /// they held the lease at the same time, or the later grant's token is not higher.
     /// </summary>
     public IReadOnlyList<string> Faults()
     {

@@ -4,7 +4,7 @@ using System.Text.Json;
 
 namespace Raft.Tests.Processes;
 
-/// <summary>A disk that hangs holds up its own writes, and nothing else.</summary>
+/// <summary>Tests that a hung disk blocks only the writes to that disk.</summary>
 [Collection(ProcessGroup.Name)]
 [Trait("Category", ProcessGroup.Category)]
 public sealed class HangingDiskTests(ITestOutputHelper output)
@@ -66,7 +66,7 @@ public sealed class HangingDiskTests(ITestOutputHelper output)
             var more = ThreadsOf(hosts["n1"]) - threads;
             output.WriteLine($"longest gaps {before}, {first}, {then}; {threads} threads, and {more} more after 5 s");
 
-            // They have noticed: a leader whose journal hangs steps down.
+            // The affected groups have detected the hang: a leader whose journal hangs steps down.
             Assert.All(
                 await Task.WhenAll(Hanging.Select(group => StatusAsync(n1, group))),
                 static status => Assert.NotEqual("leader", status.Role));
@@ -74,7 +74,8 @@ public sealed class HangingDiskTests(ITestOutputHelper output)
             Assert.InRange(first, TimeSpan.Zero, before + TimeSpan.FromSeconds(1));
             Assert.InRange(then, TimeSpan.Zero, before + TimeSpan.FromSeconds(1));
 
-            // What waits for the disk holds threads of the whole process, but not more and more of them.
+            // Writes that wait for the disk block threads that the whole process shares, but their number must not keep
+            // growing.
             Assert.InRange(more, -100, 2 * Hanging.Length);
         }
         finally
@@ -86,13 +87,15 @@ public sealed class HangingDiskTests(ITestOutputHelper output)
         await Task.WhenAll(clients);
     }
 
-    /// <summary>Under a single client the thread that reads the leader's messages writes them too.</summary>
+    /// <summary>
+    /// With a single client, the follower writes entries to its journal on the thread that reads the leader's messages.
+    /// </summary>
     [LoopDiskFact]
     public async Task A_follower_whose_disk_hangs_hears_its_leader_and_confirms_nothing()
     {
         using var disk = new LoopDisk();
 
-        // Only a fast disk is written by that thread. Of two servers, the leader needs the other one.
+        // That thread writes only to a fast disk. With two servers, the leader needs the follower to commit.
         Spawner.Run("mount", "-o", "remount,nobarrier", disk.Root);
         using var hosts = new HostGroup(output, size: 2, change: options => HostGroup.WithJournal(
             options with
@@ -152,7 +155,7 @@ public sealed class HangingDiskTests(ITestOutputHelper output)
         return (status.RootElement.GetProperty("role").GetString(), status.RootElement.GetProperty("term").GetInt64());
     }
 
-    /// <summary>The longest time without an answer, from now on.</summary>
+    /// <summary>Measures the longest interval without a response during the given time, starting now.</summary>
     private static async Task<TimeSpan> GapAsync(ConcurrentQueue<long> answered, TimeSpan duration)
     {
         answered.Clear();
@@ -181,7 +184,7 @@ public sealed class HangingDiskTests(ITestOutputHelper output)
             }
             catch (OperationCanceledException)
             {
-                // The test ends, or the host did not answer in time: its disk hangs.
+                // The test is ending, or the request timed out because the host's disk hangs.
             }
         }
     }

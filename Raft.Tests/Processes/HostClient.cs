@@ -7,7 +7,7 @@ using System.Text.Json;
 
 namespace Raft.Tests.Processes;
 
-/// <summary>What is known of a write, or of a read.</summary>
+/// <summary>The outcome of a write or read, as far as the client knows it.</summary>
 internal enum Known
 {
     Done,
@@ -15,17 +15,17 @@ internal enum Known
     Unknown,
 }
 
-/// <summary>What a host said to a request; where it said nothing, <paramref name="Status"/> is 0.</summary>
+/// <summary>A host's response to a request. <paramref name="Status"/> is 0 if there was no response.</summary>
 internal sealed record HostAnswer(int Status, Known Outcome, long Index, string Text);
 
-/// <summary>A host's own view.</summary>
+/// <summary>The status that a host reports for itself.</summary>
 internal sealed record HostStatus(
     string ServerId, string Role, long Term, string? Leader, long CommitIndex, long LastApplied, long LastLogIndex);
 
-/// <summary>A state's keys with their versions, and the log index up to which it had applied the log.</summary>
+/// <summary>The keys in a replica's state with their versions, and the replica's applied index.</summary>
 internal sealed record HostListing(SortedDictionary<string, long> Keys, long AppliedIndex);
 
-/// <summary>Speaks HTTP with one host, and takes its answers at their word.</summary>
+/// <summary>An HTTP client for one host. It reports each outcome exactly as the host states it.</summary>
 internal sealed class HostClient : IDisposable
 {
     private readonly HttpClient _http;
@@ -62,7 +62,10 @@ internal sealed class HostClient : IDisposable
 
     public string Id { get; }
 
-    /// <summary>Writes a key; with a version only over that version, 0 being: only where it is not there.</summary>
+    /// <summary>
+    /// Writes a key. If a version is given, the write succeeds only if the key has that version; 0 requires that the key does
+    /// not exist.
+    /// </summary>
     public Task<HostAnswer> PutAsync(
         string key, string value, long? version = null, (long Id, long Sequence)? session = null) => WriteAsync(() =>
     {
@@ -86,7 +89,8 @@ internal sealed class HostClient : IDisposable
     });
 
     /// <summary>
-    /// Reads a key. Index is the version, 0 where it is not there; the outcome is Done where the answer says something.
+    /// Reads a key. The response's index is the key's version, or 0 if the key does not exist. The outcome is Done for 200
+    /// and 404.
     /// </summary>
     public async Task<HostAnswer> GetAsync(string key, bool stale = false)
     {
@@ -105,7 +109,9 @@ internal sealed class HostClient : IDisposable
         }
     }
 
-    /// <summary>All keys with a prefix. The pages of a state that moves meanwhile need not fit together.</summary>
+    /// <summary>
+    /// Lists all keys with a prefix. If the state changes meanwhile, the pages may be inconsistent with each other.
+    /// </summary>
     public async Task<HostListing> ListAsync(string prefix = "")
     {
         var keys = new SortedDictionary<string, long>(StringComparer.Ordinal);
@@ -133,7 +139,7 @@ internal sealed class HostClient : IDisposable
         }
     }
 
-    /// <summary>The host's own view; null where it has none or does not answer.</summary>
+    /// <summary>Returns the host's status, or <see langword="null"/> if it has none or does not respond.</summary>
     public async Task<HostStatus?> StatusAsync()
     {
         var answer = await AskAsync("/status");
@@ -154,7 +160,7 @@ internal sealed class HostClient : IDisposable
             root.GetProperty("lastLogIndex").GetInt64());
     }
 
-    /// <summary>A request of an operator's: its status and text.</summary>
+    /// <summary>Sends an administrative request, and returns the response's status code and body.</summary>
     public async Task<HostAnswer> AdministerAsync(HttpMethod method, string target)
     {
         try
@@ -170,7 +176,7 @@ internal sealed class HostClient : IDisposable
         }
     }
 
-    /// <summary>/health/ready.</summary>
+    /// <summary>Requests <c>/health/ready</c>.</summary>
     public Task<HostAnswer> ReadyAsync() => AskAsync("/health/ready");
 
     public void Dispose() => _http.Dispose();
@@ -216,13 +222,13 @@ internal sealed class HostClient : IDisposable
         catch (Exception failure)
             when (failure is HttpRequestException or TaskCanceledException or IOException or SocketException or JsonException)
         {
-            // Cut off in the middle: the request may have reached the host.
+            // The request was interrupted, and may have reached the host.
             return new HostAnswer(0, Known.Unknown, 0, failure.Message);
         }
     }
 }
 
-/// <summary>Text as bytes and back.</summary>
+/// <summary>Decodes UTF-8 bytes.</summary>
 internal static class Utf8
 {
     public static string Text(ReadOnlyMemory<byte> bytes) => Encoding.UTF8.GetString(bytes.Span);

@@ -6,7 +6,7 @@ using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Processes;
 
-/// <summary>A group of hosts n1, n2, … in processes of their own.</summary>
+/// <summary>A group of hosts n1, n2, …, each in its own process.</summary>
 internal sealed class HostGroup : IDisposable
 {
     private const int Ports = 12000;
@@ -14,19 +14,22 @@ internal sealed class HostGroup : IDisposable
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
 
-    // Ports are given in turn, so that no test gets the port of another test's host while that host is down.
+    // Ports are assigned round-robin, so that no test gets the port of another test's host while that host is down.
     private static int _lastPort = Random.Shared.Next(Ports);
 
     private readonly ITestOutputHelper _log;
     private readonly TemporaryDirectory _directory = new();
     private readonly int _members;
 
-    /// <summary>Lays a group out on free ports of the loopback address, and starts nothing.</summary>
-    /// <param name="log">Where lines go.</param>
-    /// <param name="change">Changes what a host is started with.</param>
-    /// <param name="size">How many hosts.</param>
-    /// <param name="scheme">How addresses begin.</param>
-    /// <param name="members">The first so many are the group; the others know of none and wait to be added. 0: all are.</param>
+    /// <summary>Configures a group on free loopback ports, without starting it.</summary>
+    /// <param name="log">The test output.</param>
+    /// <param name="change">Customizes each host's options.</param>
+    /// <param name="size">The number of hosts.</param>
+    /// <param name="scheme">The scheme of the Akka addresses.</param>
+    /// <param name="members">
+    /// The number of hosts in the initial configuration; the others start without a group and wait to be added. 0 means all
+    /// hosts.
+    /// </param>
     public HostGroup(
         ITestOutputHelper log,
         Func<HostOptions,
@@ -50,7 +53,7 @@ internal sealed class HostGroup : IDisposable
         })))];
     }
 
-    /// <summary>Lays a group out whose hosts show a certificate of an authority that their machine trusts.</summary>
+    /// <summary>Configures a group whose hosts present a certificate from a CA in the machine's trust store.</summary>
     public static HostGroup WithTls(ITestOutputHelper log, TemporaryDirectory directory, Certificates authority, int size)
     {
         var (trusted, own) =
@@ -66,7 +69,7 @@ internal sealed class HostGroup : IDisposable
             scheme: "akka.ssl.tcp");
     }
 
-    /// <summary>Lays a group out in network namespaces, and starts nothing.</summary>
+    /// <summary>Configures a group in network namespaces, without starting it.</summary>
     public HostGroup(ITestOutputHelper log, NamespaceNetwork network, string configuration = "")
     {
         const string Http = "http://127.0.0.1:8080";
@@ -86,7 +89,7 @@ internal sealed class HostGroup : IDisposable
         }))];
     }
 
-    /// <summary>Lays a group of three out at addresses that its data already name, and starts nothing.</summary>
+    /// <summary>Configures a group of three at the addresses recorded in its existing data, without starting it.</summary>
     public HostGroup(ITestOutputHelper log, Func<int, string> address, Func<HostOptions, HostOptions> change)
     {
         const int Members = 3;
@@ -104,20 +107,21 @@ internal sealed class HostGroup : IDisposable
 
     public IReadOnlyList<HostProcess> Hosts { get; }
 
-    /// <summary>The hosts' addresses in Akka.</summary>
+    /// <summary>The hosts' Akka addresses.</summary>
     public ImmutableArray<string> Addresses { get; }
 
-    /// <summary><c>raft.servers</c>, in HOCON.</summary>
+    /// <summary>The value of <c>raft.servers</c>, in HOCON.</summary>
     private string Servers => ServersOf(_members);
 
     public HostProcess this[string id] => Hosts.Single(host => host.Id == id);
 
-    /// <summary>A host's address in Akka.</summary>
+    /// <summary>Returns a host's Akka address.</summary>
     public Akka.Actor.Address AddressOf(HostProcess host) =>
         Akka.Actor.Address.Parse(Addresses[int.Parse(host.Id[1..], CultureInfo.InvariantCulture) - 1]);
 
     /// <summary>
-    /// Ports that are free, and below those that the system gives to outgoing connections: a host comes back to its own.
+    /// Returns free ports below the ephemeral range, so that no outgoing connection takes a host's port while the host
+    /// restarts.
     /// </summary>
     public static int[] FreePorts(int count)
     {
@@ -133,7 +137,7 @@ internal sealed class HostGroup : IDisposable
             }
             catch (SocketException)
             {
-                // Taken: try another.
+                // The port is in use. Try the next one.
             }
         }
 
@@ -141,8 +145,8 @@ internal sealed class HostGroup : IDisposable
     }
 
     /// <summary>
-    /// What a host starts from. Every other one keeps its journal in SQLite and the others have the default, so that all of
-    /// these tests run on both, unless they choose by <see cref="WithJournal"/>.
+    /// Returns a host's HOCON configuration. Even-numbered hosts keep their journal in SQLite and the others use the default,
+    /// so every test covers both unless it selects one with <see cref="WithJournal"/>.
     /// </summary>
     public static string Configuration(int number, string servers, string http) => $$"""
         raft {
@@ -155,19 +159,24 @@ internal sealed class HostGroup : IDisposable
 
         """;
 
-    /// <summary>Has a host keep its journal in one way or the other (<c>raft.storage.journal</c>).</summary>
+    /// <summary>Selects a host's journal implementation (<c>raft.storage.journal</c>).</summary>
     public static HostOptions WithJournal(HostOptions options, string journal) =>
         options with { Configuration = $"{options.Configuration}raft.storage.journal = {journal}\n" };
 
-    /// <summary>What a host starts from that knows of no group, or has a journal that does: where it listens.</summary>
+    /// <summary>
+    /// Returns a configuration with a listening address and no server list, for a host that joins a group or whose journal
+    /// already holds the group's configuration.
+    /// </summary>
     public static string Joining(int number, int port, string http) => Configuration(number, "[]", http)
         + $"akka.remote.dot-netty.tcp {{ hostname = \"127.0.0.1\", port = {port} }}\n";
 
-    /// <summary>A host's configuration with all hosts in <c>raft.servers</c>, the members and the others.</summary>
+    /// <summary>
+    /// Returns a host's configuration with every host in <c>raft.servers</c>, whether or not it is a member.
+    /// </summary>
     public string ConfigurationOfAll(HostProcess host) => Configuration(
         int.Parse(host.Id[1..], CultureInfo.InvariantCulture), ServersOf(Hosts.Count), host.Options.Http.ToString().TrimEnd('/'));
 
-    /// <summary>Starts the group's members.</summary>
+    /// <summary>Starts the group's members, and waits for a leader.</summary>
     public async Task StartAsync()
     {
         var members = Hosts.Take(_members).ToArray();
@@ -179,7 +188,7 @@ internal sealed class HostGroup : IDisposable
         await LeaderAsync(members);
     }
 
-    /// <summary>Waits until all of these hosts (or all) follow one of them, and returns it.</summary>
+    /// <summary>Waits until the given hosts (by default all) agree that one of them is the leader, and returns it.</summary>
     public async Task<HostProcess> LeaderAsync(params HostProcess[] among)
     {
         among = among.Length == 0 ? [.. Hosts] : among;
@@ -196,7 +205,8 @@ internal sealed class HostGroup : IDisposable
     }
 
     /// <summary>
-    /// Waits until these hosts (or all) have applied the same, at least up to an index, and returns what they hold.
+    /// Waits until the given hosts (by default all) have the same applied index, at least <paramref name="atLeast"/>, and the
+    /// same keys. Returns those keys.
     /// </summary>
     public async Task<HostListing> ConvergedAsync(long atLeast = 0, string prefix = "", params HostProcess[] among)
     {
@@ -217,7 +227,7 @@ internal sealed class HostGroup : IDisposable
         return common!;
     }
 
-    /// <summary>Waits until an assertion holds, with ample time; returns how long that took.</summary>
+    /// <summary>Retries an assertion until it passes or a generous timeout elapses, and returns the time it took.</summary>
     public async Task<TimeSpan> EventuallyAsync(Func<Task> assertion, TimeSpan? patience = null)
     {
         var clock = Stopwatch.StartNew();
@@ -242,7 +252,7 @@ internal sealed class HostGroup : IDisposable
         }
     }
 
-    /// <summary>What each server says of itself, for whoever reads why a test failed.</summary>
+    /// <summary>Logs each server's status, to help diagnose a failed test.</summary>
     private async Task LogStatusAsync()
     {
         foreach (var host in Hosts)
@@ -261,7 +271,7 @@ internal sealed class HostGroup : IDisposable
     public void Log(string line) =>
         _log.WriteLine($"{DateTime.UtcNow.ToString("HH:mm:ss.fff", CultureInfo.InvariantCulture)}Z {line}");
 
-    /// <summary>Ends all processes and, should the test have failed, leaves what they said in its output.</summary>
+    /// <summary>Kills all processes and copies their output to the test output, to help diagnose a failure.</summary>
     public void Dispose()
     {
         foreach (var host in Hosts)

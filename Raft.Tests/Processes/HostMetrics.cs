@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace Raft.Tests.Processes;
 
-/// <summary>What a host shows at <c>/metrics</c>, at one moment.</summary>
+/// <summary>A single scrape of a host's <c>/metrics</c>.</summary>
 internal sealed class HostMetrics
 {
     private readonly List<(string Name, string Labels, double Value)> _series = [];
@@ -26,11 +26,14 @@ internal sealed class HostMetrics
             : throw new HttpRequestException($"{host.Id} shows no metrics: {answer.Text}");
     }
 
-    /// <summary>The value of a series that has no labels but the server's, or of the one that is about a peer.</summary>
+    /// <summary>Gets the value of a series that has only the server's labels, or of the series for the given peer.</summary>
     public double this[string name, HostProcess? peer = null] => _series.Single(series =>
         series.Name == name && (peer is null || series.Labels.Contains($"peer=\"{peer.Id}\"", StringComparison.Ordinal))).Value;
 
-    /// <summary>Under which bound 99 of 100 values of a histogram are that came since an earlier moment.</summary>
+    /// <summary>
+    /// Returns the upper bound of the histogram bucket that contains the 99th percentile of the values recorded since an
+    /// earlier scrape.
+    /// </summary>
     public double P99(string name, HostMetrics since)
     {
         var counts = Buckets(name)

@@ -3,53 +3,55 @@ using System.Text;
 
 namespace Raft.Tests.Processes;
 
-/// <summary>How a host is started. Started again it has the same addresses and the same data.</summary>
+/// <summary>The options for starting a host. A restarted host keeps its addresses and data.</summary>
 internal sealed record HostOptions
 {
     public required string Id { get; init; }
 
-    /// <summary>Its own directory: configuration and, unless something else is said, data.</summary>
+    /// <summary>The host's working directory, which holds its configuration and, by default, its data.</summary>
     public required string Directory { get; init; }
 
-    /// <summary>HOCON that is laid over the defaults.</summary>
+    /// <summary>HOCON that overrides the defaults.</summary>
     public required string Configuration { get; init; }
 
     public required Uri Http { get; init; }
 
-    /// <summary>Further configuration files, below <see cref="Configuration"/>.</summary>
+    /// <summary>Additional configuration files, which <see cref="Configuration"/> overrides.</summary>
     public ImmutableArray<string> Files { get; init; } = [];
 
     public ImmutableDictionary<string, string> Environment { get; init; } = ImmutableDictionary<string, string>.Empty;
 
-    /// <summary>What is run.</summary>
+    /// <summary>The assembly to run.</summary>
     public string Assembly { get; init; } = "Raft.Host.dll";
 
-    /// <summary>What the host is told to be: one server (<c>node</c>) or a whole group (<c>dev</c>).</summary>
+    /// <summary>The command to run: one server (<c>node</c>) or a whole group (<c>dev</c>).</summary>
     public string Command { get; init; } = "node";
 
-    /// <summary>A program that starts the host in its own place, with its arguments, such as nsenter.</summary>
+    /// <summary>A wrapper program and its arguments, such as nsenter, that execs the host.</summary>
     public ImmutableArray<string> Wrapper { get; init; } = [];
 
-    /// <summary>Is told each line of its standard output; null: nobody is.</summary>
+    /// <summary>An optional callback for each line of the host's standard output.</summary>
     public Action<string>? OnLine { get; init; }
 
-    /// <summary>Where connections to it are made from; null: from here.</summary>
+    /// <summary>
+    /// The network namespace from which clients connect to the host, or <see langword="null"/> for the test's own.
+    /// </summary>
     public NetworkNamespace? Namespace { get; init; }
 
     /// <summary>
-    /// Where today's Raft.Host is: in the tests' own directory, or where <c>RAFT_TEST_HOST</c> says, for example as the
-    /// container's image has it (<c>.ci/image</c>).
+    /// The directory of the current build of Raft.Host: the tests' output directory, or <c>RAFT_TEST_HOST</c> if it is set,
+    /// for example to test the build in the container image (<c>.ci/image</c>).
     /// </summary>
     public static string Today { get; } =
         System.Environment.GetEnvironmentVariable("RAFT_TEST_HOST") is { Length: > 0 } given ? given : AppContext.BaseDirectory;
 
-    /// <summary>The directory that the host's assemblies are in.</summary>
+    /// <summary>The directory that contains the host's assemblies.</summary>
     public string Program { get; init; } = Today;
 
     public string DataDirectory => Path.Combine(Directory, "data");
 }
 
-/// <summary>Raft.Host in a process of its own.</summary>
+/// <summary>Runs Raft.Host in a separate process.</summary>
 internal sealed class HostProcess : IDisposable
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
@@ -75,28 +77,28 @@ internal sealed class HostProcess : IDisposable
 
     public bool HasExited => Running.HasExited;
 
-    /// <summary>Whether it was started and has not ended.</summary>
+    /// <summary>Whether the process was started and has not exited.</summary>
     public bool IsRunning => _process is { HasExited: false };
 
-    /// <summary>All that it has written to standard output, in all of its lives.</summary>
+    /// <summary>The host's standard output, across all restarts.</summary>
     public string Output => Read(_output);
 
-    /// <summary>All that it has written to standard error, in all of its lives.</summary>
+    /// <summary>The host's standard error, across all restarts.</summary>
     public string Error => Read(_error);
 
     private Process Running => _process ?? throw new InvalidOperationException($"{Id} was not started");
 
-    /// <summary>A client with a patience of its own. The host's own request timeout is 10 s.</summary>
+    /// <summary>Creates a client with the given timeout. The host's own request timeout is 10 s.</summary>
     public HostClient NewClient(TimeSpan patience) => new(Id, Options.Http, Options.Namespace, patience);
 
-    /// <summary>What it is started with from the next start on.</summary>
+    /// <summary>Replaces the configuration, starting with the next restart.</summary>
     public void Reconfigure(string configuration) => Options = Options with { Configuration = configuration };
 
-    /// <summary>In which environment it is started from the next start on.</summary>
+    /// <summary>Replaces the environment variables, starting with the next restart.</summary>
     public void Configure(ImmutableDictionary<string, string> environment) =>
         Options = Options with { Environment = environment };
 
-    /// <summary>What it is told to be from the next start on.</summary>
+    /// <summary>Replaces the command, starting with the next restart.</summary>
     public void RunAs(string command) => Options = Options with { Command = command };
 
     public void Start()
@@ -118,7 +120,7 @@ internal sealed class HostProcess : IDisposable
             RedirectStandardError = true,
         };
 
-        // What is for the tests is no setting of the host, which would say so.
+        // Remove the tests' own variables, which the host would report as unknown settings.
         foreach (var name in start.Environment.Keys.Where(static name => name.StartsWith("RAFT_TEST_", StringComparison.Ordinal)))
         {
             start.Environment.Remove(name);
@@ -129,13 +131,13 @@ internal sealed class HostProcess : IDisposable
             start.Environment[name] = value;
         }
 
-        // The image's code is compiled already. To compile it again takes half of a short life's processor time.
+        // The image's code is precompiled. Recompiling it would take half the CPU time of a short-lived process.
         if (Options.Program == HostOptions.Today && HostOptions.Today != AppContext.BaseDirectory)
         {
             start.Environment["DOTNET_TC_CallCountingDelayMs"] = $"{30_000:X}";
         }
 
-        // A process per server on a machine with few cores: no idle thread spins, and no heap per core.
+        // There is a process per server on a machine with few cores, so disable thread pool spinning and the server GC.
         start.Environment["DOTNET_ThreadPool_UnfairSemaphoreSpinLimit"] = "0";
         start.Environment["DOTNET_gcServer"] = "0";
         start.Environment["DOTNET_CLI_TELEMETRY_OPTOUT"] = "1";
@@ -157,7 +159,7 @@ internal sealed class HostProcess : IDisposable
     }
 
     /// <summary>
-    /// Runs another command of the host to its end, in this one's directory; returns the exit code and all that it said.
+    /// Runs a Raft.Host command to completion in this host's directory, and returns its exit code and combined output.
     /// </summary>
     public (int ExitCode, string Text) Run(params string[] arguments)
     {
@@ -168,7 +170,7 @@ internal sealed class HostProcess : IDisposable
         return (process.ExitCode, output + error.Result);
     }
 
-    /// <summary>Runs another command of the host, and kills it (kill -9) after a while, unless it has ended.</summary>
+    /// <summary>Starts a Raft.Host command, and kills it (kill -9) after a delay if it is still running.</summary>
     public async Task RunAndKillAsync(TimeSpan after, params string[] arguments)
     {
         using var process = StartCommand(arguments);
@@ -185,7 +187,7 @@ internal sealed class HostProcess : IDisposable
             RedirectStandardError = true,
         });
 
-    /// <summary>kill -9, and waits until it is gone.</summary>
+    /// <summary>Kills the process (kill -9), and waits for it to exit.</summary>
     public void Kill()
     {
         if (_process is { HasExited: false })
@@ -198,7 +200,7 @@ internal sealed class HostProcess : IDisposable
 
     public void Send(Signal signal) => Spawner.Send(ProcessId, signal);
 
-    /// <summary>Waits for its end and returns the exit code.</summary>
+    /// <summary>Waits for the process to exit, and returns its exit code.</summary>
     public async Task<int> ExitAsync()
     {
         using var limit = new CancellationTokenSource(Patience);
@@ -206,7 +208,7 @@ internal sealed class HostProcess : IDisposable
         return Running.ExitCode;
     }
 
-    /// <summary>SIGTERM, and the exit code.</summary>
+    /// <summary>Sends SIGTERM, waits for the process to exit, and returns its exit code.</summary>
     public Task<int> TerminateAsync()
     {
         Send(Signal.Terminate);

@@ -5,14 +5,14 @@ using Raft.Tests.Remoting.Door;
 
 namespace Raft.Tests.Processes;
 
-/// <summary>A stranger who reaches the port of a host, and what the host makes of what he sends.</summary>
+/// <summary>Tests how a host handles messages from an attacker who can reach its port.</summary>
 [Collection(ProcessGroup.Name)]
 [Trait("Category", ProcessGroup.Category)]
 public sealed class HostileMessagesTests(ITestOutputHelper output)
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
 
-    /// <summary>Akka's serializers for which Akka.NET looks for the type that a manifest names.</summary>
+    /// <summary>The ids of the serializers for which Akka.NET resolves the manifest as a type name.</summary>
     private static readonly int[] Serializers = [0, 1, 2, 3, 4, 6, 7, 8, 22];
 
     [Theory]
@@ -56,7 +56,9 @@ public sealed class HostileMessagesTests(ITestOutputHelper output)
         IActorRef To(string path) => ((ExtendedActorSystem)stranger).Provider.ResolveActorRef(group.Addresses[0] + path);
     }
 
-    /// <summary>Without certificates nobody knows who speaks; what can be known is that nobody asked.</summary>
+    /// <summary>
+    /// Without certificates a server cannot authenticate the sender, but it can detect that a response is unsolicited.
+    /// </summary>
     [Fact]
     public async Task Answers_in_a_members_name_to_names_that_can_be_guessed_elect_depose_and_end_nobody()
     {
@@ -99,7 +101,7 @@ public sealed class HostileMessagesTests(ITestOutputHelper output)
         Assert.Equal(Known.Done, (await host.Client.PutAsync("after", "it")).Outcome);
         foreach (var (address, known) in group.Addresses.Zip(before))
         {
-            // On the same connection, behind all of it.
+            // This request uses the same connection, so it arrives after all the forged messages.
             var after = await To(address, "/user/raft-kv").Ask<RaftStatus>(new GetStatus(), Patience);
             Assert.Equal((known.Role, known.Term, known.LeaderId), (after.Role, after.Term, after.LeaderId));
         }
@@ -159,7 +161,7 @@ public sealed class HostileMessagesTests(ITestOutputHelper output)
         stranger.ActorSelection(address + "/user/raft-kv/*").Tell(PoisonPill.Instance);
         stranger.ActorSelection(address + "/user").Tell(PoisonPill.Instance);
 
-        // On the same connection, behind all of it.
+        // This request uses the same connection, so it arrives after all the stop messages.
         Assert.IsType<LeaderInfo>(await raft.Ask<object>(new GetLeader(), Patience));
         Assert.Equal(Known.Done, (await host.Client.PutAsync("after", "it")).Outcome);
         await stranger.Terminate();
@@ -168,7 +170,7 @@ public sealed class HostileMessagesTests(ITestOutputHelper output)
     private HostGroup NewGroup(TemporaryDirectory directory, Certificates authority, bool tls) =>
         tls ? HostGroup.WithTls(output, directory, authority, size: 1) : new HostGroup(output, size: 1);
 
-    // The stranger itself trusts everybody.
+    // The attacker does not validate the host's certificate.
     private static string TlsOf(TemporaryDirectory directory, Certificates authority) =>
         Certificates.Settings(authority.WriteServer(directory["stranger.pfx"]), suppress: true);
 }

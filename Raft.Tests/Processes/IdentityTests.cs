@@ -5,7 +5,7 @@ using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Processes;
 
-/// <summary>Who says that it is n1 is n1: its certificate says so, and nothing else does.</summary>
+/// <summary>Tests that a server's identity is established by its certificate, and by nothing else.</summary>
 [Collection(ProcessGroup.Name)]
 [Trait("Category", ProcessGroup.Category)]
 public sealed class IdentityTests(ITestOutputHelper output)
@@ -27,11 +27,12 @@ public sealed class IdentityTests(ITestOutputHelper output)
         var (victim, thief) = (group.Hosts.First(host => host != leader), group.Hosts.Last(host => host != leader));
         using var stranger = Outsider(Secure(directory["authority.pem"], directory[thief.Id + ".pfx"]));
 
-        // Each of these would keep other entries at a follower, stop the leader, or end its term.
+        // If accepted, these messages would corrupt a follower's log, stop the leader, or end its term.
         await ForgeAsync(group, stranger, victim, leader, term, repeat: 20);
         await ForgeAsync(group, stranger, leader, victim, term, repeat: 20);
 
-        // On the same connection, behind all of it. The thief is a server, and may ask.
+        // This request uses the same connection, so it arrives after all the forged messages. The stolen certificate is a
+        // server's, which may send client requests.
         foreach (var host in new[] { victim, leader })
         {
             Assert.IsType<LeaderInfo>(await To(stranger, group, host).Ask<object>(new GetLeader(), Patience));
@@ -62,7 +63,8 @@ public sealed class IdentityTests(ITestOutputHelper output)
         await UnchangedAsync(group, leader, term, before);
         await SaysAsync(group, victim, "the sender's certificate is that of client 'app' of group 'kv'");
 
-        // It is answered on the connection that the server opens to it, whose certificate is a server's.
+        // The response arrives on a connection that the server opens to the client, and authenticates with its server
+        // certificate.
         Assert.IsType<Applied>(await To(client, group, leader).Ask<object>(
             new ApplyBarrier(), Patience));
         await client.Terminate();
@@ -101,7 +103,7 @@ public sealed class IdentityTests(ITestOutputHelper output)
         var term = (await leader.Client.StatusAsync())!.Term;
         var (victim, thief) = (group.Hosts.First(host => host != leader), group.Hosts.Last(host => host != leader));
 
-        // It says that it is at the leader's address, with a number of its own: to Akka.NET, a leader that was started anew.
+        // The attacker claims the leader's address with its own UID. To Akka.NET that looks like a restarted leader.
         using var stranger = Outsider(
             $"akka.remote.dot-netty.tcp.public-port = {group.AddressOf(leader).Port}\n"
             + Secure(directory["authority.pem"], directory[thief.Id + ".pfx"]));
@@ -141,12 +143,12 @@ public sealed class IdentityTests(ITestOutputHelper output)
         await using var load = new WriteLoad(group.Hosts);
         await load.ProgressAsync(group);
 
-        // One server logs while the others have certificates without names yet.
+        // One server runs with identities = log while the others' certificates do not carry identities yet.
         await RestartAsync(group, group.Hosts[0], $"raft.tls {{ authority = \"{trusted}\", identities = log }}\n");
         await load.ProgressAsync(group);
         await SaysAsync(group, group.Hosts[0], "raft.tls.identities = on would refuse");
 
-        // New certificates are taken up as they are: but connections that stand go on with the old ones.
+        // The new certificates are reloaded without a restart, but open connections keep using the old ones.
         foreach (var host in group.Hosts)
         {
             authority.WriteServer(directory[host.Id + ".pfx"], CertificateFault.None, $"raft://kv/server/{host.Id}");
@@ -179,7 +181,9 @@ public sealed class IdentityTests(ITestOutputHelper output)
             StringComparison.Ordinal);
     }
 
-    /// <summary>A line of the log leaves a process by another way than its answers, and may come later.</summary>
+    /// <summary>
+    /// Waits for a log line, which leaves the process through a different channel than responses and may arrive later.
+    /// </summary>
     private static Task<TimeSpan> SaysAsync(HostGroup group, HostProcess host, string text) => group.EventuallyAsync(() =>
     {
         Assert.Contains(text, host.Output, StringComparison.Ordinal);
@@ -194,7 +198,7 @@ public sealed class IdentityTests(ITestOutputHelper output)
         await group.LeaderAsync();
     }
 
-    /// <summary>What a member that lies could send in another's name.</summary>
+    /// <summary>Sends the messages that a malicious member could forge in another member's name.</summary>
     private static async Task ForgeAsync(
         HostGroup group, ActorSystem stranger, HostProcess target, HostProcess claimed, long term, int repeat)
     {

@@ -8,17 +8,17 @@ using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Processes;
 
-/// <summary>A write of the key-value store as it stands in a log.</summary>
+/// <summary>A key-value write, as recorded in the log.</summary>
 internal sealed record JournalWrite(long Index, long Term, string Key);
 
-/// <summary>A stopped host's journal: read, copied, damaged.</summary>
+/// <summary>Reads, copies and corrupts the journal of a stopped host.</summary>
 internal sealed class JournalFile(HostProcess host)
 {
     private string Directory => Path.Combine(host.Options.DataDirectory, "kv", host.Id);
 
     private string Database => Path.Combine(Directory, "journal.db");
 
-    /// <summary>The puts and deletes of the log, in its order, as the journal's events give it.</summary>
+    /// <summary>Replays the journal's events, and returns the log's puts and deletes in order.</summary>
     public IReadOnlyList<JournalWrite> Writes()
     {
         using var system = ActorSystem.Create(
@@ -72,7 +72,7 @@ internal sealed class JournalFile(HostProcess host)
     }
 
     /// <summary>
-    /// Copies it, and leaves nothing of an older copy: a write-ahead log of that one would take the database back.
+    /// Copies the journal. An older copy is deleted first, because its leftover write-ahead log would roll the database back.
     /// </summary>
     public void CopyTo(string directory)
     {
@@ -84,7 +84,7 @@ internal sealed class JournalFile(HostProcess host)
         DirectoryCopy.Make(Directory, directory);
     }
 
-    /// <summary>Puts a copy back, and says that it is the newest (docs/repair.md).</summary>
+    /// <summary>Restores a copy, and marks it as the latest one by deleting its origin file (docs/repair.md).</summary>
     public void RestoreFrom(string directory)
     {
         System.IO.Directory.Delete(Directory, recursive: true);
@@ -92,7 +92,7 @@ internal sealed class JournalFile(HostProcess host)
         File.Delete(Path.Combine(Directory, "origin"));
     }
 
-    /// <summary>Changes one byte in the middle of the first row that holds a text.</summary>
+    /// <summary>Flips a bit in the first row that contains the given string.</summary>
     public void CorruptRowWith(string text)
     {
         var (sequence, message) = Query(
@@ -106,7 +106,7 @@ internal sealed class JournalFile(HostProcess host)
             ("$sequence", sequence));
     }
 
-    /// <summary>Removes a row out of the middle.</summary>
+    /// <summary>Deletes a row in the middle of the journal.</summary>
     public void DeleteMiddleRow()
     {
         var last = Query("SELECT max(sequence_number) FROM raft_journal", static row => row.GetInt64(0)).Single();

@@ -3,7 +3,7 @@ using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Processes;
 
-/// <summary>kill -9, at any moment, of any number of servers.</summary>
+/// <summary>Kills (kill -9) one or all servers at random moments.</summary>
 [Collection(ProcessGroup.StartingLane)]
 [Trait("Category", ProcessGroup.Category)]
 public sealed class KillTests(ITestOutputHelper output)
@@ -29,7 +29,7 @@ public sealed class KillTests(ITestOutputHelper output)
                     : [random.Next(2) == 0 ? await group.LeaderAsync() : group.Hosts[random.Next(3)]];
                 Array.ForEach(killed, static host => host.Kill());
 
-                // Before the others have noticed, while they elect, or when they have long gone on.
+                // Restart before the others detect the failure, during the election, or well after it.
                 await Task.Delay(random.Next(4) * 500);
                 Array.ForEach(killed, static host => host.Start());
                 await group.LeaderAsync();

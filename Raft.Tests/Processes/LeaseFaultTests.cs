@@ -6,7 +6,8 @@ using Raft.Tests.Processes.Members;
 namespace Raft.Tests.Processes;
 
 /// <summary>
-/// A cluster singleton and 16 shards, while processes are killed and stand still, and while their clocks are set.
+/// Tests the Akka leases of a cluster singleton and 16 shards while processes are killed or paused and their wall clocks
+/// jump.
 /// </summary>
 [Collection(ProcessGroup.Name)]
 [Trait("Category", ProcessGroup.Category)]
@@ -16,10 +17,10 @@ public sealed class LeaseFaultTests : IDisposable
     private const int Leases = 17;
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(90);
 
-    // Akka.Cluster must notice, wait until it is sure (stable-after), and the lease must end.
+    // Long enough for Akka.Cluster to detect the failure and wait for stable-after, and for the Akka lease to expire.
     private static readonly TimeSpan Takeover = TimeSpan.FromSeconds(14);
 
-    // RAFT_TEST_SECONDS=300 is for a change of the leases.
+    // Run with RAFT_TEST_SECONDS=300 after changing the lease code.
     private static readonly TimeSpan Duration = TimeSpan.FromSeconds(
         int.Parse(Environment.GetEnvironmentVariable("RAFT_TEST_SECONDS") ?? "20", CultureInfo.InvariantCulture));
 
@@ -31,7 +32,7 @@ public sealed class LeaseFaultTests : IDisposable
     private readonly FakeClock[] _clocks;
     private readonly HostProcess[] _members;
 
-    // How many members of the cluster each of them sees.
+    // The number of cluster members that each process sees.
     private readonly int[] _seen = new int[Size];
     private long _changed;
     private volatile int _lastWriter;
@@ -68,9 +69,10 @@ public sealed class LeaseFaultTests : IDisposable
         var clock = Stopwatch.StartNew();
         for (var strike = 0; clock.Elapsed < Duration; strike++)
         {
-            // Two of three at a time would be the end of the cluster, and nobody begins another one. So would be the death of the
-            // member that has the resolver's lease: the others could not get it. And a member whose clock is set back while it
-            // joins never joins: Akka.NET waits by the wall clock.
+            // Wait for a complete, stable cluster. Losing two of three members at once would end the cluster, and no member
+            // forms a new one. So would killing the member that holds the resolver's lease, because the others could not
+            // acquire it. Also, a member whose clock is set back while it is joining never joins, because Akka.NET waits on
+            // the wall clock.
             var rest = strike > 0 ? MemberConfiguration.ReleaseAfter : TimeSpan.Zero;
             await UntilAsync(
                 () => _seen.All(static count => count == Size) && Stopwatch.GetElapsedTime(Volatile.Read(ref _changed)) > rest,
@@ -123,7 +125,8 @@ public sealed class LeaseFaultTests : IDisposable
             return;
         }
 
-        // Until others do its work; or just so that it may keep its leases, or not.
+        // Pause either until other members take over its work, or for a random time after which it may or may not still hold
+        // its leases.
         var pause = strike % 4 == 0 ? Takeover : TimeSpan.FromSeconds(_random.Next(2, 9));
         _output.WriteLine($"{member.Id} stands still for {pause}");
         member.Send(Signal.Stop);

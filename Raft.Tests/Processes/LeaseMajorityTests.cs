@@ -6,8 +6,8 @@ using Raft.Tests.Processes.Members;
 namespace Raft.Tests.Processes;
 
 /// <summary>
-/// Five processes, each with a member of an Akka.Cluster and a server of the group that keeps the split brain resolver's
-/// lease. The network is cut between two and three of them.
+/// Runs five processes, each with an Akka.Cluster member and a server of the group that stores the split brain resolver's
+/// lease, and partitions the network into sides of two and three.
 /// </summary>
 [Collection(ProcessGroup.Name)]
 [Trait("Category", ProcessGroup.Category)]
@@ -16,7 +16,7 @@ public sealed class LeaseMajorityTests(ITestOutputHelper output)
     private const int Size = 5;
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(90);
 
-    // Each takes half a minute. RAFT_TEST_CUTS=20 is for a change of the leases.
+    // Each partition takes half a minute. Run with RAFT_TEST_CUTS=20 after changing the lease code.
     private static readonly int Cuts =
         int.Parse(Environment.GetEnvironmentVariable("RAFT_TEST_CUTS") ?? "2", CultureInfo.InvariantCulture);
 
@@ -37,7 +37,7 @@ public sealed class LeaseMajorityTests(ITestOutputHelper output)
             {
                 await UntilAsync(members, () => members.All(static member => Last(member, "members") == "5"));
 
-                // Every other time the group's leader is on the smaller side.
+                // In every other round the group's leader is on the minority side.
                 var leader = members.Single(member => member.Id == Last(members[0], "leader"));
                 var others = members.Remove(leader).Shuffle().ToArray();
                 HostProcess[] few = cut % 2 == 1 ? [leader, others[0]] : others[..2];
@@ -68,7 +68,7 @@ public sealed class LeaseMajorityTests(ITestOutputHelper output)
 
     private static int Number(HostProcess member) => member.Id[^1] - '0';
 
-    /// <summary>What a member said last of something.</summary>
+    /// <summary>Returns the value in the last output line of a member that starts with the given key.</summary>
     private static string Last(HostProcess member, string what) => member.Output.Split('\n')
         .LastOrDefault(line => line.StartsWith(what + " ", StringComparison.Ordinal))?.Trim()[(what.Length + 1)..]
         ?? string.Empty;

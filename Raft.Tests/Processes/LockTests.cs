@@ -2,7 +2,7 @@ using System.Text.Json;
 
 namespace Raft.Tests.Processes;
 
-/// <summary>What becomes of a lock, and of who waits for it, when the servers of its group end.</summary>
+/// <summary>Tests what happens to a lock and its waiters when the servers of its group are killed or paused.</summary>
 [Collection(ProcessGroup.Name)]
 [Trait("Category", ProcessGroup.Category)]
 public sealed class LockTests(ITestOutputHelper output)
@@ -22,12 +22,12 @@ public sealed class LockTests(ITestOutputHelper output)
         await RenewAsync(group, held);
         Array.ForEach([.. group.Hosts], static host => host.Kill());
 
-        // Time is what this is about: the group's clock stands still meanwhile.
+        // The outage must outlast the TTL: the group's clock does not advance while the group is down.
         await Task.Delay(TimeToLive + 1000);
         Array.ForEach([.. group.Hosts], static host => host.Start());
         await RenewAsync(group, held);
 
-        // Nobody renews it any more.
+        // The lock is no longer renewed, so it expires.
         var next = await TakeAsync(group, "b");
         Assert.True(next > held);
     }
@@ -44,7 +44,8 @@ public sealed class LockTests(ITestOutputHelper output)
         await group.EventuallyAsync(async () => Assert.Contains(
             "\"waiting\": []", (await AskAsync(group, HttpMethod.Get, "/locks/l")).Text, StringComparison.Ordinal));
 
-        // The release lies in a server that stands still. Its owner hears nothing, and takes the lock again through another.
+        // The release is stuck in a paused server. The owner gets no response, and acquires the lock again through another
+        // server.
         other.Send(Signal.Stop);
         var release = $"/locks/l?owner=a&token={first}";
         var late = other.Client.AdministerAsync(HttpMethod.Delete, release);
@@ -52,7 +53,7 @@ public sealed class LockTests(ITestOutputHelper output)
         other.Send(Signal.Continue);
         await late;
 
-        // That server may have lost the request with its leader.
+        // That server may have dropped the request when it lost its leader, so send it again.
         await group.EventuallyAsync(async () =>
             Assert.Equal(200, (await other.Client.AdministerAsync(HttpMethod.Delete, release)).Status));
         await RenewAsync(group, second);
@@ -63,7 +64,7 @@ public sealed class LockTests(ITestOutputHelper output)
         Configuration = options.Configuration + "raft.groups.kv {}\nraft.groups.locks {}\nhost.lock-groups = [locks]\n",
     });
 
-    /// <returns>The token.</returns>
+    /// <summary>Acquires the lock, and returns its fencing token.</summary>
     private static async Task<long> TakeAsync(HostGroup group, string owner, int timeToLive = TimeToLive)
     {
         var path = $"/locks/l?owner={owner}&ttl-ms={timeToLive}&wait-ms={TimeToLive}";
@@ -78,7 +79,9 @@ public sealed class LockTests(ITestOutputHelper output)
         return token;
     }
 
-    /// <summary>Renews it as soon as there is a leader. If it was lost, it is so for good.</summary>
+    /// <summary>
+    /// Renews the lock as soon as there is a leader. A lost lock can never be renewed, so retrying cannot hide a loss.
+    /// </summary>
     private static async Task RenewAsync(HostGroup group, long token) => await group.EventuallyAsync(async () =>
     {
         var answer = await AskAsync(group, HttpMethod.Put, $"/locks/l?owner=a&token={token}");

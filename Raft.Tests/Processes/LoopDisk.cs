@@ -6,9 +6,9 @@ using Raft.Tests.Infrastructure;
 namespace Raft.Tests.Processes;
 
 /// <summary>
-/// An ext4 file system of a test's own, in a file, whose power can fail: from then on every call to it fails, and after
-/// <see cref="Restart"/> it holds what had reached the disk. What was written and not synced may be there, in part or not at
-/// all.
+/// A private ext4 file system on a loop device that can simulate a power failure. After the failure every call to it fails,
+/// and after <see cref="Restart"/> it holds what had reached the disk. Data that was written but not fsynced may survive
+/// fully, partly or not at all.
 /// </summary>
 internal sealed class LoopDisk : IDisposable
 {
@@ -39,12 +39,12 @@ internal sealed class LoopDisk : IDisposable
         }
     }
 
-    /// <summary>Where it is mounted.</summary>
+    /// <summary>The mount point.</summary>
     public string Root => _directory["disk"];
 
     private string Image => _directory["image"];
 
-    /// <summary>The power fails now.</summary>
+    /// <summary>Simulates an immediate power failure.</summary>
     public void CutPower()
     {
         // Any file of the file system will do.
@@ -57,7 +57,7 @@ internal sealed class LoopDisk : IDisposable
     }
 
     /// <summary>
-    /// The machine starts again. Nothing may have a file open any more: then it fails, and says that the target is busy.
+    /// Remounts the file system, as after a reboot. All files must be closed, or the unmount fails with "target is busy".
     /// </summary>
     public void Restart()
     {
@@ -92,25 +92,25 @@ internal sealed class LoopDisk : IDisposable
     private static extern int ioctl(SafeFileHandle file, nuint request, ref uint argument);
 }
 
-/// <summary>A test that needs a <see cref="LoopDisk"/>: see <see cref="LoopDiskNeeds"/>.</summary>
+/// <summary>Marks a test that needs a <see cref="LoopDisk"/>. See <see cref="LoopDiskNeeds"/>.</summary>
 public sealed class LoopDiskFactAttribute : FactAttribute
 {
     public LoopDiskFactAttribute() => Skip = LoopDiskNeeds.Missing;
 }
 
-/// <summary>A theory that needs a <see cref="LoopDisk"/>: see <see cref="LoopDiskNeeds"/>.</summary>
+/// <summary>Marks a theory that needs a <see cref="LoopDisk"/>. See <see cref="LoopDiskNeeds"/>.</summary>
 public sealed class LoopDiskTheoryAttribute : TheoryAttribute
 {
     public LoopDiskTheoryAttribute() => Skip = LoopDiskNeeds.Missing;
 }
 
 /// <summary>
-/// A <see cref="LoopDisk"/> needs root on Linux. Elsewhere its tests are skipped with the reason; where CI=true they fail
-/// instead.
+/// Checks the prerequisites of a <see cref="LoopDisk"/>, which needs root on Linux. Without them its tests are skipped with
+/// the reason, or fail if CI=true.
 /// </summary>
 internal static class LoopDiskNeeds
 {
-    /// <summary>What is missing; null if nothing is.</summary>
+    /// <summary>The missing prerequisite, or <see langword="null"/> if there is none.</summary>
     public static string? Missing { get; } = Examine();
 
     private static string? Examine()

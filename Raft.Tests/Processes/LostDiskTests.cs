@@ -2,7 +2,7 @@ using System.Text.RegularExpressions;
 
 namespace Raft.Tests.Processes;
 
-/// <summary>What operators do by mistake with the disks of real hosts (docs/repair.md, "What may I do").</summary>
+/// <summary>Tests operator mistakes with the disks of real hosts (docs/repair.md, "What may I do").</summary>
 [Collection(ProcessGroup.StartingLane)]
 [Trait("Category", ProcessGroup.Category)]
 public sealed class LostDiskTests(ITestOutputHelper output)
@@ -30,7 +30,7 @@ public sealed class LostDiskTests(ITestOutputHelper output)
         });
         Assert.Contains("has lost its journal", leader.Output + leader.Error, StringComparison.Ordinal);
 
-        // Its vote counts again.
+        // Its vote counts again, so the group survives the loss of the leader.
         leader.Kill();
         var others = group.Hosts.Where(host => host != leader).ToArray();
         await group.LeaderAsync(others);
@@ -41,8 +41,8 @@ public sealed class LostDiskTests(ITestOutputHelper output)
     }
 
     /// <summary>
-    /// Two of three hold what was acknowledged. The disk of one is lost, and the other pauses: the third one lags, and needs one
-    /// vote of a server that does not know any more what it confirmed.
+    /// Two of three servers hold the acknowledged writes. One of them loses its disk, and the other is paused. The lagging
+    /// third server needs only the vote of the server that has forgotten what it acknowledged.
     /// </summary>
     [Fact]
     public async Task A_host_that_lost_its_disk_makes_none_the_leader_that_lacks_acknowledged_writes()
@@ -80,7 +80,9 @@ public sealed class LostDiskTests(ITestOutputHelper output)
         }
     }
 
-    /// <summary>The leader has stepped down before the other is back. What it says then is done word by word.</summary>
+    /// <summary>
+    /// The leader steps down before the other server restarts. The test then runs the commands from its log message verbatim.
+    /// </summary>
     [Fact]
     public async Task Of_two_hosts_the_one_that_has_data_says_how_the_group_goes_on()
     {
@@ -113,7 +115,7 @@ public sealed class LostDiskTests(ITestOutputHelper output)
         Assert.Equal("acknowledged", (await lost.Client.GetAsync("key")).Text);
     }
 
-    /// <summary>Two volumes that were not mounted, or two nodes that were imaged anew.</summary>
+    /// <summary>Simulates two volumes that were not mounted, or two nodes that were reimaged.</summary>
     [Fact]
     public async Task Two_hosts_with_empty_disks_begin_nothing_and_leave_the_third_ones_data_alone()
     {
@@ -184,7 +186,10 @@ public sealed class LostDiskTests(ITestOutputHelper output)
         Assert.NotEqual(Known.Done, (await founder.Client.PutAsync("key", "of an empty group")).Outcome);
     }
 
-    /// <summary>One that began alone and grew may come back empty while nobody can tell it of its group.</summary>
+    /// <summary>
+    /// A server that bootstrapped alone and added others may restart with an empty disk while no peer is reachable to report
+    /// the existing group.
+    /// </summary>
     [Fact]
     public async Task A_founder_that_grew_to_three_and_lost_its_disk_begins_nothing_while_the_others_are_out_of_reach()
     {
@@ -215,7 +220,7 @@ public sealed class LostDiskTests(ITestOutputHelper output)
             host.Send(Signal.Continue);
         }
 
-        // Servers that stood still may elect another leader once more, which leaves an answer open.
+        // The resumed servers may hold another election, which can leave a write's outcome unknown.
         await group.EventuallyAsync(
             async () => Assert.Equal(Known.Done, (await founder.Client.PutAsync("other", "goes on")).Outcome));
         await group.ConvergedAsync(written.Index);
@@ -253,7 +258,7 @@ public sealed class LostDiskTests(ITestOutputHelper output)
         {
             Assert.Contains("another group of this name", group["n3"].Output + group["n3"].Error, StringComparison.Ordinal);
 
-            // The node runs before the web server listens.
+            // The node starts before the web server listens.
             Assert.NotEqual(0, (await group["n3"].Client.ReadyAsync()).Status);
         });
         Assert.Equal(503, (await group["n3"].Client.ReadyAsync()).Status);
@@ -261,7 +266,7 @@ public sealed class LostDiskTests(ITestOutputHelper output)
         Assert.True(stray.Status >= 500, stray.ToString());
         Assert.Equal(Known.Done, (await group["n1"].Client.PutAsync("key", "goes on")).Outcome);
 
-        // With its data removed it is filled up.
+        // Once its data is deleted, the leader catches it up.
         Empty(group["n3"]);
         group["n3"].Start();
         await group.LeaderAsync();
@@ -269,7 +274,9 @@ public sealed class LostDiskTests(ITestOutputHelper output)
         Assert.Contains("goes on", (await group["n3"].Client.GetAsync("key", stale: true)).Text, StringComparison.Ordinal);
     }
 
-    /// <summary>Writes for longer than it takes to find out that nobody answers, and to be elected.</summary>
+    /// <summary>
+    /// Attempts writes for longer than a server needs to time out on its peers and be elected, and returns the outcomes.
+    /// </summary>
     private static async Task<Known[]> TriesAsync(HostProcess host)
     {
         var outcomes = new Known[8];
@@ -283,7 +290,8 @@ public sealed class LostDiskTests(ITestOutputHelper output)
     }
 
     /// <summary>
-    /// Has a founder add a server, as an operator does who follows what a refusal says: its file must not name it alone.
+    /// Adds a server through the bootstrap server. If that is refused because its configuration lists only itself, follows
+    /// the advice in the error as an operator would.
     /// </summary>
     private static async Task AddAsync(HostGroup group, HostProcess founder, HostProcess host)
     {

@@ -2,7 +2,9 @@ using System.Globalization;
 
 namespace Raft.Tests.Processes;
 
-/// <summary>Three processes of samples/market, which has a group, partitions, a dictionary, locks and entities.</summary>
+/// <summary>
+/// Runs three processes of samples/market, which uses a group, partitions, a dictionary, locks and entities.
+/// </summary>
 [Collection(ProcessGroup.OperatingLane)]
 [Trait("Category", ProcessGroup.Category)]
 public sealed class MarketTests(ITestOutputHelper output) : IDisposable
@@ -72,7 +74,10 @@ public sealed class MarketTests(ITestOutputHelper output) : IDisposable
     private Task<TimeSpan> AwaitReadinessAsync() => _group.EventuallyAsync(
         () => Task.WhenAll(_group.Hosts.Select(host => _http.GetStringAsync($"{host.Options.Http}ready"))), Timeout);
 
-    /// <summary>Each count is one above the last acknowledged one, plus at most the requests whose outcome is unknown.</summary>
+    /// <summary>
+    /// Increments every counter. Each new count must exceed the last acknowledged one by 1, plus at most the number of
+    /// requests whose outcome is unknown.
+    /// </summary>
     private async Task IncrementAllAsync(HostProcess host)
     {
         foreach (var path in Counters)

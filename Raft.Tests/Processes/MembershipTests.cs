@@ -2,7 +2,7 @@ using System.Diagnostics;
 
 namespace Raft.Tests.Processes;
 
-/// <summary>What operators do to a group that goes on working: rolling restarts, growth, replacement.</summary>
+/// <summary>Tests operations on a group under load: rolling restarts, and adding and replacing servers.</summary>
 [Collection(ProcessGroup.Name)]
 [Trait("Category", ProcessGroup.Category)]
 public sealed class MembershipTests(ITestOutputHelper output)
@@ -15,7 +15,7 @@ public sealed class MembershipTests(ITestOutputHelper output)
         await using var load = new WriteLoad(group.Hosts, writers: 4, listers: 0);
         await load.ProgressAsync(group, 50);
 
-        // The leader as the last one: handing leadership to servers that are yet to be restarted would only be undone.
+        // Restart the leader last, so that leadership is not transferred to a server that has yet to restart.
         var leader = await group.LeaderAsync();
         var gaps = new List<TimeSpan>();
         foreach (var host in group.Hosts.Where(host => host != leader).Append(leader))
@@ -28,7 +28,7 @@ public sealed class MembershipTests(ITestOutputHelper output)
 
             if (led)
             {
-                // Nobody waited for an election timeout.
+                // Leadership was transferred, so no server waited for an election timeout.
                 Assert.Contains(
                     group.Hosts,
                     successor => successor.Output.Contains(
@@ -58,15 +58,15 @@ public sealed class MembershipTests(ITestOutputHelper output)
 
         group.Log($"answered as unknown: {string.Join("; ", load.AnsweredUnknown)}");
 
-        // A client that waits for a host that has gone waits for as long as its own patience lasts, so the longest gap may be
-        // theirs. Where the cores are few, a host that starts takes them from the others, which says nothing of the group:
-        // that is logged and not asserted.
+        // Assert the median gap, because the longest one may be a client waiting out its own timeout on a stopped host. With
+        // few cores, a starting host also takes CPU time from the others. That says nothing about the group, so those gaps
+        // are only logged.
         Assert.True(gaps.Order().ElementAt(2) < TimeSpan.FromMilliseconds(300), $"the gaps were {string.Join(", ", gaps)}");
     }
 
     /// <summary>
-    /// The configuration still has the old address; nobody but the leader could change that, and an operator need not come
-    /// first.
+    /// The configuration still holds the old address. Only the leader can change it, and the group must work before an
+    /// operator does so.
     /// </summary>
     [Fact]
     public async Task A_leader_that_came_back_under_another_port_is_reached_through_a_follower()
@@ -77,7 +77,8 @@ public sealed class MembershipTests(ITestOutputHelper output)
         var others = group.Hosts.Where(host => host != leader).ToArray();
         var (moved, follower) = (others[0], others[1]);
 
-        // One that lacks the last entry would not be elected, and who has it would not be heard by it (docs/run.md).
+        // Converge first: a server without the last entry would not be elected, and the server that has the entry could not
+        // reach it at its new address (docs/run.md).
         await group.ConvergedAsync((await leader.Client.PutAsync("before", "value")).Index);
         moved.Kill();
         var number = int.Parse(moved.Id[1..], System.Globalization.CultureInfo.InvariantCulture);
@@ -132,14 +133,16 @@ public sealed class MembershipTests(ITestOutputHelper output)
             $"/members/{host.Id}?address={group.AddressOf(host).Host}:{group.AddressOf(host).Port}");
     }
 
-    /// <summary>Takes a server out of the group, and then from the machine.</summary>
+    /// <summary>Removes a server from the group, and then stops its process.</summary>
     private static async Task RemoveAsync(HostGroup group, HostProcess host)
     {
         await ChangeAsync(group, host, HttpMethod.Delete, $"/members/{host.Id}");
         Assert.Equal(0, await host.TerminateAsync());
     }
 
-    /// <summary>Asks until it is done: a leader that was just elected, or steps down, refuses.</summary>
+    /// <summary>
+    /// Retries a membership change until it succeeds, because a leader that was just elected or is stepping down rejects it.
+    /// </summary>
     private static async Task ChangeAsync(HostGroup group, HostProcess subject, HttpMethod method, string target)
     {
         var removes = method == HttpMethod.Delete;

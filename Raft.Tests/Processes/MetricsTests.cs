@@ -2,7 +2,7 @@ using System.Diagnostics;
 
 namespace Raft.Tests.Processes;
 
-/// <summary>What an operator sees at <c>/metrics</c> while disks, networks and servers fail.</summary>
+/// <summary>Tests what <c>/metrics</c> reports while disks, networks and servers fail.</summary>
 [Collection(ProcessGroup.Name)]
 [Trait("Category", ProcessGroup.Category)]
 public sealed class MetricsTests(ITestOutputHelper output)
@@ -19,7 +19,7 @@ public sealed class MetricsTests(ITestOutputHelper output)
         var leader = await group.LeaderAsync();
         if (leader == slow)
         {
-            // A leader whose journal hangs would make way in the midst of the writes.
+            // A leader whose journal hangs would step down during the writes.
             Assert.Equal(200, (await slow.Client.AdministerAsync(HttpMethod.Post, "/leader?to=n2")).Status);
             leader = await group.LeaderAsync();
         }

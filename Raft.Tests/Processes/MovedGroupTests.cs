@@ -1,6 +1,9 @@
 namespace Raft.Tests.Processes;
 
-/// <summary>A whole group that comes back elsewhere: an orchestrator has given out other ports, or a network has moved.</summary>
+/// <summary>
+/// Tests a group whose servers all restart at new addresses, as when an orchestrator assigns other ports or the network
+/// changes.
+/// </summary>
 [Collection(ProcessGroup.StartingLane)]
 [Trait("Category", ProcessGroup.Category)]
 public sealed class MovedGroupTests(ITestOutputHelper output)
@@ -13,7 +16,7 @@ public sealed class MovedGroupTests(ITestOutputHelper output)
         Assert.Equal(Known.Done, (await group.Hosts[0].Client.PutAsync("key", "kept")).Outcome);
         await Task.WhenAll(group.Hosts.Select(static host => host.TerminateAsync()));
 
-        // The log names the old addresses, where nobody is any more.
+        // The log still holds the old addresses, on which no server listens any more.
         var ports = HostGroup.FreePorts(3);
         var servers = string.Join(", ", group.Hosts.Select(
             (host, index) => $$"""{ id = {{host.Id}}, address = "akka.tcp://raft@127.0.0.1:{{ports[index]}}" }"""));

@@ -8,8 +8,9 @@ using Raft.Tests.Infrastructure;
 namespace Raft.Tests.Processes;
 
 /// <summary>
-/// A test that breaks networks or disks for real and so needs root on Linux, with iproute2, nftables and util-linux. Elsewhere it
-/// is skipped with the reason; on Linux with CI=true it fails instead, so that a missing tool cannot pass a build.
+/// Marks a test that injects real network or disk faults, and so needs root on Linux with iproute2, nftables and util-linux.
+/// Without them the test is skipped with the reason. On Linux with CI=true it fails instead, so that a missing tool cannot
+/// let a build pass.
 /// </summary>
 public sealed class RootFactAttribute : FactAttribute
 {
@@ -42,13 +43,15 @@ public sealed class RootFactAttribute : FactAttribute
     }
 }
 
-/// <summary>As <see cref="RootFactAttribute"/>, with cases.</summary>
+/// <summary>The theory counterpart of <see cref="RootFactAttribute"/>.</summary>
 public sealed class RootTheoryAttribute : TheoryAttribute
 {
     public RootTheoryAttribute() => Skip = RootFactAttribute.Reason;
 }
 
-/// <summary>A network namespace. It has no name: a process holds it, and it is gone when the last process in it is.</summary>
+/// <summary>
+/// An anonymous network namespace. A holder process keeps it alive, and it disappears when the last process in it exits.
+/// </summary>
 internal sealed class NetworkNamespace : IDisposable
 {
     private const int NetworkFlag = 0x40000000;
@@ -73,14 +76,14 @@ internal sealed class NetworkNamespace : IDisposable
 
     public int HolderId => _holder.Id;
 
-    /// <summary>What a command is to be preceded by, to run in here.</summary>
+    /// <summary>The prefix that runs a command in this namespace.</summary>
     public ImmutableArray<string> Wrapper => ["nsenter", $"--net=/proc/{HolderId}/ns/net", "--"];
 
     public string Run(params string[] command) => Spawner.Run("nsenter", [.. Wrapper.Skip(1), .. command]);
 
     /// <summary>
-    /// A socket of this namespace. A socket belongs to where it was made, whoever uses it; a thread of its own makes it and
-    /// ends.
+    /// Creates a socket in this namespace. A socket stays in the namespace where it was created, whichever thread uses it, so
+    /// a short-lived thread enters the namespace and creates it.
     /// </summary>
     public Socket CreateSocket()
     {
@@ -121,8 +124,9 @@ internal sealed class NetworkNamespace : IDisposable
 }
 
 /// <summary>
-/// Hosts 10.77.0.11, .12, … on a bridge, each in a network namespace of its own and the bridge in a further one. A cut is a
-/// real one: packets vanish, and no connection is closed. HTTP goes over each host's loopback, which no cut touches.
+/// A bridged network of hosts 10.77.0.11, .12, …, with each host and the bridge in its own network namespace. Network
+/// partitions are real: packets are dropped, and no connection is closed. HTTP uses each host's loopback interface, which
+/// partitions do not affect.
 /// </summary>
 internal sealed class NamespaceNetwork : IDisposable
 {
@@ -151,10 +155,10 @@ internal sealed class NamespaceNetwork : IDisposable
 
     public static string Address(int number) => $"10.77.0.{10 + number}";
 
-    /// <summary>Pulls a host's cable.</summary>
+    /// <summary>Disconnects a host by taking its link down.</summary>
     public void Cut(int number) => _switch.Run("ip", "link", "set", $"v{number}", "down");
 
-    /// <summary>Lets what one host sends to another vanish, and leaves the other direction.</summary>
+    /// <summary>Drops the packets from one host to another, leaving the reverse direction intact.</summary>
     public void Cut(int from, int to) =>
         _switch.Run("nft", $"add rule bridge chaos forward ip saddr {Address(from)} ip daddr {Address(to)} drop");
 

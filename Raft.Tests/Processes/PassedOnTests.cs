@@ -3,7 +3,7 @@ using System.Text.Json;
 
 namespace Raft.Tests.Processes;
 
-/// <summary>A follower passes writes on to a leader that dies with them.</summary>
+/// <summary>Tests writes that a follower forwards to a leader that dies before it responds.</summary>
 [Collection(ProcessGroup.Name)]
 [Trait("Category", ProcessGroup.Category)]
 public sealed class PassedOnTests(ITestOutputHelper output)
@@ -18,10 +18,11 @@ public sealed class PassedOnTests(ITestOutputHelper output)
         using var begun = JsonDocument.Parse((await follower.AdministerAsync(HttpMethod.Post, "/sessions")).Text);
         var session = begun.RootElement.GetProperty("session").GetInt64();
 
-        // The first write of a process compiles its code, and might come when the leader is known to be gone.
+        // Warm up: the first write is slowed by JIT compilation, and could otherwise be handled after the follower has
+        // detected the leader's death.
         Assert.Equal(Known.Done, (await follower.PutAsync("first", "1")).Outcome);
 
-        // It takes them and does nothing with them.
+        // The paused leader receives the writes, but does not process them.
         leader.Send(Signal.Stop);
         var clock = Stopwatch.StartNew();
         var plain = follower.PutAsync("plain", "1");
@@ -32,7 +33,7 @@ public sealed class PassedOnTests(ITestOutputHelper output)
         var (unknown, done) = (await plain, await repeatable);
         group.Log($"answered after {clock.Elapsed}: {unknown}, {done}");
 
-        // When the time of a request is over (host.request-timeout), the answer has other words.
+        // Check the text too, because an ordinary timeout (host.request-timeout) has the same status but a different message.
         Assert.Equal((504, Known.Unknown), (unknown.Status, unknown.Outcome));
         Assert.Contains($"was passed on to leader {leader.Id}", unknown.Text, StringComparison.Ordinal);
         Assert.Equal(Known.Done, done.Outcome);

@@ -6,7 +6,8 @@ using Raft.Tests.Infrastructure;
 namespace Raft.Tests.Processes;
 
 /// <summary>
-/// Three hosts on one PostgreSQL server, which is not how to run them: they share its fate, and come back with it.
+/// Runs three hosts on one PostgreSQL server. Do not deploy them this way: they all fail with the database, and recover with
+/// it.
 /// </summary>
 [Collection(ProcessGroup.OperatingLane)]
 [Trait("Category", ProcessGroup.Category)]
@@ -16,7 +17,7 @@ public sealed class PostgresHostTests(ITestOutputHelper output)
     [Trait("Category", ProcessGroup.Smoke)]
     public async Task A_group_in_PostgreSQL_outlives_a_kill_and_heals_when_the_database_hung_or_was_stopped()
     {
-        // A server of the test's own, for it is stopped.
+        // The test stops the PostgreSQL server, so it needs its own.
         using var postgres = new PostgresFixture(mayBeGiven: false);
         using var group = new HostGroup(output, options => options with
         {
@@ -36,7 +37,7 @@ public sealed class PostgresHostTests(ITestOutputHelper output)
         await SameEverywhereAsync(group, load);
         var processes = group.Hosts.Select(static host => host.ProcessId).ToArray();
 
-        // The journal hangs: nobody can commit, and nobody says that he has.
+        // The journal hangs: no server can commit, and none may claim to be the leader.
         var server = Family(postgres.ServerProcessId());
         server.ForEach(static process => Spawner.Send(process, Signal.Stop));
         try
@@ -85,7 +86,7 @@ public sealed class PostgresHostTests(ITestOutputHelper output)
         load.Resume();
     }
 
-    /// <summary>A process and its children: each of PostgreSQL's sessions is one.</summary>
+    /// <summary>Returns the ids of a process and its children. Each PostgreSQL session is a child process.</summary>
     private static List<int> Family(int parent)
     {
         var family = new List<int> { parent };
@@ -94,7 +95,7 @@ public sealed class PostgresHostTests(ITestOutputHelper output)
         {
             try
             {
-                // "pid (name) state parent …", the name being anything.
+                // The format is "pid (name) state parent …", and the name may contain any character.
                 var stat = File.ReadAllText(Path.Combine(directory, "stat"));
                 if (int.Parse(stat[(stat.LastIndexOf(')') + 2)..].Split(' ')[1], CultureInfo.InvariantCulture) == parent)
                 {
@@ -103,7 +104,7 @@ public sealed class PostgresHostTests(ITestOutputHelper output)
             }
             catch (IOException)
             {
-                // It has ended meanwhile.
+                // The process has exited in the meantime.
             }
         }
 

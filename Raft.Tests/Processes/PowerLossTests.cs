@@ -9,8 +9,8 @@ using Raft.Tests.Storage;
 namespace Raft.Tests.Processes;
 
 /// <summary>
-/// The power fails in the midst of writes, snapshots and compactions, on a real file system: what a server has confirmed is
-/// there, and the server starts from it.
+/// Simulates power failures on a real file system during writes, snapshots and log compaction. The server must restart with
+/// every write that it acknowledged.
 /// </summary>
 [Collection(ProcessGroup.Name)]
 [Trait("Category", ProcessGroup.Category)]
@@ -59,8 +59,8 @@ public sealed class PowerLossTests(ITestOutputHelper output)
                     })).ToArray();
                 await enough.Task.WaitAsync(Patience);
 
-                // A machine without power answers nobody. This process goes on for a moment, and an fdatasync that is under way
-                // just then may say that all is well.
+                // Count only the writes acknowledged before the power failure. A real machine would stop responding, but this
+                // process keeps running, and an fdatasync that is in progress at that moment may still report success.
                 confirmed = [.. confirmed, .. answered.ToArray()];
                 disk.CutPower();
                 await Task.WhenAll(writers);
@@ -70,14 +70,14 @@ public sealed class PowerLossTests(ITestOutputHelper output)
         }
     }
 
-    /// <summary>Writes one command after the other until one is not confirmed.</summary>
+    /// <summary>Applies commands one at a time until one is not acknowledged.</summary>
     private static async Task WriteAsync(IActorRef raft, string name, Random random, Action<string> onConfirmed)
     {
         for (var number = 0; ; number++)
         {
             var text = $"{name}-{number}";
 
-            // Some fit into a sector, others take many pages.
+            // Some commands fit in one sector, and others span many pages.
             var more = new byte[random.Next(4) == 0 ? random.Next(40_000) : random.Next(200)];
             random.NextBytes(more);
             var apply = new Apply(Encoding.UTF8.GetBytes(text)) { Extensions = more };
@@ -90,7 +90,7 @@ public sealed class PowerLossTests(ITestOutputHelper output)
         }
     }
 
-    /// <summary>All commands that the server has, once it leads its group of one.</summary>
+    /// <summary>Waits until the server leads its single-server group, and returns all commands that it has applied.</summary>
     private static async Task<string[]> StateAsync(IActorRef raft)
     {
         using var patience = new CancellationTokenSource(Patience);

@@ -6,7 +6,7 @@ using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Processes;
 
-/// <summary><c>raftctl</c> as users have it: packed, installed as a tool, and run against three hosts.</summary>
+/// <summary>Tests <c>raftctl</c> as users get it: packed, installed as a .NET tool, and run against three hosts.</summary>
 [Collection(ProcessGroup.OperatingLane)]
 [Trait("Category", ProcessGroup.Category)]
 public sealed class RaftControlTests(ITestOutputHelper output) : IDisposable
@@ -36,7 +36,7 @@ public sealed class RaftControlTests(ITestOutputHelper output) : IDisposable
         var leader = await group.LeaderAsync();
         var others = group.Hosts.Where(host => host != leader).ToArray();
 
-        // The first server of the list is dead from the second half on.
+        // The first server in the list is killed halfway through the test.
         _urls = string.Join(' ', others.Append(leader).Select(static host => host.Options.Http));
         await DoneAsync("leads term", "status");
         await DoneAsync("\"outcome\": \"done\"", "put", "a/b", "hello");
@@ -92,7 +92,7 @@ public sealed class RaftControlTests(ITestOutputHelper output) : IDisposable
         var change = watch.StandardOutput.ReadLineAsync();
         while (!change.IsCompleted)
         {
-            // What begins with @ is no file of arguments.
+            // An argument that starts with @ must not be treated as a response file.
             await DoneAsync("\"outcome\": \"done\"", "put", "w/x", "@home");
         }
 

@@ -5,16 +5,20 @@ using Raft.Fuzz.Inputs;
 
 namespace Raft.Tests.Processes;
 
-/// <summary>A connection to the port of Akka.Remote, by hand: whoever attacks sends what Akka.NET would not.</summary>
+/// <summary>
+/// A raw connection to an Akka.Remote port, for sending frames that an attacker could send but Akka.NET would not.
+/// </summary>
 internal sealed class RawConnection : IAsyncDisposable
 {
     private readonly Stream _stream;
 
     private RawConnection(Stream stream) => _stream = stream;
 
-    /// <summary>Connects and shakes hands.</summary>
+    /// <summary>Connects and performs the Akka.Remote handshake.</summary>
     /// <param name="port">The host's port on this machine.</param>
-    /// <param name="authority">Whose certificates are shown and expected; null: there is no TLS.</param>
+    /// <param name="authority">
+    /// The CA that issues the client certificate and is trusted for the server's, or <see langword="null"/> for no TLS.
+    /// </param>
     public static async Task<RawConnection> OpenAsync(int port, Certificates? authority)
     {
         var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);

@@ -16,15 +16,15 @@ using Raft.Tests.Persistence.Plugin;
 namespace Raft.Tests.Processes;
 
 /// <summary>
-/// What Raft.Collections and Raft.Persistence write in a <see cref="RecordedRelease"/>. Old recordings hold these very values,
-/// so change none of them.
+/// Records and verifies the data of Raft.Collections and Raft.Persistence in a <see cref="RecordedRelease"/>. Old recordings
+/// contain these exact values, so do not change them.
 /// </summary>
 internal static class RecordedApplications
 {
     private const string Collections = "collections.tar.gz";
     private const string Entities = "entities.tar.gz";
 
-    // The journals name it, so it stays.
+    // The recorded journals contain this address, so it must not change.
     private const string Address = "127.31.89.9:4053";
 
     private static readonly string LargeSnapshot = new('s', 300_000);
@@ -75,7 +75,7 @@ internal static class RecordedApplications
             Assert.NotEqual(0, (await client.RequestAsync<RaftStatus>(new GetStatus())).Snapshot.Index);
         });
 
-        // A server with its state reads none of the old commands, so another one starts without it.
+        // A server that has its on-disk state replays none of the old commands, so a second server starts without that state.
         await DataArchive.UnpackAsync(Path.Combine(folder, Entities), entities.Path);
         await DataArchive.UnpackAsync(Path.Combine(folder, Entities), journal.Path);
         Directory.Delete(StateOf(journal), recursive: true);

@@ -9,17 +9,20 @@ using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Processes;
 
-/// <summary>What Raft.Partitions writes in a <see cref="RecordedRelease"/>: snapshots, and a split in the journals.</summary>
+/// <summary>
+/// Records and verifies the data of Raft.Partitions in a <see cref="RecordedRelease"/>: snapshots, and a split in the
+/// journals.
+/// </summary>
 internal static class RecordedPartitions
 {
     private const string Archive = "partitions.tar.gz";
 
-    // The journals name it, so it stays.
+    // The recorded journals contain this address, so it must not change.
     private const string Address = "127.31.89.10:4053";
 
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(90);
 
-    // The first stays in partition 1, and the second moves.
+    // The split leaves the first key in partition 1, and moves the second.
     private static readonly string[] Keys = ["order-17", "apples"];
 
     public static async Task RecordAsync(string folder)

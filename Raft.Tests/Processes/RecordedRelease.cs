@@ -5,7 +5,7 @@ using Raft.Tests.Serialization;
 
 namespace Raft.Tests.Processes;
 
-/// <summary>A folder with all that one release writes (docs/testing.md, Data of releases).</summary>
+/// <summary>A folder with samples of everything that one release writes (docs/testing.md, Data of releases).</summary>
 internal sealed class RecordedRelease(string folder, ITestOutputHelper output)
 {
     private const string SessionKey = "by-a-session";
@@ -14,7 +14,7 @@ internal sealed class RecordedRelease(string folder, ITestOutputHelper output)
 
     public static string Root { get; } = Path.Combine(RepositoryFiles.Root, "Raft.Tests", "Data", "Releases");
 
-    /// <summary>The versions that have a folder.</summary>
+    /// <summary>The versions that have a recording.</summary>
     public static string[] Versions =>
         [.. new DirectoryInfo(Root).GetDirectories().Select(static release => release.Name).Order(StringComparer.Ordinal)];
 
@@ -26,7 +26,10 @@ internal sealed class RecordedRelease(string folder, ITestOutputHelper output)
 
     private string Facts => Path.Combine(folder, "facts.json");
 
-    /// <summary>Has today's hosts write into their snapshots, and then into the log behind them.</summary>
+    /// <summary>
+    /// Records the current build's data. The hosts write some of it to snapshots, and the rest to the log after those
+    /// snapshots.
+    /// </summary>
     public async Task RecordAsync()
     {
         Directory.CreateDirectory(folder);
@@ -56,7 +59,7 @@ internal sealed class RecordedRelease(string folder, ITestOutputHelper output)
         await DataArchive.PackAsync(group.Path(string.Empty), Servers);
     }
 
-    /// <summary>Has today's build read all of it.</summary>
+    /// <summary>Verifies that the current build reads the whole recording.</summary>
     public async Task ReadAsync()
     {
         var messages = await File.ReadAllLinesAsync(Messages);
@@ -71,7 +74,8 @@ internal sealed class RecordedRelease(string folder, ITestOutputHelper output)
         using var group = Group();
         await DataArchive.UnpackAsync(Servers, group.Path(string.Empty));
 
-        // Each kind of storage alone first: a leader would fill up a server that cannot read its snapshot.
+        // First start each kind of storage alone, because a leader would catch up a server that cannot read its snapshot, and
+        // hide the failure.
         foreach (var host in group.Hosts.Take(2))
         {
             host.Start();
@@ -150,7 +154,10 @@ internal sealed class RecordedRelease(string folder, ITestOutputHelper output)
         Assert.True(code == 0, text);
     }
 
-    /// <summary>n2 keeps its data in SQLite, the others in files. The journals name these addresses, so they stay.</summary>
+    /// <summary>
+    /// Creates the group. n2 stores its data in SQLite, and the others in files. The recorded journals contain these
+    /// addresses, so they must not change.
+    /// </summary>
     private HostGroup Group() => new(output, static number => $"127.31.89.{number}", static options => options with
     {
         Files = [Path.Combine(RepositoryFiles.Root, "hocon", "locks.conf")],

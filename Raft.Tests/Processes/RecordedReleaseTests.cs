@@ -2,12 +2,14 @@ using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Processes;
 
-/// <summary>Every build reads what every release wrote (docs/testing.md, Data of releases).</summary>
+/// <summary>Tests that every build can read the data of every release (docs/testing.md, Data of releases).</summary>
 [Collection(ProcessGroup.OperatingLane)]
 [Trait("Category", ProcessGroup.Category)]
 public sealed class RecordedReleaseTests(ITestOutputHelper output)
 {
-    /// <summary>This build is recorded afresh each time, so that recording still works on the day of a release.</summary>
+    /// <summary>
+    /// The current build is recorded on every run, so that recording is known to work on the day of a release.
+    /// </summary>
     [Fact]
     [Trait("Category", ProcessGroup.Smoke)]
     public async Task The_data_of_every_release_and_of_this_build_are_read()

@@ -2,7 +2,7 @@ using System.Text.Json;
 
 namespace Raft.Tests.Processes;
 
-/// <summary>A majority is lost for good: what the last server still has goes on.</summary>
+/// <summary>Tests recovery from the last surviving server after a majority is permanently lost.</summary>
 [Collection(ProcessGroup.StartingLane)]
 [Trait("Category", ProcessGroup.Category)]
 public sealed class RecoverTests(ITestOutputHelper output)
@@ -38,13 +38,14 @@ public sealed class RecoverTests(ITestOutputHelper output)
         await group.LeaderAsync(left);
         load.Check(await group.ConvergedAsync(load.LastIndex, "", left));
         Assert.Equal(Known.Done, (await left.Client.PutAsync("after", "the loss")).Outcome);
-        // Two that have nothing are added: they know of no group until the leader calls.
+        // Add two empty servers, which belong to no group until the leader contacts them.
         HostProcess[] fresh = [group["n4"], group["n5"]];
         foreach (var host in fresh)
         {
             host.Start();
 
-            // The leader adds nobody that does not answer within five seconds. On a busy machine a server starts more slowly.
+            // The leader refuses to add a server that does not respond within five seconds, and startup can take longer on a
+            // busy machine.
             await group.EventuallyAsync(async () => Assert.NotNull(await host.Client.StatusAsync()));
             var added = await left.Client.AdministerAsync(
                 HttpMethod.Put, $"/members/{host.Id}?address={Server(group, host).Split('@')[1]}");
@@ -66,7 +67,9 @@ public sealed class RecoverTests(ITestOutputHelper output)
         return $"{host.Id}@{address.Host}:{address.Port}";
     }
 
-    /// <summary>Runs a command of the host for a stopped server, and returns what it said.</summary>
+    /// <summary>
+    /// Runs a Raft.Host command with a server's configuration, checks the exit code, and returns the output.
+    /// </summary>
     private static string Run(HostGroup group, HostProcess host, int exitCode, params string[] command)
     {
         var (code, text) = host.Run([command[0], "--config", "node.conf", .. command[1..]]);

@@ -3,12 +3,12 @@ using Raft.Tests.Processes.Shop;
 
 namespace Raft.Tests.Processes;
 
-/// <summary>An application whose records change from release to release, on a group that goes on working.</summary>
+/// <summary>Tests rolling upgrades under load of an application whose record types change between releases.</summary>
 [Collection(ProcessGroup.WaitingLane)]
 [Trait("Category", ProcessGroup.Category)]
 public sealed class ReleaseTests : IDisposable
 {
-    // So many commands make the first release write snapshots, which the later ones must read.
+    // Enough commands for the first release to write snapshots, which the later releases must read.
     private const int FirstCommands = 300;
 
     private static readonly string[] Servers = ["127.31.88.1:24054", "127.31.88.2:24054", "127.31.88.3:24054"];
@@ -43,8 +43,8 @@ public sealed class ReleaseTests : IDisposable
     }
 
     /// <summary>
-    /// A property more, one release back again, a property less with a new type, and a new meaning with a new form of the
-    /// snapshot. The clients change before or after the servers.
+    /// The steps are: add a property; roll back one release; remove a property and add a type; change a command's meaning and
+    /// the snapshot format. Clients are upgraded before or after the servers.
     /// </summary>
     [Fact]
     public async Task Four_releases_and_one_back_are_nothing_to_a_group_under_load()
@@ -106,7 +106,7 @@ public sealed class ReleaseTests : IDisposable
         }
     }
 
-    /// <summary>Starts each server, or replaces its release while the others go on.</summary>
+    /// <summary>Starts each server with the given release, restarting running servers one at a time.</summary>
     private async Task RunAsync(int release)
     {
         foreach (var server in _servers)

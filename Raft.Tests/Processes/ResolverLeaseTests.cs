@@ -9,7 +9,9 @@ using Raft.Tests.Processes.Applications;
 
 namespace Raft.Tests.Processes;
 
-/// <summary>The lease of Akka.Cluster's split brain resolver, when the member that has it is stopped by a deployment.</summary>
+/// <summary>
+/// Tests the lease of Akka.Cluster's split brain resolver when a deployment stops the member that holds it.
+/// </summary>
 [Collection(ProcessGroup.Name)]
 [Trait("Category", ProcessGroup.Category)]
 public sealed class ResolverLeaseTests(ITestOutputHelper output)
@@ -22,7 +24,7 @@ public sealed class ResolverLeaseTests(ITestOutputHelper output)
     public async Task A_cluster_survives_a_crash_then_a_stop_of_the_member_that_has_the_lease_then_another_crash()
     {
         using var directory = new TemporaryDirectory();
-        // The member with the lowest address leads, and takes the lease.
+        // The member with the lowest address is the cluster leader, and acquires the lease.
         int[] ports = [.. HostGroup.FreePorts(Size + 1).Order()];
         var address = $"akka.tcp://raft@127.0.0.1:{ports[Size]}";
         using var group = BuildGroup(address, directory["group"]);

@@ -4,7 +4,7 @@ using Raft.Tests.Processes.Applications;
 
 namespace Raft.Tests.Processes;
 
-/// <summary>Somebody copies a server's settings and starts it beside the first one.</summary>
+/// <summary>Tests a server that is started twice on one machine from copied settings.</summary>
 [Collection(ProcessGroup.Name)]
 [Trait("Category", ProcessGroup.Category)]
 public sealed class SamePortTests(ITestOutputHelper output)

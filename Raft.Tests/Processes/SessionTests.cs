@@ -3,14 +3,14 @@ using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Processes;
 
-/// <summary>Exactly once, over HTTP, whatever befalls the hosts.</summary>
+/// <summary>Tests that sessions over HTTP apply each command exactly once, despite host and network failures.</summary>
 [Collection(ProcessGroup.WaitingLane)]
 [Trait("Category", ProcessGroup.Category)]
 public sealed class SessionTests(ITestOutputHelper output)
 {
     private const int Clients = 32;
 
-    // Snapshots all the time, so that sessions come from them, too.
+    // Take frequent snapshots, so that sessions are also restored from snapshots.
     private const string Configuration = """
         raft.snapshots { interval = 500ms, threshold-entries = 100, trailing-entries = 50 }
 

@@ -5,7 +5,7 @@ using Raft.Fuzz.Inputs;
 
 namespace Raft.Tests.Processes;
 
-/// <summary>Thousands who connect to a leader and say little: the group does not notice.</summary>
+/// <summary>Tests that thousands of idle or slow connections to the leader do not affect the group.</summary>
 [Collection(ProcessGroup.Name)]
 [Trait("Category", ProcessGroup.Category)]
 public sealed class SlowStrangersTests(ITestOutputHelper output)
@@ -13,7 +13,7 @@ public sealed class SlowStrangersTests(ITestOutputHelper output)
     private const int Strangers = 10_000;
     private const long MiB = 1024 * 1024;
 
-    /// <summary>docs/threat-model.md names it.</summary>
+    /// <summary>The memory limit stated in docs/threat-model.md.</summary>
     private const long MaxMemory = 768 * MiB;
 
     private static readonly TimeSpan Siege = TimeSpan.FromSeconds(15);
@@ -70,7 +70,7 @@ public sealed class SlowStrangersTests(ITestOutputHelper output)
 
     private sealed class Stranger(Socket socket, Manner manner) : IDisposable
     {
-        // The host's maximum-frame-size is at least that.
+        // The header of a 128,000-byte frame, which is within the host's maximum-frame-size, and its first byte.
         private static readonly byte[] Announcement = [.. BitConverter.GetBytes(128_000), 1];
 
         public static async Task<Stranger> ConnectAsync(int port, Manner manner)
@@ -113,7 +113,7 @@ public sealed class SlowStrangersTests(ITestOutputHelper output)
             }
             catch (SocketException)
             {
-                // The host has ended it, as it may.
+                // The host has closed the connection, which it is allowed to do.
             }
         }
     }

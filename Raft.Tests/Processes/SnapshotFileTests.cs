@@ -1,6 +1,6 @@
 namespace Raft.Tests.Processes;
 
-/// <summary>A backup of a running group, and what operators do with it.</summary>
+/// <summary>Tests exporting a snapshot from a running group, and importing it into another.</summary>
 [Collection(ProcessGroup.StartingLane)]
 [Trait("Category", ProcessGroup.Category)]
 public sealed class SnapshotFileTests(ITestOutputHelper output)
@@ -34,7 +34,7 @@ public sealed class SnapshotFileTests(ITestOutputHelper output)
             var leader = await group.LeaderAsync();
             var follower = group.Hosts.First(host => host != leader);
 
-            // The new group has the old one's name and is another: that must be said.
+            // The new group has the same name but a different identity, so the import must be confirmed with --from.
             var refused = follower.Run("snapshot", "import", file, "--yes", "--url", follower.Options.Http.ToString());
             Assert.True(
                 refused.ExitCode == 1 && refused.Text.Contains("another group of the name 'kv'", StringComparison.Ordinal),

@@ -3,13 +3,15 @@ using System.Diagnostics;
 namespace Raft.Tests.Processes;
 
 /// <summary>
-/// kill -9 in each phase of taking a snapshot and of installing one: the old state or the new one, never a mix.
+/// Kills a server (kill -9) in each phase of taking or installing a snapshot. It must restart with the old state or the new
+/// one, never a mix.
 /// </summary>
 [Collection(ProcessGroup.Name)]
 [Trait("Category", ProcessGroup.Category)]
 public sealed class SnapshotKillTests(ITestOutputHelper output)
 {
-    // In tenths of the time that the whole takes, beyond its end too: while the journal is told, and while the log is compacted.
+    // The kill times, in tenths of the operation's duration. The last ones fall after its end, while the snapshot is recorded
+    // in the journal and the log is compacted.
     private static readonly int[] Moments = [1, 4, 7, 9, 10, 12];
 
     private static readonly string LargeValue = new('x', 64 * 1024);
@@ -67,7 +69,10 @@ public sealed class SnapshotKillTests(ITestOutputHelper output)
         }
     }
 
-    /// <summary>Has a follower fall behind the beginning of the others' logs and come back; returns how long that took.</summary>
+    /// <summary>
+    /// Stops a follower until the others have compacted the entries that it needs, restarts it, and returns the time it took
+    /// to catch up.
+    /// </summary>
     private static async Task<TimeSpan> InstallAsync(
         HostGroup group, WriteLoad load, HostProcess follower, Func<Task> meanwhile)
     {

@@ -6,9 +6,9 @@ using System.Runtime.InteropServices;
 namespace Raft.Tests.Processes;
 
 /// <summary>
-/// Starts processes that do not outlive this one, even where this one is killed. On Linux the kernel sees to it
-/// (PR_SET_PDEATHSIG, through util-linux's setpriv); it goes by the thread that started the child, so all are started by one
-/// thread that lives as long as the process.
+/// Starts child processes that do not outlive this process, even if it is killed. On Linux the kernel enforces that
+/// (PR_SET_PDEATHSIG, through util-linux's setpriv). The signal is tied to the thread that started the child, so all children
+/// are started by one thread that lives as long as the process.
 /// </summary>
 internal static class Spawner
 {
@@ -42,7 +42,10 @@ internal static class Spawner
         return started.Task.GetAwaiter().GetResult();
     }
 
-    /// <summary>Runs a program to its end; anything but success is an exception with what it said.</summary>
+    /// <summary>
+    /// Runs a program to completion, and returns its standard output. If it fails, throws an exception that contains its
+    /// output.
+    /// </summary>
     public static string Run(string program, params string[] arguments)
     {
         var start = new ProcessStartInfo(program, arguments) { RedirectStandardOutput = true, RedirectStandardError = true };
@@ -78,7 +81,7 @@ internal static class Spawner
     private static extern int kill(int processId, int signal);
 }
 
-/// <summary>Signals, by their numbers on Linux.</summary>
+/// <summary>Signals, with their Linux numbers.</summary>
 internal enum Signal
 {
     Hangup = 1,

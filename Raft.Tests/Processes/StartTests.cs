@@ -5,7 +5,7 @@ using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Processes;
 
-/// <summary>A host that cannot start says why in one line, and ends.</summary>
+/// <summary>Tests that a host that cannot start reports the reason in one line, and exits.</summary>
 [Collection(ProcessGroup.StartingLane)]
 [Trait("Category", ProcessGroup.Category)]
 public sealed class StartTests(ITestOutputHelper output)
@@ -151,7 +151,7 @@ public sealed class StartTests(ITestOutputHelper output)
         }
     }
 
-    /// <summary>A group that elects a leader is seconds away from being of use, and a window without a word looks dead.</summary>
+    /// <summary>Electing a leader takes a few seconds, and a console without output looks hung.</summary>
     [Fact]
     public async Task The_development_cluster_says_what_it_does_before_it_can_be_used_and_then_what_to_try()
     {

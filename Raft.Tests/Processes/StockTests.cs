@@ -10,7 +10,9 @@ using Raft.Tests.Documentation;
 
 namespace Raft.Tests.Processes;
 
-/// <summary><c>raftctl</c> and a browser against three processes of samples/stock: a clerk reads, an operator operates.</summary>
+/// <summary>
+/// Runs <c>raftctl</c> and a browser against three processes of samples/stock, as a read-only clerk and as an operator.
+/// </summary>
 [Collection(ProcessGroup.OperatingLane)]
 [Trait("Category", ProcessGroup.Category)]
 public sealed class StockTests(ITestOutputHelper output) : IDisposable
@@ -32,7 +34,7 @@ public sealed class StockTests(ITestOutputHelper output) : IDisposable
         await StartAsync(collector);
         await _group.EventuallyAsync(() =>
         {
-            // Each process comes to the nightly job, and only one finds it undone.
+            // Every process attempts the nightly job, and only one performs it.
             Assert.All(_group.Hosts, static host => Assert.Contains("Inventory of", host.Output, StringComparison.Ordinal));
             Assert.Distinct(_group.Hosts.SelectMany(static host => host.Output.Split('\n'))
                 .Where(static line => line.EndsWith(" pieces", StringComparison.Ordinal)));
@@ -118,7 +120,7 @@ public sealed class StockTests(ITestOutputHelper output) : IDisposable
         await LogInAsync(locks, Operator, "locks");
         Assert.True(await ShowsButtonsAsync());
 
-        // An election may get in the way, and then an operator presses the button again.
+        // An election may interfere, so press the button again as an operator would.
         await page.WaitForFunctionAsync(
             """
             () => {
@@ -148,7 +150,9 @@ public sealed class StockTests(ITestOutputHelper output) : IDisposable
         }
     }
 
-    /// <summary>Runs raftctl against a follower, which must pass changes on; again if an election gets in the way.</summary>
+    /// <summary>
+    /// Runs raftctl against a follower, which must forward changes to the leader. Retries if an election interferes.
+    /// </summary>
     private async Task RunAsync(string? role, string path, int exitCode, string text, params string[] arguments) =>
         await _group.EventuallyAsync(
             async () =>
@@ -175,7 +179,7 @@ public sealed class StockTests(ITestOutputHelper output) : IDisposable
             },
             TimeSpan.FromMinutes(2));
 
-    /// <summary>A JSON web token, as <c>dotnet user-jwts</c> makes it.</summary>
+    /// <summary>Creates a JSON Web Token, as <c>dotnet user-jwts</c> does.</summary>
     private string TokenOf(string role)
     {
         var expiry = DateTimeOffset.UtcNow.AddHours(1).ToUnixTimeSeconds();

@@ -2,7 +2,7 @@ using System.Diagnostics;
 
 namespace Raft.Tests.Processes;
 
-/// <summary>Pauses and orderly stops.</summary>
+/// <summary>Tests paused processes and graceful shutdown.</summary>
 [Collection(ProcessGroup.WaitingLane)]
 [Trait("Category", ProcessGroup.Category)]
 public sealed class StopTests(ITestOutputHelper output)

@@ -4,7 +4,9 @@ using Raft.Tests.Processes.Applications;
 
 namespace Raft.Tests.Processes;
 
-/// <summary>Applications that say nothing of how they stop get SIGTERM, are killed, or stand still.</summary>
+/// <summary>
+/// Tests applications without any shutdown configuration when they receive SIGTERM, are killed, or are paused.
+/// </summary>
 [Collection(ProcessGroup.Name)]
 [Trait("Category", ProcessGroup.Category)]
 public sealed class StoppingApplicationTests(ITestOutputHelper output)
@@ -13,11 +15,12 @@ public sealed class StoppingApplicationTests(ITestOutputHelper output)
     private const int Customers = 16;
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
 
-    // A dead process keeps its lock for 15 s, and a request without an answer ends after as many. Clients of the others may take
-    // the server that is gone for a slow one, for two seconds each time that they ask it.
+    // Below the 15 s for which a dead process keeps its lock, and after which a request times out. It leaves room for the
+    // other processes' clients, which may mistake the stopped server for a slow one and wait two seconds each time they
+    // contact it.
     private static readonly TimeSpan InTime = TimeSpan.FromSeconds(9);
 
-    /// <summary>Three processes. The one that has the lock ends, while customers pay there.</summary>
+    /// <summary>Of three processes, the one that holds the lock is stopped while it is serving payments.</summary>
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
@@ -52,7 +55,9 @@ public sealed class StoppingApplicationTests(ITestOutputHelper output)
         }
     }
 
-    /// <summary>Nobody gives the lock back. One that stood still knows that it has lost it, before it hears so.</summary>
+    /// <summary>
+    /// The lock is never released. A paused holder detects on its own that it has lost the lock, before the group reports it.
+    /// </summary>
     [Theory]
     [InlineData(Signal.Kill)]
     [InlineData(Signal.Stop)]
@@ -81,7 +86,10 @@ public sealed class StoppingApplicationTests(ITestOutputHelper output)
         }
     }
 
-    /// <summary>Akka.NET takes the signal and ends the actor system, and nothing of ours keeps the process then.</summary>
+    /// <summary>
+    /// Akka.NET handles the signal and terminates the actor system, and nothing in this library may keep the process alive
+    /// after that.
+    /// </summary>
     [Fact]
     public async Task A_process_without_a_host_ends_when_its_Main_waits_for_the_actor_system()
     {
@@ -155,7 +163,7 @@ public sealed class StoppingApplicationTests(ITestOutputHelper output)
         }
     }
 
-    /// <summary>Pays one invoice after the other, until nobody listens or it is told to end.</summary>
+    /// <summary>Pays invoices one at a time, until the process stops listening or the token is canceled.</summary>
     private static async Task<(int Count, TimeSpan Longest)> PayAsync(HostProcess process, CancellationToken end)
     {
         using var client = new HttpClient { BaseAddress = process.Options.Http, Timeout = Patience };

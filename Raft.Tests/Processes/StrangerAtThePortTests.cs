@@ -7,7 +7,8 @@ using Raft.Tests.Serialization;
 namespace Raft.Tests.Processes;
 
 /// <summary>
-/// What one stranger sends who knows all names, to hosts with and without TLS: it ends no group and fills no memory.
+/// Tests hosts, with and without TLS, against an attacker who knows all group, server and actor names. The attacker can
+/// neither stop a group nor exhaust memory.
 /// </summary>
 [Collection(ProcessGroup.Name)]
 [Trait("Category", ProcessGroup.Category)]
@@ -17,7 +18,9 @@ public sealed class StrangerAtThePortTests(ITestOutputHelper output)
 
     private static readonly RaftMessageSerializer Serializer = new(null!, Samples.Codec);
 
-    /// <summary>Akka.Remote's own timers run within a second or two: what they send is nobody's attack.</summary>
+    /// <summary>
+    /// Akka.Remote's own timers fire within a second or two, and their messages must not be reported as an attack.
+    /// </summary>
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
@@ -33,7 +36,7 @@ public sealed class StrangerAtThePortTests(ITestOutputHelper output)
             Assert.Equal(Known.Done, (await leader.Client.PutAsync("key", "value")).Outcome);
         }
 
-        // Hosts that start at different moments miss one another at first.
+        // Hosts start at different times, so their first connection attempts may fail.
         foreach (var host in group.Hosts)
         {
             Assert.DoesNotContain(
@@ -71,7 +74,7 @@ public sealed class StrangerAtThePortTests(ITestOutputHelper output)
             }
         }
 
-        // Another election and its leader: nobody has taken one of these terms for its own.
+        // Force another election, to show that no server has adopted one of these terms.
         leader.Kill();
         await group.LeaderAsync([.. group.Hosts.Where(host => host != leader)]);
         leader.Start();

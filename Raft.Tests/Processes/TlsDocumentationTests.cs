@@ -4,7 +4,7 @@ using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Processes;
 
-/// <summary>Certificates that are made as docs/protect.md says do their work.</summary>
+/// <summary>Tests that certificates created with the commands in docs/protect.md work.</summary>
 [Collection(ProcessGroup.OperatingLane)]
 [Trait("Category", ProcessGroup.Category)]
 public sealed class TlsDocumentationTests(ITestOutputHelper output)
@@ -19,7 +19,7 @@ public sealed class TlsDocumentationTests(ITestOutputHelper output)
             output,
             options => options with
             {
-                // As protect.md says: two variables, and nothing else.
+                // As protect.md states, these two variables are the only TLS settings needed.
                 Environment = options.Environment
                     .Add("RAFT_TLS_CERTIFICATE", directory[$"certificates/{options.Id}/{options.Id}.pfx"])
                     .Add("RAFT_TLS_AUTHORITY", directory["certificates/authority.pem"]),
@@ -53,7 +53,7 @@ public sealed class TlsDocumentationTests(ITestOutputHelper output)
         Assert.Equal(5, commands.Length);
         foreach (var (id, skip) in new[] { ("n1", 0), ("n2", 1), ("n3", 1) })
         {
-            // The authority is made once.
+            // Only the first run creates the CA.
             await RunAsync(directory.Path, string.Join('\n', commands[skip..])
                 .Replace("n1", id, StringComparison.Ordinal)
                 .Replace("10.0.0.1", "127.0.0.1", StringComparison.Ordinal));
@@ -77,7 +77,7 @@ public sealed class TlsDocumentationTests(ITestOutputHelper output)
         await group.ConvergedAsync();
     }
 
-    /// <summary>The commands of the section Certificates.</summary>
+    /// <summary>Returns the shell code blocks in the Certificates section of docs/protect.md.</summary>
     private static async Task<string[]> BlocksAsync()
     {
         var section = (await File.ReadAllTextAsync(RepositoryFile("docs/protect.md")))
@@ -85,7 +85,7 @@ public sealed class TlsDocumentationTests(ITestOutputHelper output)
         return [.. section.Split("```sh\n").Skip(1).Select(static block => block.Split("```")[0].Trim())];
     }
 
-    /// <summary>Runs commands for servers at the loopback address.</summary>
+    /// <summary>Runs shell commands, with the example host names replaced by the loopback address.</summary>
     private static async Task RunAsync(string directory, string commands)
     {
         var script = commands

@@ -7,8 +7,8 @@ using Raft.Tests.Infrastructure;
 namespace Raft.Tests.Processes;
 
 /// <summary>
-/// What is wrong with one server's certificate, or stands at its port in its place, is that server's affair: the others go on,
-/// say why they do not talk to it, and take it back when it is mended.
+/// Tests that a bad certificate, or another program on a server's port, affects only that server. The others keep working,
+/// log why they cannot connect to it, and reconnect once it is fixed.
 /// </summary>
 [Collection(ProcessGroup.OperatingLane)]
 [Trait("Category", ProcessGroup.Category)]
@@ -35,8 +35,8 @@ public sealed class TlsFaultTests(ITestOutputHelper output)
         await SaidByAsync(group, leader, reason);
         if (fault != CertificateFault.WrongName)
         {
-            // It connects, too, once it hears no leader, and is told where to look. (Whoever accepts a connection checks no
-            // name.)
+            // The follower also opens connections once it stops receiving heartbeats, and its log points to the peer's log.
+            // (The accepting side does not check the host name.)
             await SaidByAsync(group, follower, "it may not accept this server's certificate; its log says why");
             await group.EventuallyAsync(() =>
             {
@@ -57,14 +57,15 @@ public sealed class TlsFaultTests(ITestOutputHelper output)
             return Task.CompletedTask;
         });
 
-        // No process is started anew for this.
+        // Fix the certificate without restarting any process.
         authority.WriteServer(directory[follower.Id + ".pfx"], CertificateFault.None, NameOf(follower.Id));
         await group.LeaderAsync();
         Assert.Equal(Known.Done, (await leader.Client.PutAsync("after", "mending")).Outcome);
         await group.ConvergedAsync();
         Assert.Contains("has read the new certificate", follower.Output, StringComparison.Ordinal);
 
-        // Who leads calls all of them. On a busy machine that may be another one by now than who called in vain.
+        // Only the leader connects to every server. On a busy machine, the server whose connection failed may no longer be
+        // the leader.
         await group.EventuallyAsync(async () =>
         {
             if (await group.LeaderAsync() != caller)
@@ -169,7 +170,7 @@ public sealed class TlsFaultTests(ITestOutputHelper output)
 
     private static string NameOf(string id) => $"raft://kv/server/{id}";
 
-    // Followers have nothing to say to one another: it is the leader that connects.
+    // Followers do not send messages to each other, so it is the leader that connects and logs the failure.
     private static Task<TimeSpan> SaidByAsync(HostGroup group, HostProcess host, string text) => group.EventuallyAsync(() =>
     {
         Assert.False(host.HasExited, $"{host.Id} has ended");
@@ -178,7 +179,8 @@ public sealed class TlsFaultTests(ITestOutputHelper output)
     });
 
     /// <summary>
-    /// The group of the others takes writes for a while in which each of them tries the faulty one several times.
+    /// Asserts that the other servers keep accepting writes, for long enough that each retries the faulty server several
+    /// times.
     /// </summary>
     private static async Task GoesOnAsync(HostGroup group, HostProcess[] others)
     {
@@ -194,7 +196,7 @@ public sealed class TlsFaultTests(ITestOutputHelper output)
     private static string RepositoryFile(string name, [CallerFilePath] string here = "") =>
         Path.GetFullPath(Path.Combine(Path.GetDirectoryName(here)!, "..", "..", name));
 
-    /// <summary>A program that is none of the group and listens at a server's port.</summary>
+    /// <summary>A foreign program that listens on a server's port.</summary>
     private sealed class Impostor : IAsyncDisposable
     {
         private readonly TcpListener _listener;
@@ -213,7 +215,7 @@ public sealed class TlsFaultTests(ITestOutputHelper output)
 
         public async ValueTask DisposeAsync()
         {
-            // The loop ends first: a listener that has stopped throws at the next accept.
+            // Stop the loop first, because a stopped listener throws on the next accept.
             await _stop.CancelAsync();
             await _serving;
             _listener.Stop();
@@ -235,7 +237,7 @@ public sealed class TlsFaultTests(ITestOutputHelper output)
                     return;
                 }
 
-                // Behind the first bytes of the handshake, so that it is a handshake that fails.
+                // Wait for the first bytes, so that the failure occurs during the handshake.
                 _ = await socket.ReceiveAsync(new byte[4096]);
                 switch (_behaviour)
                 {

@@ -5,14 +5,16 @@ using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Processes;
 
-/// <summary>Mutual TLS between the hosts, as hocon/tls.conf sets it up.</summary>
+/// <summary>Tests mutual TLS between hosts, as configured by hocon/tls.conf.</summary>
 [Collection(ProcessGroup.Name)]
 [Trait("Category", ProcessGroup.Category)]
 public sealed class TlsTests(ITestOutputHelper output)
 {
     private const long HighTerm = 1000;
 
-    /// <summary>The way of before <c>raft.tls</c>; <see cref="IdentityTests"/> shows the other.</summary>
+    /// <summary>
+    /// Uses the machine's trust store, as before <c>raft.tls</c> existed. <see cref="IdentityTests"/> covers a pinned CA.
+    /// </summary>
     private const string MachinesTrust = "raft.tls.authority = \"\"\n";
 
     [Fact]
@@ -43,7 +45,7 @@ public sealed class TlsTests(ITestOutputHelper output)
         await load.HoldAsync();
         load.Check(await group.ConvergedAsync(load.LastIndex));
 
-        // Each of these would depose the leader, if it arrived.
+        // Each of these requests would depose the leader if it were delivered.
         var term = (await group.Hosts[0].Client.StatusAsync())!.Term;
         await CampaignAsync(group, TimeSpan.FromSeconds(3), "akka.tcp", string.Empty);
         await CampaignAsync(
@@ -56,14 +58,14 @@ public sealed class TlsTests(ITestOutputHelper output)
         load.Resume();
         await load.ProgressAsync(group);
 
-        // And so does the very same from somebody who has a certificate.
+        // The same request does depose the leader when the sender has a valid certificate.
         await CampaignAsync(
             group, TimeSpan.FromSeconds(30), "akka.ssl.tcp", Tls + Certificate(authority.WriteServer(directory["member.pfx"])));
         Assert.True((await group.Hosts[0].Client.StatusAsync())!.Term >= HighTerm);
         await load.ProgressAsync(group);
     }
 
-    // The intruder itself trusts everybody.
+    // The attacker does not validate the host's certificate.
     private static string Tls => """
         akka.remote.dot-netty.tcp { enable-ssl = true, ssl { suppress-validation = true, require-mutual-authentication = true } }
 
@@ -73,7 +75,7 @@ public sealed class TlsTests(ITestOutputHelper output)
         $"akka.remote.dot-netty.tcp.ssl.certificate {{ path = \"{path}\", password = \"{Certificates.Password}\" }}\n";
 
     /// <summary>
-    /// Asks n1 for its vote, in the name of n2 and in a high term, until its term has risen or the time is over.
+    /// Sends n1 RequestVote messages with a high term in the name of n2, until n1 adopts that term or the timeout elapses.
     /// </summary>
     private static async Task CampaignAsync(HostGroup group, TimeSpan patience, string scheme, string configuration)
     {

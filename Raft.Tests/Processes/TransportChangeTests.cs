@@ -1,6 +1,6 @@
 namespace Raft.Tests.Processes;
 
-/// <summary>A group whose hosts use different transports, and take up the other one, one after the other.</summary>
+/// <summary>Tests a group whose hosts use different transports, and switch to the other transport one at a time.</summary>
 [Collection(ProcessGroup.Name)]
 [Trait("Category", ProcessGroup.Category)]
 public sealed class TransportChangeTests(ITestOutputHelper output)

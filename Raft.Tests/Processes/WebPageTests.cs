@@ -2,7 +2,9 @@ using System.Text.Json;
 
 namespace Raft.Tests.Processes;
 
-/// <summary>A developer runs a group on their machine and opens somebody's web page.</summary>
+/// <summary>
+/// Tests protection against CSRF and DNS rebinding, for a developer who runs a group locally and opens a malicious web page.
+/// </summary>
 [Collection(ProcessGroup.Name)]
 [Trait("Category", ProcessGroup.Category)]
 public sealed class WebPageTests(ITestOutputHelper output)
@@ -32,7 +34,8 @@ public sealed class WebPageTests(ITestOutputHelper output)
         ];
         foreach (var (method, target) in changes)
         {
-            // As a browser sends it for a form of a page, and for a page whose name was pointed at this machine.
+            // Send the headers that a browser sends for a cross-site form, and for a page whose host name was rebound to this
+            // machine.
             await RefusedAsync(leader, method, target, ("Origin", "https://evil.example"), ("Sec-Fetch-Site", "cross-site"));
             await RefusedAsync(leader, method, target, ("Origin", "null"));
             await RefusedAsync(leader, method, target, ("Sec-Fetch-Site", "same-site"));
@@ -49,12 +52,12 @@ public sealed class WebPageTests(ITestOutputHelper output)
         var after = (await leader.Client.StatusAsync())!;
         Assert.Equal((status.Role, status.Term, status.Leader), (after.Role, after.Term, after.Leader));
 
-        // No entry of the log at all: neither a configuration, nor a session, nor a command.
+        // Nothing was appended to the log: no configuration, session or command.
         Assert.Equal(status.LastLogIndex, after.LastLogIndex);
         Assert.Equal(members, await MembersAsync(leader));
         Assert.Equal("as it was", (await leader.Client.GetAsync("kept")).Text);
 
-        // Those who send none of these headers, as the host's own commands and curl do, go on.
+        // Clients that send none of these headers, such as the host's own commands and curl, still work.
         var (code, text) = leader.Run("member", "demote", others[0], "--url", leader.Options.Http.ToString());
         Assert.True(code == 0, text);
         Assert.Equal(2, JsonDocument.Parse(text).RootElement.GetProperty("servers").EnumerateArray()

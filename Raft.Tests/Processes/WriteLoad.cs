@@ -6,15 +6,15 @@ using Raft.Tests.Infrastructure;
 namespace Raft.Tests.Processes;
 
 /// <summary>
-/// Clients that write without end, and remember each answer. A writer puts one key after the other and never the same twice, so
-/// that a key's version says at which index it was written; a lister appends numbers to one value by compare-and-set.
+/// Clients that write continuously and record every response. A writer puts a new key each time, so a key's version is the
+/// index at which it was written. A lister appends numbers to a single value with compare-and-set.
 /// </summary>
 internal sealed class WriteLoad : IAsyncDisposable
 {
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(5);
     private static readonly TimeSpan AfterRefusal = TimeSpan.FromMilliseconds(50);
 
-    // A server that stands still holds each client for this long; what it was sent is then unknown.
+    // A paused server blocks each client for this long, after which the request's outcome is unknown.
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
 
     private readonly HostClient[] _hosts;
@@ -37,7 +37,7 @@ internal sealed class WriteLoad : IAsyncDisposable
         _running = [.. _clients.Select(client => Task.Run(() => RunAsync(client)))];
     }
 
-    /// <summary>Writes that are known to be done.</summary>
+    /// <summary>The number of acknowledged writes.</summary>
     public int Acknowledged =>
         _clients.Sum(static client => client.Writes.Count(static write => write.Answer.Outcome == Known.Done));
 
@@ -48,8 +48,8 @@ internal sealed class WriteLoad : IAsyncDisposable
         _clients.Sum(static client => client.Writes.Count(static write => write.Answer.Outcome == Known.NotDone));
 
     /// <summary>
-    /// Answers of hosts that say that they do not know. (A connection that is cut off in the midst of a request is no
-    /// answer.)
+    /// The responses in which a host reported an unknown outcome. A connection that breaks during a request does not count as
+    /// a response.
     /// </summary>
     public IReadOnlyList<HostAnswer> AnsweredUnknown =>
         [.. _clients.SelectMany(static client => client.Writes).Select(static write => write.Answer).Where(
@@ -58,7 +58,7 @@ internal sealed class WriteLoad : IAsyncDisposable
     /// <summary>The highest index of an acknowledged write.</summary>
     public long LastIndex => _clients.Max(static client => client.LastIndex);
 
-    /// <summary>The longest time in which no write was acknowledged, from the first on.</summary>
+    /// <summary>Returns the longest interval between two consecutive acknowledged writes.</summary>
     public TimeSpan LongestGap()
     {
         var times = _acknowledged.Order().ToArray();
@@ -67,10 +67,10 @@ internal sealed class WriteLoad : IAsyncDisposable
             : times.Skip(1).Zip(times, static (later, earlier) => Stopwatch.GetElapsedTime(earlier, later)).Max();
     }
 
-    /// <summary>Begins to measure <see cref="LongestGap"/> anew.</summary>
+    /// <summary>Restarts the measurement of <see cref="LongestGap"/>.</summary>
     public void ForgetGaps() => _acknowledged.Clear();
 
-    /// <summary>Waits until this many further writes are acknowledged.</summary>
+    /// <summary>Waits until the given number of additional writes are acknowledged.</summary>
     public async Task ProgressAsync(HostGroup group, int writes = 20, TimeSpan? patience = null)
     {
         var from = Acknowledged;
@@ -83,7 +83,9 @@ internal sealed class WriteLoad : IAsyncDisposable
             patience);
     }
 
-    /// <summary>Lets the clients finish what they have begun, and begin nothing more until <see cref="Resume"/>.</summary>
+    /// <summary>
+    /// Waits for the requests in flight to finish, and starts no new ones until <see cref="Resume"/> is called.
+    /// </summary>
     public async Task HoldAsync()
     {
         _hold = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -101,8 +103,8 @@ internal sealed class WriteLoad : IAsyncDisposable
     }
 
     /// <summary>
-    /// Holds what a state says against what the clients were told: what was acknowledged is there, once, at the index that was
-    /// said; what was refused is not; and nothing is there that nobody wrote.
+    /// Checks a replica's state against the responses: every acknowledged write is present once at the reported index, no
+    /// rejected write is present, and there are no keys that no client wrote.
     /// </summary>
     public void Check(HostListing state)
     {
@@ -143,7 +145,9 @@ internal sealed class WriteLoad : IAsyncDisposable
         Assert.Empty(keys);
     }
 
-    /// <summary>Holds each list against what its client was told: every acknowledged number is in it, once, in order.</summary>
+    /// <summary>
+    /// Checks each list against its client's responses: it contains every acknowledged number once, in order.
+    /// </summary>
     public async Task CheckListsAsync(HostGroup group)
     {
         foreach (var client in _clients.Where(static client => client.IsLister && !client.Writes.IsEmpty))
@@ -166,7 +170,7 @@ internal sealed class WriteLoad : IAsyncDisposable
         }
     }
 
-    /// <summary>Holds a log against what the clients were told: no command of a writer is in it twice.</summary>
+    /// <summary>Checks that no writer's command appears twice in a log.</summary>
     public void Check(IEnumerable<JournalWrite> log)
     {
         var places = new Dictionary<string, long>(StringComparer.Ordinal);
@@ -243,7 +247,7 @@ internal sealed class WriteLoad : IAsyncDisposable
             return;
         }
 
-        // A linearizable read that begins behind an acknowledged write sees it, wherever it is asked.
+        // A linearizable read that starts after an acknowledged write must see it, on any server.
         var reader = Any(client);
         var read = await reader.GetAsync(key);
         if (read.Outcome == Known.Done && (read.Status != 200 || read.Index != answer.Index || read.Text != value))

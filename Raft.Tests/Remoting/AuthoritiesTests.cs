@@ -6,7 +6,7 @@ using Raft.Tests.Processes;
 
 namespace Raft.Tests.Remoting;
 
-/// <summary>The authorities that count follow their files.</summary>
+/// <summary>Tests that trusted CA certificates are reloaded when their files change.</summary>
 public sealed class AuthoritiesTests : Akka.TestKit.Xunit2.TestKit
 {
     private readonly TemporaryDirectory _directory = new();

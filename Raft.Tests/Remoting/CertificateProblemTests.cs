@@ -5,7 +5,7 @@ using Raft.Tests.Processes;
 
 namespace Raft.Tests.Remoting;
 
-/// <summary>A refused certificate's reason is in words.</summary>
+/// <summary>Tests the descriptions of why a certificate was rejected.</summary>
 public sealed class CertificateProblemTests : IDisposable
 {
     private readonly Certificates _authority = new("an authority");

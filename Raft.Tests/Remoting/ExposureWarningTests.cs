@@ -8,8 +8,10 @@ using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Remoting;
 
-/// <summary>An application's actor system that listens beyond its machine without mutual TLS is warned of, once for all its
-/// groups.</summary>
+/// <summary>
+/// Tests that an application's actor system that listens on a non-loopback address without mutual TLS logs one warning for
+/// all of its groups.
+/// </summary>
 public sealed class ExposureWarningTests
 {
     [Theory]
@@ -46,7 +48,7 @@ public sealed class ExposureWarningTests
                 static () => new RecordingStateMachine([]));
         }
 
-        // Behind whatever was told.
+        // The listener handles this request after every warning that was published before it.
         Assert.Equal("all", await listener.Ask<string>("all", TimeSpan.FromSeconds(10)));
         Assert.Equal(
             times, warnings.Count(static line => line.StartsWith("INSECURE: Akka.Remote at 0.0.0.0", StringComparison.Ordinal)));

@@ -5,7 +5,7 @@ using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Remoting;
 
-/// <summary>A stream is cut into the frames that were written, however the bytes arrive.</summary>
+/// <summary>Tests that a stream is split into the frames that were written, however its bytes are fragmented.</summary>
 public sealed class FrameBufferTests
 {
     private const int MaxFrame = 300_000;
@@ -65,7 +65,9 @@ public sealed class FrameBufferTests
         Assert.Throws<InvalidDataException>(() => frames.TryTake(out ByteString _));
     }
 
-    /// <summary>Otherwise whoever announces much and sends nothing would take that much memory.</summary>
+    /// <summary>
+    /// Otherwise a peer could make the server allocate a large buffer by declaring a long frame and sending nothing.
+    /// </summary>
     [Fact]
     public void The_longest_frame_is_taken_and_gets_its_memory_as_its_bytes_arrive()
     {
@@ -85,7 +87,7 @@ public sealed class FrameBufferTests
 
         Assert.Equal(MaxFrame, payload.Length);
 
-        // It has shown that it sends so much.
+        // The peer has proven that it sends frames this large, so the next one gets its full buffer at once.
         FrameBuffer.WriteHeader(frames.Room.Span, MaxFrame, littleEndian: true);
         frames.Read(FrameBuffer.Header);
         Assert.False(frames.TryTake(out _));

@@ -32,7 +32,7 @@ public sealed class LineLimitTests
         Assert.Equal([true, false], new[] { "a", "b" }.Select(IsLogged));
     }
 
-    /// <summary>Strangers may connect from any number of addresses.</summary>
+    /// <summary>Attackers may connect from any number of addresses.</summary>
     [Fact]
     public void Memory_is_bounded_to_a_thousand_kinds()
     {

@@ -5,7 +5,7 @@ using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Remoting;
 
-/// <summary>What is posted leaves whole, in order, and by one sender at a time.</summary>
+/// <summary>Tests that posted payloads are sent intact, in order, and by one sender at a time.</summary>
 public sealed class OutboxTests
 {
     private const int MaxFrame = 400_000;
@@ -28,8 +28,10 @@ public sealed class OutboxTests
             },
             inputs: 100);
 
-    /// <summary>With each length, a batch is full at another byte of a frame: in its length, in its payload, or behind
-    /// it.</summary>
+    /// <summary>
+    /// Each payload length makes the batch fill up at a different byte of a frame: in its header, in its payload, or at its
+    /// end.
+    /// </summary>
     [Fact]
     public void What_no_longer_fits_into_a_batch_leaves_with_the_next()
     {
@@ -61,7 +63,7 @@ public sealed class OutboxTests
         outbox.Post([], new byte[101]);
         Assert.Equal(Posting.Refused, outbox.Post([], new byte[1]));
 
-        // What is on its way counts, until the next is asked for.
+        // The batch being sent counts toward the limit until the next one is requested.
         Assert.True(outbox.TryTake(out _));
         Assert.Equal(Posting.Refused, outbox.Post([], new byte[1]));
         Assert.False(outbox.TryTake(out _));
@@ -84,7 +86,7 @@ public sealed class OutboxTests
         Assert.True(new Outbox(100, littleEndian: true).Close());
     }
 
-    /// <summary>What the other side reads of all that an outbox sends.</summary>
+    /// <summary>Drains an outbox, and returns the payloads that the peer would read.</summary>
     private static List<ByteString> Arrived(Outbox outbox, bool littleEndian)
     {
         var frames = new FrameBuffer(MaxFrame, littleEndian);

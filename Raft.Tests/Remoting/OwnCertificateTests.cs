@@ -7,7 +7,7 @@ using Raft.Tests.Processes;
 
 namespace Raft.Tests.Remoting;
 
-/// <summary>The certificate that a process shows follows its file.</summary>
+/// <summary>Tests that a process reloads its own certificate when the file changes.</summary>
 public sealed class OwnCertificateTests : Akka.TestKit.Xunit2.TestKit
 {
     private readonly TemporaryDirectory _directory = new();
@@ -64,7 +64,7 @@ public sealed class OwnCertificateTests : Akka.TestKit.Xunit2.TestKit
         EventFilter.Warning(contains: "is not valid before").ExpectOne(own.Refresh);
         Assert.Equal(before, own.Current.TargetCertificate.Thumbprint);
 
-        // The file stays as it is, and counts when its day has come.
+        // The unchanged file is loaded once its certificate becomes valid.
         clock.Ahead = TimeSpan.FromDays(1) + TimeSpan.FromMinutes(1);
         own.Refresh();
         Assert.NotEqual(before, own.Current.TargetCertificate.Thumbprint);

@@ -10,8 +10,8 @@ using Raft.Tests.Processes;
 namespace Raft.Tests.Remoting;
 
 /// <summary>
-/// The settings of Akka.Remote that a group heals by are there without being asked for, and give way to the application's
-/// own.
+/// Tests that the Akka.Remote settings that a group needs to recover from network failures are applied by default, and that
+/// the application's own settings override them.
 /// </summary>
 public sealed class RaftRemotingTests
 {
@@ -38,7 +38,7 @@ public sealed class RaftRemotingTests
     }
 
     /// <summary>
-    /// A peer writes as soon as the port is open. Without its serializer, Akka.NET logs an exception for each message.
+    /// A peer sends as soon as the port is open. Without the serializer, Akka.NET would log an exception for each message.
     /// </summary>
     [Fact]
     public async Task Messages_are_read_before_any_extension_starts()
@@ -49,7 +49,9 @@ public sealed class RaftRemotingTests
         await system.Terminate();
     }
 
-    /// <summary>On Linux both would listen there, and the kernel would give each of them a part of the connections.</summary>
+    /// <summary>
+    /// Otherwise both could listen on the port on Linux, and the kernel would distribute the connections between them.
+    /// </summary>
     [Theory]
     [InlineData("sockets")]
     [InlineData("dot-netty")]
@@ -69,7 +71,7 @@ public sealed class RaftRemotingTests
         await next.Terminate();
     }
 
-    /// <summary>The host puts what protects it behind them.</summary>
+    /// <summary>The host adds its security settings as a fallback to the defaults.</summary>
     [Fact]
     public void A_fallback_behind_the_defaults_counts() =>
         Assert.True(RaftRemoting.Defaults.WithFallback("raft.tls.insecure = on").GetBoolean("raft.tls.insecure"));

@@ -7,7 +7,7 @@ using Raft.Tests.Processes;
 
 namespace Raft.Tests.Remoting;
 
-/// <summary>Akka.Remote itself over the transport, and across to systems that use Akka's own.</summary>
+/// <summary>Tests Akka.Remote over the socket transport, including interoperability with Akka's own transport.</summary>
 public sealed class RemotingTests : IAsyncLifetime
 {
     private const string Sockets = "transport-class = \"Raft.Actors.Remoting.Sockets.SocketTransport, Raft.Actors\"\n";

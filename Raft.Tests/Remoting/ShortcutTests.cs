@@ -8,7 +8,8 @@ using Raft.Tests.Serialization;
 namespace Raft.Tests.Remoting;
 
 /// <summary>
-/// Messages between servers go past Akka.Remote's actors where a connection is open, and are those that it would have carried.
+/// Tests the fast path: when a connection is open, messages between servers bypass Akka.Remote's actors, and arrive as they
+/// would have through Akka.Remote.
 /// </summary>
 public sealed class ShortcutTests : IAsyncLifetime
 {
@@ -26,7 +27,7 @@ public sealed class ShortcutTests : IAsyncLifetime
         { "", true },
         { "raft.remoting.transport = dot-netty", true },
 
-        // Akka.Remote reads all by itself, as an older version does.
+        // Akka.Remote reads every message itself, as in an older version.
         { "raft.door.enabled = off", false },
     };
 
@@ -129,7 +130,7 @@ public sealed class ShortcutTests : IAsyncLifetime
         return system;
     }
 
-    /// <summary>The first messages go by Akka.Remote, which connects for them.</summary>
+    /// <summary>Opens the fast path. The first messages go through Akka.Remote, which establishes the connection.</summary>
     private async Task OpenAsync(ActorSystem here, ShortcutRef server, IActorRef sender)
     {
         await UntilAsync(
@@ -138,7 +139,7 @@ public sealed class ShortcutTests : IAsyncLifetime
         server.Tell(Beat(long.MaxValue), sender);
         while (Next().Message is not Heartbeat { Sequence: long.MaxValue })
         {
-            // What was sent until then.
+            // Discard the messages sent before the marker.
         }
     }
 

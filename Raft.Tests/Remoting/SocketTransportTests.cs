@@ -8,7 +8,8 @@ using Raft.Actors.Remoting.Sockets;
 namespace Raft.Tests.Remoting;
 
 /// <summary>
-/// What Akka.Remote expects of a transport. docs/testing.md lists Akka.NET's own specs and their counterparts here.
+/// Tests the contract that Akka.Remote expects of a transport. docs/testing.md maps Akka.NET's own specs to their
+/// counterparts here.
 /// </summary>
 public sealed class SocketTransportTests : TransportTests
 {
@@ -42,7 +43,9 @@ public sealed class SocketTransportTests : TransportTests
         }
     }
 
-    /// <summary>Otherwise the kernel may keep a short message for 40 ms, until the one before is confirmed.</summary>
+    /// <summary>
+    /// Otherwise Nagle's algorithm may delay a short message for 40 ms, until the previous one is acknowledged.
+    /// </summary>
     [Fact]
     public async Task Neither_side_lets_short_messages_wait()
     {
@@ -83,7 +86,7 @@ public sealed class SocketTransportTests : TransportTests
         var nowhere = new Address("tcp", "transports", "127.0.0.1", ((IPEndPoint)bound.LocalEndPoint!).Port);
         var failure = await Assert.ThrowsAsync<InvalidAssociationException>(() => client.Associate(nowhere));
 
-        // With an inner exception Akka.Remote would take it for a fault of its own.
+        // With an inner exception, Akka.Remote would treat the failure as an internal error.
         Assert.Null(failure.InnerException);
         Assert.Contains(nowhere.ToString(), failure.Message, StringComparison.Ordinal);
     }
@@ -157,7 +160,7 @@ public sealed class SocketTransportTests : TransportTests
             Assert.True(++written < 200, "it takes whatever comes");
         }
 
-        // What was taken arrives when the other side reads at last.
+        // The accepted writes arrive once the peer starts reading.
         var (_, here) = Handler(silent);
         for (var number = 0; number < written; number++)
         {
@@ -174,7 +177,7 @@ public sealed class SocketTransportTests : TransportTests
         await Next(arrivals);
         while (outgoing.Write(Payload(100_000)))
         {
-            // Until nothing more goes.
+            // Write until the buffers are full.
         }
 
 #pragma warning disable CS0618 // Akka.Remote itself ends a connection so.
@@ -238,7 +241,7 @@ public sealed class SocketTransportTests : TransportTests
         Assert.Contains($"127.0.0.1:{taken.Port}: another process does", failure.Message, StringComparison.Ordinal);
     }
 
-    /// <summary>As after a kill: the kernel remembers connections that this side has ended first.</summary>
+    /// <summary>As after a kill, the connections that this side closed first remain in TIME_WAIT.</summary>
     [Fact]
     public async Task A_port_is_free_at_once_when_nobody_listens_there_any_more()
     {
@@ -271,7 +274,7 @@ public sealed class SocketTransportTests : TransportTests
         var (_, server, arrivals) = await ListenAsync();
         using var peer = new TcpClient(server.Host!, server.Port!.Value);
 
-        // A frame, and the beginning of the next one.
+        // One frame, and the start of the next.
         await peer.GetStream().WriteAsync(new byte[] { 1, 0, 0, 0, 7, 1, 0 });
         var (connection, reader) = (await Next(arrivals), new BlockingReader());
         connection.ReadHandlerSource.SetResult(reader);

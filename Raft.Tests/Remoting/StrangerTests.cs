@@ -6,14 +6,14 @@ using Raft.Actors.Remoting.Sockets;
 
 namespace Raft.Tests.Remoting;
 
-/// <summary>Whoever reaches the port harms its own connection only.</summary>
+/// <summary>Tests that a misbehaving client on the transport's port affects only its own connection.</summary>
 public sealed class StrangerTests : TransportTests
 {
     [Theory]
     [InlineData("GET / HTTP/1.1\r\n\r\n")]
     [InlineData("\u007f\u007f\u007f\u007f")]
 
-    // 16 KiB and a byte: a handshake is shorter.
+    // A frame length of 16 KiB plus one byte, which exceeds the limit for a handshake.
     [InlineData("\u0001\u0040\0\0")]
     public async Task Who_speaks_another_language_ends_its_own_connection_only(string text)
     {
@@ -49,7 +49,8 @@ public sealed class StrangerTests : TransportTests
                 await stranger.GetStream().WriteAsync(says);
             }
 
-            // The first had to go for the last, and not the one before them that was answered.
+            // The oldest pending connection was evicted for the newest one. The established connection, which is older still,
+            // stays open.
             await RequireEndAsync(strangers[0]);
             Assert.True(known.Write(Payload(5)));
             Assert.IsType<InboundPayload>(await Next(here));
@@ -89,7 +90,7 @@ public sealed class StrangerTests : TransportTests
         }
         catch (IOException)
         {
-            // What it sent last was not read: then the end is a reset.
+            // If the server did not read the last bytes, the close appears as a reset.
         }
     }
 

@@ -6,7 +6,7 @@ using Raft.Actors.Remoting.Sockets;
 
 namespace Raft.Tests.Remoting;
 
-/// <summary>Transports in one process, which the test uses as Akka.Remote would.</summary>
+/// <summary>Base class for tests that create transports in one process and call them as Akka.Remote would.</summary>
 public abstract class TransportTests : IAsyncLifetime
 {
     protected static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);

@@ -86,7 +86,9 @@ public sealed class CommitmentTests
         Assert.Equal(7, commitment.CommitIndex);
     }
 
-    /// <summary>A server that left may come back with an empty disk under its old id: what it once held counts no more.</summary>
+    /// <summary>
+    /// A removed server may rejoin under its old ID with an empty disk, so its earlier match index must not count.
+    /// </summary>
     [Fact]
     public void A_voter_that_left_begins_anew_when_it_comes_back()
     {
@@ -98,7 +100,10 @@ public sealed class CommitmentTests
         Assert.Equal(0, commitment.CommitIndex);
     }
 
-    /// <summary>The highest index of the own term that a majority holds, and never less than before.</summary>
+    /// <summary>
+    /// By definition, the commit index is the highest index of the leader's term that a majority holds, and it never
+    /// decreases.
+    /// </summary>
     [Fact]
     [Trait("Category", TestSeed.Category)]
     public void The_commit_index_agrees_with_its_definition() =>

@@ -2,7 +2,7 @@ using Raft.Actors.Replication;
 
 namespace Raft.Tests.Replication;
 
-/// <summary>Which messages a leader takes for a follower's answers.</summary>
+/// <summary>Tests which messages a leader accepts as responses from a follower.</summary>
 public sealed class FollowerLinkTests
 {
     private static readonly ServerId Leader = new("n1");
@@ -22,12 +22,15 @@ public sealed class FollowerLinkTests
         Assert.False(_link.IsAnswer(Header(Follower, new ServerId("n3"), Own)));
     }
 
-    /// <summary>A server whose disk is of another group of the same name must confirm nothing.</summary>
+    /// <summary>A server whose data belongs to another group with the same name must not acknowledge entries.</summary>
     [Fact]
     public void An_answer_of_another_group_counts_for_nothing() =>
         Assert.False(_link.IsAnswer(Header(Follower, Leader, new GroupIdentity(8))));
 
-    /// <summary>Version 0.1.0 let such a server in. Its snapshots keep none of the commands that it confirms.</summary>
+    /// <summary>
+    /// Version 0.1.0 let a partition map server join an ordinary group. Its snapshots contain none of the commands that it
+    /// acknowledges.
+    /// </summary>
     [Fact]
     public void An_answer_of_a_map_counts_for_nothing_in_an_ordinary_group()
     {

@@ -6,7 +6,8 @@ using static Raft.Tests.Infrastructure.LogBuilder;
 namespace Raft.Tests.Replication;
 
 /// <summary>
-/// A read on a follower is answered behind what the leader had committed after the read came (dissertation 6.4).
+/// Tests that a follower serves a read only once it has committed a read index that the leader issued after the read arrived
+/// (dissertation 6.4).
 /// </summary>
 public sealed class FollowerReadsTests
 {
@@ -80,7 +81,7 @@ public sealed class FollowerReadsTests
         _reads.Ask(Milliseconds(2));
         Assert.False(_reads.IsDue(Milliseconds(3), Patience));
 
-        // The answer to the first question is late, and no worse for it: the read had come before that was sent.
+        // The late response to the first request is still valid, because the read arrived before that request was sent.
         _reads.Answer(First + 1, 7);
         Assert.Equal(["a"], _reads.Committed(7));
     }
@@ -130,7 +131,8 @@ public sealed class FollowerReadsTests
     }
 
     /// <summary>
-    /// Whatever is lost, late or doubled: a read is answered at an index that the leader had reached after the read came.
+    /// Despite lost, delayed and duplicated responses, a read is served at or after the leader's commit index at the time the
+    /// read arrived.
     /// </summary>
     [Fact]
     [Trait("Category", TestSeed.Category)]

@@ -8,8 +8,8 @@ using static Raft.Tests.Infrastructure.LogBuilder;
 namespace Raft.Tests.Replication;
 
 /// <summary>
-/// A leader's progress against a real follower's log, over a network that loses, doubles and reorders messages and
-/// answers: it never claims more than the follower has on its disk, and in the end the logs are equal.
+/// Runs a leader's <see cref="Progress"/> against a real follower log over a network that drops, duplicates and reorders
+/// messages. The match index must never exceed what the follower has durably stored, and the logs must converge.
 /// </summary>
 public sealed class ProgressModelTests
 {
@@ -101,10 +101,7 @@ public sealed class ProgressModelTests
             Check();
         }
 
-        /// <summary>
-        /// The network is good again: whatever happened before, the logs become equal, within a bounded number of round
-        /// trips.
-        /// </summary>
+        /// <summary>Heals the network, and asserts that the logs converge within a bounded number of round trips.</summary>
         public void Converge()
         {
             var rounds = 0;

@@ -61,7 +61,8 @@ public sealed class ProgressTests
         Assert.Null(_progress.WhyNot(1, 15));
         Assert.Null(_progress.WhyNot(second, 20));
 
-        // An earlier message's answer may confirm what a later one brought: follower and leader agree on one answer for several.
+        // The response to an earlier message may acknowledge entries of a later one, because one response can cover several
+        // messages.
         Assert.Null(_progress.WhyNot(1, 20));
         Assert.Contains("answers message 3, and 2 were sent", _progress.WhyNot(3, 20), StringComparison.Ordinal);
         foreach (var tooMuch in new[] { 21, long.MaxValue, -1 })

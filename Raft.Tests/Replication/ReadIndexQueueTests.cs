@@ -5,7 +5,9 @@ using static Raft.Tests.Infrastructure.LogBuilder;
 
 namespace Raft.Tests.Replication;
 
-/// <summary>A read is confirmed by a round of heartbeats that began after it came (dissertation 6.4).</summary>
+/// <summary>
+/// Tests that a read is confirmed only by a heartbeat round that started after the read arrived (dissertation 6.4).
+/// </summary>
 public sealed class ReadIndexQueueTests
 {
     private readonly ReadIndexQueue<string> _queue = new(Server1);
@@ -93,7 +95,8 @@ public sealed class ReadIndexQueueTests
     }
 
     /// <summary>
-    /// Whatever the order of requests, rounds and answers: whoever is confirmed was answered by a majority after it came.
+    /// For any order of reads, rounds and responses, a read is confirmed only after a majority acknowledged a round that
+    /// started after it arrived.
     /// </summary>
     [Fact]
     [Trait("Category", TestSeed.Category)]

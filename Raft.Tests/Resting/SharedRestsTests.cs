@@ -43,7 +43,7 @@ public sealed class SharedRestsTests
         var rests = With(3);
         rests.Hear(With(3).NextPulse(), Second);
 
-        // The other process may have seen 5 meanwhile, and agreed on that.
+        // The other process may have seen token 5 in the meantime, and agreed on a set that includes it.
         rests.TryAdd(RestOf(5), ActorRefs.Nobody, Second);
         rests.Remove(5);
 

@@ -4,7 +4,7 @@ using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Scenarios;
 
-/// <summary>Every request gets one answer, and in time.</summary>
+/// <summary>Tests that every request gets exactly one response, within its timeout.</summary>
 public sealed class AnswerTests(ITestOutputHelper output) : ScenarioTest(output)
 {
     private static readonly TimeSpan Long = TimeSpan.FromMinutes(10);
@@ -52,7 +52,9 @@ public sealed class AnswerTests(ITestOutputHelper output) : ScenarioTest(output)
         await client.ExpectMsgAsync<Terminated>();
     }
 
-    /// <summary>n1 leads with the vote of a probe in the place of n2, which has accepted its first entry.</summary>
+    /// <summary>
+    /// Elects n1 with the vote of a probe that plays n2, and lets the probe acknowledge the leader's first entry.
+    /// </summary>
     private async Task<Probe> LeadWith(IntakeSettings intake)
     {
         var follower = ProbeAs(2);

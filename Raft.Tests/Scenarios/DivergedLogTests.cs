@@ -52,7 +52,8 @@ public sealed class DivergedLogTests(ITestOutputHelper output) : ScenarioTest(ou
     }
 
     /// <summary>
-    /// A leader with one log brings a follower with another in line; returns how often the follower's log did not match.
+    /// Starts a leader and a follower with the given logs and waits until the logs match. Returns the number of rejected
+    /// AppendEntries requests.
     /// </summary>
     private async Task<int> Repair(long[] leaderLog, long[] followerLog)
     {

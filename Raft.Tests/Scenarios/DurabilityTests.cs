@@ -4,9 +4,9 @@ using static Raft.Tests.Infrastructure.LogBuilder;
 namespace Raft.Tests.Scenarios;
 
 /// <summary>
-/// "Each server persists its current term and vote ... before responding to RPCs" (3.8). While the journal hangs, the
-/// server still answers what asserts nothing; that such an answer to a later message comes first shows, without any
-/// waiting, that the one in question was not sent.
+/// "Each server persists its current term and vote ... before responding to RPCs" (3.8). While the journal hangs, the server
+/// still sends responses that need no durable state. If such a response to a later message arrives first, the response under
+/// test was withheld, so the tests need no sleeps.
 /// </summary>
 public sealed class DurabilityTests(ITestOutputHelper output) : ScenarioTest(output)
 {
@@ -33,7 +33,8 @@ public sealed class DurabilityTests(ITestOutputHelper output) : ScenarioTest(out
     }
 
     /// <summary>
-    /// A leader that hears nothing asks again and again; a disk that hangs must not pile up what it will be told.
+    /// A leader that gets no response keeps retrying. Pending acknowledgements must not accumulate while the follower's disk
+    /// hangs.
     /// </summary>
     [Fact]
     public async Task Messages_that_wait_for_one_write_get_one_confirmation()
@@ -51,7 +52,7 @@ public sealed class DurabilityTests(ITestOutputHelper output) : ScenarioTest(out
             Send(leader, new AppendEntries(Header(2, 1, term: 5), sequence, 1, 1, Entries(2, 5), LeaderCommit: 2));
         }
 
-        // What a message brings that needs another write is confirmed by itself.
+        // A message that needs another write gets a separate acknowledgement.
         Send(leader, new AppendEntries(Header(2, 1, term: 5), 51, 3, 5, Entries(4, 5), LeaderCommit: 2));
         follower.Journal.Heal();
         Assert.Equal((50, true, 3), Parts(await leader.ExpectMsgAsync<AppendEntriesResponse>()));
@@ -89,7 +90,8 @@ public sealed class DurabilityTests(ITestOutputHelper output) : ScenarioTest(out
     private static bool HasEntry3(AppendEntries append) => !append.Entries.IsEmpty && append.Entries[^1].Index == 3;
 
     /// <summary>
-    /// Asks for a pre-vote, which asserts nothing of the disk, and takes its answer: no other answer came before it.
+    /// Asserts that no response is pending: requests a pre-vote, which needs no durable state, and expects its response to
+    /// arrive first.
     /// </summary>
     private async Task NothingButAPreVoteComes(Probe probe)
     {

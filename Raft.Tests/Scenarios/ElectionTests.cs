@@ -2,13 +2,13 @@ using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Scenarios;
 
-/// <summary>Who may become leader (dissertation 3.4, 3.6.1 and 4.2.1).</summary>
+/// <summary>Tests the rules for granting votes (dissertation 3.4, 3.6.1 and 4.2.1).</summary>
 public sealed class ElectionTests(ITestOutputHelper output) : ScenarioTest(output)
 {
     /// <summary>"The voter denies its vote if its own log is more up-to-date than that of the candidate" (3.6.1).</summary>
     [Theory]
-    [InlineData(3, 2, false)] // the same term, but shorter
-    [InlineData(2, 100, false)] // longer, but of an older term
+    [InlineData(3, 2, false)] // same last term, shorter log
+    [InlineData(2, 100, false)] // longer log, older last term
     [InlineData(3, 3, true)]
     [InlineData(3, 4, true)]
     [InlineData(4, 1, true)]
@@ -47,7 +47,8 @@ public sealed class ElectionTests(ITestOutputHelper output) : ScenarioTest(outpu
         Assert.False((await AskVote(ProbeAs(2), 2, term: 7, lastIndex: 0, lastTerm: 0)).Granted);
         await Eventually(async () => Assert.Equal(7, (await StatusOf(voter)).Term));
 
-        // The refusal needs no disk; that a granted vote is written behind it shows that the term is.
+        // A rejection is sent without waiting for the disk. A granted vote is written after the term, so it proves that the
+        // term is durable.
         Assert.True((await AskVote(ProbeAs(2), 2, term: 7)).Granted);
         await StopAsync(voter);
         StartServer(settings);
@@ -57,7 +58,7 @@ public sealed class ElectionTests(ITestOutputHelper output) : ScenarioTest(outpu
         Assert.Equal((false, 7), (late.Granted, late.Header.Term));
     }
 
-    /// <summary>A server that hears from a leader helps nobody to depose it (4.2.3).</summary>
+    /// <summary>A server that is in contact with a leader does not help a candidate to depose it (4.2.3).</summary>
     [Fact]
     public async Task A_follower_of_a_live_leader_neither_votes_nor_takes_up_the_term()
     {

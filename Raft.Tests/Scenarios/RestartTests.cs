@@ -2,12 +2,12 @@ using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Scenarios;
 
-/// <summary>What a server that comes back is told.</summary>
+/// <summary>Tests how the leader replicates to a restarted server.</summary>
 public sealed class RestartTests(ITestOutputHelper output) : ScenarioTest(output)
 {
     /// <summary>
-    /// A follower that lost what it had confirmed breaks Raft's assumptions. The leader does not count on it and does
-    /// not wear itself out over it either.
+    /// A follower that loses acknowledged entries violates Raft's assumptions. The leader stops counting its match index and
+    /// retries with backoff.
     /// </summary>
     [Fact]
     public async Task A_follower_that_lost_its_journal_is_asked_at_growing_intervals()
@@ -22,7 +22,7 @@ public sealed class RestartTests(ITestOutputHelper output) : ScenarioTest(output
             Reject(follower, await Next<AppendEntries>(follower), lastLogIndex: 0);
         }
 
-        // 50, 100, 200, 200 and 200 ms, less up to a fifth of each.
+        // The delays are 50, 100, 200, 200 and 200 ms, each shortened by up to 20% of jitter.
         Assert.True(Now - started > TimeSpan.FromMilliseconds(600), $"six rejects within {Now - started}");
         Accept(follower, await Next<AppendEntries>(follower));
         await Eventually(() =>

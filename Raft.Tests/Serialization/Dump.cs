@@ -4,7 +4,7 @@ using System.Reflection;
 
 namespace Raft.Tests.Serialization;
 
-/// <summary>Writes out what a message holds, all of it, so that two can be compared by what they say.</summary>
+/// <summary>Formats the complete contents of a message, so that tests can compare two messages by value.</summary>
 internal static class Dump
 {
     public static string Of(object? value) => value switch

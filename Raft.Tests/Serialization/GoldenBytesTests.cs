@@ -4,14 +4,14 @@ using Raft.Actors.Serialization;
 namespace Raft.Tests.Serialization;
 
 /// <summary>
-/// The bytes that this version writes, as a file that is never changed, only added to: other servers and old journals
-/// hold them. A line: the sample's name, its manifest, its bytes.
+/// Compares the serialized form of every message with a golden file. Existing lines must never change, because other servers
+/// and old journals depend on those bytes. Each line holds a sample's name, manifest and bytes.
 /// </summary>
 public sealed class GoldenBytesTests
 {
     private const string ConfigurationName = "Configuration";
 
-    // They stand for something that could not be read, or are made by the client itself, and are never sent.
+    // These types are never sent: they represent an unreadable message, or the client creates them locally.
     private static readonly Type[] NeverSent =
         [typeof(UnknownVersionMessage), typeof(UnreadableRequest), typeof(WrongResultType), typeof(ClientStopped)];
 

@@ -41,7 +41,7 @@ public sealed class HostileBytesTests
         Gen.Select(Gen.Byte.Array[0, 200], Gen.Int[0, Manifests.Length - 1]).TryEach(
             static (bytes, manifest) => { ReadsOrRefuses(bytes, Manifests[manifest]); }, inputs: 20_000);
 
-    /// <summary>Akka.Remote writes a line for each exception.</summary>
+    /// <summary>Akka.Remote would log every exception.</summary>
     [Fact]
     [Trait("Category", TestSeed.Category)]
     public void Malformed_messages_from_the_wire_throw_no_exception() =>
@@ -85,7 +85,7 @@ public sealed class HostileBytesTests
             var manifest = Serializer.Manifest(message);
             var read = Enumerable.Range(0, bytes.Length).Where(length => ReadsOrRefuses(bytes[..length], manifest)).ToArray();
 
-            // A message may end before optional fields at its end.
+            // A message may validly end before its optional trailing fields.
             var earlierEnds = message switch
             {
                 HeartbeatResponse { ReportRevision: not null } => 6,
@@ -137,7 +137,9 @@ public sealed class HostileBytesTests
         Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, 20_000);
     }
 
-    /// <summary>A frame may be set to many megabytes; what a leader keeps of one follower is bounded all the same.</summary>
+    /// <summary>
+    /// The maximum frame size may be many megabytes, but the state that a leader keeps per follower must stay bounded.
+    /// </summary>
     [Fact]
     public void More_types_than_a_server_may_announce_are_refused()
     {
@@ -171,7 +173,10 @@ public sealed class HostileBytesTests
         Assert.Same(bytes, segment.Array);
     }
 
-    /// <summary>Whether a message came of it that says what was sent, and not that it could not be read.</summary>
+    /// <summary>
+    /// Returns whether the bytes deserialize to a real message, rather than failing or yielding a placeholder for an
+    /// unreadable one.
+    /// </summary>
     private static bool ReadsOrRefuses(byte[] bytes, string manifest)
     {
         try

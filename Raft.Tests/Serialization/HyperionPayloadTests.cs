@@ -70,7 +70,7 @@ public sealed class HyperionPayloadTests
         Assert.Contains("'Raft.Tests.Serialization.Holder, Raft.Tests', or one in it", failure.Message, StringComparison.Ordinal);
         Assert.Equal(new Holder(new Deposit("a", 1)), Codec.Decode(other.Encode(new Holder(new Deposit("a", 1)))));
 
-        // Hyperion's byte for a bare object, which nobody can send as a whole.
+        // This byte is Hyperion's marker for a plain System.Object, which is not allowed as a top-level payload.
         Assert.Throws<PayloadException>(() => Codec.Decode(new EncodedPayload(PayloadFormat.Hyperion, new byte[] { 1 })));
     }
 
@@ -171,7 +171,7 @@ public sealed class HyperionPayloadTests
         Assert.Equal(deep, Codec.Decode(Codec.Encode(deep)));
         Assert.Throws<PayloadException>(() => Codec.Encode(Nested(PayloadInspector.MaxDepth + 1)));
 
-        // 100 KB that would have Hyperion call itself until the process ends.
+        // These 100 KB would make Hyperion recurse until the stack overflows.
         var start = Codec.Encode(new Node(0, null)).Bytes.ToArray()[..^1];
         byte[] hostile =
             [.. start, .. Enumerable.Repeat(new byte[] { 254, 0, 0, 0, 0, 0, 0 }, 15_000).SelectMany(static bytes => bytes), 0];
@@ -246,7 +246,7 @@ public sealed class HyperionPayloadTests
     [Fact]
     public void A_type_with_other_properties_is_refused_by_a_reason_in_words()
     {
-        // Two builds of one type: the same name, and a property more.
+        // Simulate two builds of one type: the same name, but one more property.
         var old = new PayloadShape(typeof(Deposit), PayloadShape.NameOf(typeof(Deposit)), []);
         var head = PayloadHead.Of([old with { Hash = old.Hash + 1 }]);
         byte[] bytes = [.. head, .. Codec.Encode(new Deposit("a", 1)).Bytes.Span[head.Length..]];
@@ -255,7 +255,7 @@ public sealed class HyperionPayloadTests
         Assert.Contains("Deposit", failure.Message, StringComparison.Ordinal);
         Assert.Contains("other properties", failure.Message, StringComparison.Ordinal);
 
-        // What a leader asks before it takes such a command: who reads it?
+        // The leader makes this check before it accepts such a command: can every server read its types?
         var type = Assert.Single(Codec.TypesIn(payload));
         Assert.False(Codec.AbilitiesOf("x").Reads(type.Hash));
         Assert.Contains("Deposit", type.Name, StringComparison.Ordinal);

@@ -2,7 +2,7 @@ using Raft.Actors.Serialization;
 
 namespace Raft.Tests.Serialization;
 
-/// <summary>What a disk has changed is not believed, also where it would make sense.</summary>
+/// <summary>Tests that corruption of a journal event is detected, even if the corrupt bytes would parse.</summary>
 public sealed class JournalChecksumTests
 {
     public static TheoryData<string> Events =>

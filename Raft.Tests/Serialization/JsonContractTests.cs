@@ -5,7 +5,7 @@ using Raft.Actors.Serialization;
 
 namespace Raft.Tests.Serialization;
 
-/// <summary>Objects that plain JSON would change on their way.</summary>
+/// <summary>Tests objects that default JSON serialization would silently alter.</summary>
 public sealed class JsonContractTests
 {
     [Fact]
@@ -17,7 +17,9 @@ public sealed class JsonContractTests
         Assert.Contains("[JsonDerivedType(typeof(CardPayment)", refused.Message, StringComparison.Ordinal);
     }
 
-    /// <summary>By culture, a server that has restored a snapshot would have another order than the others.</summary>
+    /// <summary>
+    /// With a culture-sensitive comparer, a server that restored a snapshot would order the keys differently from its peers.
+    /// </summary>
     [Fact]
     public void Sorted_texts_arrive_in_ordinal_order()
     {
@@ -27,7 +29,7 @@ public sealed class JsonContractTests
             static comparer => Assert.Same(StringComparer.Ordinal, comparer));
     }
 
-    /// <summary>A leader refuses a command with a name in it that the servers have not announced.</summary>
+    /// <summary>A leader rejects a command that contains a type discriminator that the servers have not announced.</summary>
     [Fact]
     public void A_type_that_holds_its_own_base_type_may_hold_all_that_derive_from_it()
     {

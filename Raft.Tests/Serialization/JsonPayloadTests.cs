@@ -9,7 +9,7 @@ using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Serialization;
 
-/// <summary>Objects as JSON, and releases that read one another's.</summary>
+/// <summary>Tests JSON payloads, including compatibility between application releases.</summary>
 public sealed class JsonPayloadTests
 {
     private static readonly PayloadCodec Codec = new(
@@ -52,7 +52,7 @@ public sealed class JsonPayloadTests
         Assert.Equal(9, read.Priority);
         Assert.Equal("none", read.Note);
 
-        // Never null, and so not the null that a state machine would throw at.
+        // Missing non-nullable members default to empty values, because null would make a state machine throw.
         Assert.Equal(string.Empty, read.Remark);
         Assert.Empty(read.Tags);
         Assert.Empty(read.Parts);
@@ -134,7 +134,7 @@ public sealed class JsonPayloadTests
     [Fact]
     public void A_time_without_an_offset_is_universal_and_no_local_time_of_the_server()
     {
-        // Like a release that makes a DateTime of its commands a DateTimeOffset.
+        // Simulates a release that changes a command's DateTime property to DateTimeOffset.
         var read = Read<Moments>(
             """{"At":"2024-07-02T03:04:05","By":{"2024-07-02T03:04:05":1},"Then":"2024-07-02T03:04:05+05:00"}""");
         var moment = new DateTimeOffset(2024, 7, 2, 3, 4, 5, TimeSpan.Zero);

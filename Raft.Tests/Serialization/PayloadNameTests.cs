@@ -1,7 +1,8 @@
 namespace Raft.Tests.Serialization;
 
 /// <summary>
-/// Akka logs a dead letter with the message in it: what a command, a query or a result holds must not get into a log so.
+/// Akka.NET logs dead letters with their message text, so that text must not reveal the contents of a command, query or
+/// result.
 /// </summary>
 public sealed class PayloadNameTests
 {

@@ -2,7 +2,7 @@ using System.Text.Json.Serialization;
 
 namespace Raft.Tests.Serialization;
 
-/// <summary>Objects of all the shapes that users may send.</summary>
+/// <summary>Sample payloads of every shape that an application may send.</summary>
 internal static class PayloadSamples
 {
     public static readonly Dictionary<string, object> Objects = new()

@@ -47,7 +47,7 @@ public sealed class PlainValuesTests
             () => PlainValues.Write(new string('x', MaxBytes - 5), MaxBytes)).Size);
     }
 
-    // A length below zero, in the four bytes of a long text.
+    // The bytes encode a long string whose four-byte length is negative.
     [Fact]
     public void A_length_that_makes_no_sense_is_refused() =>
         Assert.Throws<PayloadException>(() => PlainValues.Read([7, 255, 255, 255, 255, 255]));

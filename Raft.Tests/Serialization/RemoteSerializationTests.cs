@@ -5,7 +5,7 @@ using Raft.Actors.Serialization;
 
 namespace Raft.Tests.Serialization;
 
-/// <summary>Two actor systems with the real Akka.Remote between them.</summary>
+/// <summary>Tests serialization between two actor systems connected by real Akka.Remote.</summary>
 public sealed class RemoteSerializationTests : IAsyncLifetime
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(15);

@@ -5,7 +5,7 @@ using ApplyBarrier = Raft.Actors.Protocol.ApplyBarrier;
 
 namespace Raft.Tests.Serialization;
 
-/// <summary>One fixed message of each type, or several; the golden bytes are those of these.</summary>
+/// <summary>One or more fixed sample messages of each type. The golden file holds their serialized form.</summary>
 internal static class Samples
 {
     public static readonly PayloadCodec Codec = new([typeof(Deposit), typeof(Account)]);
@@ -63,7 +63,9 @@ internal static class Samples
         new(131, 300, EntryKind.Barrier, EncodedPayload.None, default, long.MaxValue),
     ];
 
-    /// <summary>The default limits of sessions, in format 1: an entry carries them, and the table refuses them.</summary>
+    /// <summary>
+    /// The default session limits in the obsolete format 1. A log entry can carry them, but the session table rejects them.
+    /// </summary>
     public static readonly EncodedPayload FirstSessionLimits =
         new(PayloadFormat.Bytes, Convert.FromHexString("01C0CF24904E800280800480808020"));
 
@@ -88,7 +90,9 @@ internal static class Samples
     private const string Cause = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01";
     private static readonly SnapshotDescriptor Content = new(130, 300, Servers, 130, 65_541, 0xE306_9283);
 
-    /// <summary>The messages by a name of their own: the type's, and where there are several, what is special.</summary>
+    /// <summary>
+    /// The sample messages, each named after its type, with a suffix for the variant if a type has several.
+    /// </summary>
     public static readonly ImmutableArray<(string Name, object Message)> All =
     [
         ("RequestPreVote", new RequestPreVote(Header, 1000, 4)),

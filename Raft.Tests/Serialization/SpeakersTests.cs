@@ -3,10 +3,12 @@ using Raft.Actors.Serialization;
 
 namespace Raft.Tests.Serialization;
 
-/// <summary>Who may say which message. A new message fails here until somebody has thought of who may say it.</summary>
+/// <summary>
+/// Tests which senders may send each message type. A new message type fails these tests until it is classified.
+/// </summary>
 public sealed class SpeakersTests
 {
-    /// <summary>Each message that is sent, by who may say it.</summary>
+    /// <summary>The manifests of all wire messages, grouped by allowed sender.</summary>
     private static readonly Dictionary<Speaker, string> Expected = new()
     {
         [Speaker.HeadersServer] =

@@ -34,7 +34,7 @@ public sealed class VersionTests
         Assert.Equal(identified, Serializer.Read(bytes, "p.vr"));
     }
 
-    /// <summary>A later version appends its fields behind all of today's, the optional ones too.</summary>
+    /// <summary>A later version appends its fields after all current fields, including the optional ones.</summary>
     [Fact]
     public void Each_request_and_answer_may_carry_fields_of_a_later_version()
     {
@@ -94,7 +94,8 @@ public sealed class VersionTests
     }
 
     /// <summary>
-    /// A version that does not know a command's condition must not take it without: what it reads there is no payload.
+    /// A version that does not support MinimumVersion must not apply the command unconditionally. The field is placed where
+    /// such a version expects the payload format, so it rejects the command.
     /// </summary>
     [Fact]
     public void A_minimum_version_stands_where_older_versions_refuse_the_command()

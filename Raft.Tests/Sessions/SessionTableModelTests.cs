@@ -4,7 +4,8 @@ using Raft.Tests.Infrastructure;
 namespace Raft.Tests.Sessions;
 
 /// <summary>
-/// Whatever the log brings: nothing is applied twice, the bounds hold, and batches and snapshots make no difference.
+/// Checks on random logs that no command is applied twice, that the limits hold, and that batching and snapshots do not
+/// affect the outcome.
 /// </summary>
 public sealed class SessionTableModelTests
 {

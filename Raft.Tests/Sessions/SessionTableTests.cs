@@ -4,7 +4,9 @@ using Raft.Tests.Serialization;
 
 namespace Raft.Tests.Sessions;
 
-/// <summary>A command of a session is applied once and its retries get the first answer (dissertation 6.3).</summary>
+/// <summary>
+/// Tests that a session's command is applied once and that retries return the original result (dissertation 6.3).
+/// </summary>
 public sealed class SessionTableTests
 {
     private readonly SessionWorld _world = new();
@@ -20,7 +22,7 @@ public sealed class SessionTableTests
         Assert.Equal([(session, 1L)], _world.Applied);
     }
 
-    /// <summary>A lost group begins anew with the same name, and its clients go on with the sessions that they had.</summary>
+    /// <summary>A lost group is recreated under the same name, while its clients keep using their old sessions.</summary>
     [Fact]
     public void A_session_of_a_group_that_was_lost_is_nobody_elses()
     {
@@ -34,7 +36,9 @@ public sealed class SessionTableTests
         Assert.Empty(_world.Applied);
     }
 
-    /// <summary>Under another id, a server that reads its log again would leave out all commands of the session.</summary>
+    /// <summary>
+    /// If the session got a different ID, a server that replays its log would skip all of the session's commands.
+    /// </summary>
     [Fact]
     public void A_session_that_a_build_before_the_first_release_registered_is_refused()
     {

@@ -4,7 +4,8 @@ using Raft.Actors.Sessions;
 namespace Raft.Tests.Sessions;
 
 /// <summary>
-/// A table and a state machine that answers with how often it was asked, driven by entries as the state machine's actor does.
+/// Drives a session table with log entries, as the state machine actor does. The fake state machine's result is the number of
+/// commands applied so far.
 /// </summary>
 internal sealed class SessionWorld
 {
@@ -24,10 +25,10 @@ internal sealed class SessionWorld
 
     public long Now { get; set; } = 1_000_000;
 
-    /// <summary>What was applied, in order.</summary>
+    /// <summary>The applied commands, in order.</summary>
     public List<(long Session, long Sequence)> Applied { get; } = [];
 
-    /// <summary>The answers by index, as texts.</summary>
+    /// <summary>The responses as strings, ordered by log index.</summary>
     public ImmutableArray<string> Answers =>
         [.. _answers.OrderBy(static pair => pair.Key).Select(static pair => $"{pair.Key}: {Text(pair.Value)}")];
 
@@ -45,7 +46,9 @@ internal sealed class SessionWorld
 
     public void Noop() => Do(EntryKind.Noop, null);
 
-    /// <summary>An entry that is committed; whoever waits for it is told by <see cref="Flush"/> at the latest.</summary>
+    /// <summary>
+    /// Commits an entry and returns its index. Its response is available after the next <see cref="Flush"/> at the latest.
+    /// </summary>
     public long Commit(EntryKind kind, CommandSession? session, int resultBytes = 8)
     {
         var data = kind == EntryKind.RegisterSession
@@ -65,7 +68,7 @@ internal sealed class SessionWorld
         return entry.Index;
     }
 
-    /// <summary>The end of a batch: what was let through is applied.</summary>
+    /// <summary>Ends the batch by applying the pending commands.</summary>
     public void Flush()
     {
         foreach (var entry in _pending)
@@ -87,7 +90,7 @@ internal sealed class SessionWorld
         return writer.ToArray();
     }
 
-    /// <summary>As after a restart from a snapshot.</summary>
+    /// <summary>Serializes and reloads the table, as a restart from a snapshot does.</summary>
     public void Restore()
     {
         Flush();

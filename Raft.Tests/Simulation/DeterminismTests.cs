@@ -5,13 +5,13 @@ using Run = Raft.Simulation.Seeds.Simulation;
 
 namespace Raft.Tests.Simulation;
 
-/// <summary>A seed is worth something only if it means the same each time.</summary>
+/// <summary>Tests that a seed produces the same run every time, which replaying a failure depends on.</summary>
 [Trait("Category", "Simulation")]
 public sealed class DeterminismTests
 {
     private const int Seeds = 20;
 
-    // Short worlds: what breaks determinism shows soon. SimulationTests compares long ones with the record.
+    // Short runs suffice, because nondeterminism shows early. SimulationTests compares long runs with the recorded hashes.
     private static readonly SimulationOptions Short = new() { Duration = TimeSpan.FromSeconds(5) };
 
     [Fact]

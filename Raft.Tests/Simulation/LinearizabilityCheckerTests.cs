@@ -5,9 +5,7 @@ using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Simulation;
 
-/// <summary>
-/// The checker on histories known to be good and known to be bad. A bad one must be found, a good one must pass.
-/// </summary>
+/// <summary>Tests the checker on histories that are known to be linearizable or not.</summary>
 public sealed class LinearizabilityCheckerTests
 {
     private readonly List<Operation> _history = [];
@@ -164,7 +162,9 @@ public sealed class LinearizabilityCheckerTests
         AssertBad("Write 2");
     }
 
-    /// <summary>What a write passes by mistake shows only when it returns (seeds 600021838 and 600022326).</summary>
+    /// <summary>
+    /// A wrong ordering of a write is detected only when the write returns (seeds 600021838 and 600022326).
+    /// </summary>
     [Fact]
     public void Reads_beside_many_writes_do_not_make_the_search_explode()
     {
@@ -178,8 +178,8 @@ public sealed class LinearizabilityCheckerTests
     }
 
     /// <summary>
-    /// A history made of a true order, each operation's call and return spread around its moment, is good; with one
-    /// answer replaced by a value that the register did not have then, it is bad.
+    /// A history built from a sequential order, with each call and return spread around the operation's linearization point,
+    /// is linearizable. It is not once one result is replaced by a value that the register never held.
     /// </summary>
     [Fact]
     [Trait("Category", TestSeed.Category)]

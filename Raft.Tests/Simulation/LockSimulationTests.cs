@@ -5,7 +5,9 @@ using Run = Raft.Simulation.Seeds.Simulation;
 
 namespace Raft.Tests.Simulation;
 
-/// <summary>No two processes hold a lock at one time, as long as clocks keep to the drift that is allowed them.</summary>
+/// <summary>
+/// Tests that no two processes hold a lock at the same time while clock drift stays within the configured bound.
+/// </summary>
 [Trait("Category", "Simulation")]
 public sealed class LockSimulationTests
 {
@@ -24,12 +26,14 @@ public sealed class LockSimulationTests
     [Fact]
     public void When_clocks_drift_further_than_allowed_too_many_hold_a_lock()
     {
-        // The same worlds, where the holders believe that their clocks go right.
+        // The same simulations, but the lock holders assume that their clocks do not drift.
         var broken = Seeds(200).Select(static seed => Simulate(seed, 0)).First(static result => result.Violations.Count > 0);
         Assert.Contains("too many hold", broken.Violations[0], StringComparison.Ordinal);
     }
 
-    /// <summary>Leaders whose wall clocks have gone wrong, and such that begin with wrong ones.</summary>
+    /// <summary>
+    /// Covers wall clocks that jump during a leader's term, and leaders that start their term with a wrong clock.
+    /// </summary>
     [Fact]
     public void Wall_clocks_that_step_by_an_hour_or_by_years_end_no_lock_and_no_session_early()
     {

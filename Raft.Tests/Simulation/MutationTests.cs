@@ -3,7 +3,9 @@ using Raft.Simulation.Commands;
 
 namespace Raft.Tests.Simulation;
 
-/// <summary>The mutation check itself takes an hour; whether its bugs can still be put in is seen at once.</summary>
+/// <summary>
+/// Mutation testing takes an hour. This test quickly verifies that every mutation still applies to the source.
+/// </summary>
 [Trait("Category", "Simulation")]
 public sealed class MutationTests
 {

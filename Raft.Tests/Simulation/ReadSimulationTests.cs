@@ -7,7 +7,9 @@ using Run = Raft.Simulation.Seeds.Simulation;
 
 namespace Raft.Tests.Simulation;
 
-/// <summary>Reads that rest on leases hold as long as clocks do, and no longer.</summary>
+/// <summary>
+/// Tests that leader lease reads are linearizable only while clock drift stays within the configured bound.
+/// </summary>
 [Trait("Category", "Simulation")]
 public sealed class ReadSimulationTests
 {
@@ -29,7 +31,7 @@ public sealed class ReadSimulationTests
     [Fact]
     public void When_clocks_drift_further_than_allowed_lease_reads_miss_acknowledged_writes()
     {
-        // The same worlds, where the servers believe that their clocks go right.
+        // The same simulations, but the servers assume that their clocks do not drift.
         var broken = Seeds(200).Select(static seed => Simulate(seed, TimeSpan.Zero))
             .First(static result => result.Violations.Count > 0);
         Assert.Contains("Read", broken.Violations[0], StringComparison.Ordinal);
@@ -37,7 +39,9 @@ public sealed class ReadSimulationTests
 
     private static IEnumerable<ulong> Seeds(int count) => Enumerable.Range(1, count).Select(static number => (ulong)number);
 
-    /// <summary>The leader is cut off from its group, but not from clients, again and again.</summary>
+    /// <summary>
+    /// Runs a simulation in which the leader is repeatedly partitioned from its peers, but stays reachable by clients.
+    /// </summary>
     private static SimulationResult Simulate(ulong seed, TimeSpan allowedDrift)
     {
         var swarm = Swarm.Calm(3) with

@@ -3,7 +3,7 @@ using Raft.Simulation.Scripting;
 
 namespace Raft.Tests.Simulation;
 
-/// <summary>The scenario files of test/Raft.Simulation/Scenarios, and the language they are written in.</summary>
+/// <summary>Runs the scenario files in test/Raft.Simulation/Scenarios, and tests the scenario language.</summary>
 [Trait("Category", "Simulation")]
 public sealed class ScenarioFileTests(ITestOutputHelper output)
 {

@@ -5,7 +5,9 @@ using Run = Raft.Simulation.Seeds.Simulation;
 
 namespace Raft.Tests.Simulation;
 
-/// <summary>What befalls a group is data: drawn before the run, and the same in any company.</summary>
+/// <summary>
+/// Tests fault schedules. A schedule is data: it is generated before the run, and each fault is independent of the others.
+/// </summary>
 [Trait("Category", "Simulation")]
 public sealed class ScheduleTests
 {

@@ -3,7 +3,7 @@ using Raft.Simulation.Seeds;
 
 namespace Raft.Tests.Simulation;
 
-/// <summary>Seeds that run on a few threads.</summary>
+/// <summary>Tests running seeds on several threads.</summary>
 [Trait("Category", "Simulation")]
 public sealed class SeedThreadsTests
 {

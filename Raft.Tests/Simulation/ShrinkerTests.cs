@@ -7,7 +7,7 @@ using Run = Raft.Simulation.Seeds.Simulation;
 
 namespace Raft.Tests.Simulation;
 
-/// <summary>A failing seed is worth reading when it is small.</summary>
+/// <summary>Tests the shrinker, which reduces a failing seed to a case small enough to debug.</summary>
 [Trait("Category", "Simulation")]
 public sealed class ShrinkerTests(ITestOutputHelper output)
 {
@@ -93,7 +93,7 @@ public sealed class ShrinkerTests(ITestOutputHelper output)
     {
         for (var seed = 1UL; seed < 1000; seed++)
         {
-            // The shrinker leaves all servers in. Among ten, a second vote in one term needs many faults.
+            // The shrinker never removes servers, and in a large group a double vote in one term needs many faults.
             if (Buggy.SwarmOf(seed).AllServers > 3)
             {
                 continue;
@@ -102,7 +102,7 @@ public sealed class ShrinkerTests(ITestOutputHelper output)
             var result = Run.Run(seed, Buggy);
             var count = Buggy.ScheduleOf(seed).Faults.Count(fault => fault.At < result.VirtualTime);
 
-            // Shrinking runs it hundreds of times.
+            // Choose a short run, because shrinking repeats it hundreds of times.
             if (count >= faults && result.Violations.Count > 0 && result.Steps < 40_000)
             {
                 return (seed, count);

@@ -9,8 +9,8 @@ using Run = Raft.Simulation.Seeds.Simulation;
 namespace Raft.Tests.Simulation;
 
 /// <summary>
-/// The real actors in simulated worlds, from a fixed range of seeds. A seed that fails is printed with the commands that replay
-/// and shrink it. <c>.ci/full</c> also runs seeds that nobody has run before.
+/// Runs the real actors in the deterministic simulator for a fixed range of seeds. A failing seed is printed with the
+/// commands that replay and shrink it. <c>.ci/full</c> also runs new seeds.
 /// </summary>
 [Trait("Category", "Simulation")]
 public sealed class SimulationTests(ITestOutputHelper output)
@@ -80,7 +80,10 @@ public sealed class SimulationTests(ITestOutputHelper output)
         Assert.InRange(result.OperationsDone, 100, int.MaxValue);
     }
 
-    /// <summary>Another process recorded the hashes, seed after seed. So they also show that a seed is deterministic.</summary>
+    /// <summary>
+    /// Runs the seeds and compares their hashes with those that another process recorded sequentially, which also verifies
+    /// determinism.
+    /// </summary>
     private void CheckSeeds(ulong first, int count)
     {
         var broken = new ConcurrentQueue<SimulationResult>();
@@ -112,7 +115,9 @@ public sealed class SimulationTests(ITestOutputHelper output)
         }
     }
 
-    /// <summary>These keep two cores busy for most of a minute, so no process test runs beside them.</summary>
+    /// <summary>
+    /// These tests keep two cores busy for almost a minute, so they do not run in parallel with process tests.
+    /// </summary>
     [Collection(ProcessGroup.Name)]
     [Trait("Category", "Simulation")]
     [Trait("Category", SlowTest.Category)]

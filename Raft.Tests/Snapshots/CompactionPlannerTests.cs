@@ -71,7 +71,7 @@ public sealed class CompactionPlannerTests
         var written = 0L;
         for (var request = 0; request < 2000; request++)
         {
-            // Five events are written while one request is on its way.
+            // Five events are written while each delete request is in flight.
             for (var number = 0; number < 5; number++)
             {
                 written++;

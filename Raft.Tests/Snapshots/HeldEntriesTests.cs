@@ -4,7 +4,7 @@ namespace Raft.Tests.Snapshots;
 
 public sealed class HeldEntriesTests
 {
-    // Each entry has ten bytes.
+    // Each entry is ten bytes long.
     private static long Boundary(long index, long baseIndex, long limit, params long[] needed) =>
         HeldEntries.Boundary(index, baseIndex, needed, limit, static _ => 10);
 

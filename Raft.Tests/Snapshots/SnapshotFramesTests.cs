@@ -6,7 +6,7 @@ using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Snapshots;
 
-/// <summary>Blocks come out as they went in, wherever chunks and messages cut them.</summary>
+/// <summary>Tests that snapshot blocks round-trip, regardless of chunk and message boundaries.</summary>
 public sealed class SnapshotFramesTests
 {
     private static readonly Gen<byte[][]> AnyBlocks = Gen.Byte.Array[0, 40].Array[0, 8];

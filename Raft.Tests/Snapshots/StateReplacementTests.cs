@@ -7,7 +7,7 @@ using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Snapshots;
 
-/// <summary>What becomes of the steps of a restore, entry by entry.</summary>
+/// <summary>Tests how the log entries of a restore are applied.</summary>
 public sealed class StateReplacementTests
 {
     private static readonly byte[] Content =

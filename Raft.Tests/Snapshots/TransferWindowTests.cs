@@ -76,7 +76,7 @@ public sealed class TransferWindowTests
         var window = Begun();
         var sent = SendAll(window);
 
-        // The first of them is lost; the second comes.
+        // The first chunk is lost, and the second arrives.
         Assert.True(window.Answered(sent[1], 10));
 
         Assert.Equal(10, window.Next);
@@ -93,7 +93,8 @@ public sealed class TransferWindowTests
     }
 
     /// <summary>
-    /// A network that loses, delays and doubles, and a follower that may forget all: the content arrives, without a hole.
+    /// The snapshot arrives without gaps, although the network drops, delays and duplicates messages and the follower may
+    /// lose everything it received.
     /// </summary>
     [Fact]
     [Trait("Category", TestSeed.Category)]
@@ -121,7 +122,7 @@ public sealed class TransferWindowTests
                 window.Lost();
                 if (window.IsAllSent)
                 {
-                    // It asks whether the follower still has it all.
+                    // An empty chunk checks whether the follower still has the whole snapshot.
                     toFollower.Add((window.Sent(0), window.Next, 0));
                 }
             }

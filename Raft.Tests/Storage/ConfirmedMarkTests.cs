@@ -3,7 +3,7 @@ using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Storage;
 
-/// <summary>The file that says how far a journal is confirmed at least.</summary>
+/// <summary>Tests the file that records a lower bound for the journal's last acknowledged sequence number.</summary>
 public sealed class ConfirmedMarkTests : IDisposable
 {
     private const string PersistenceId = "raft/kv/n1";
@@ -31,7 +31,7 @@ public sealed class ConfirmedMarkTests : IDisposable
         Assert.Equal(0, ConfirmedMark.Read(_directory.Path, "raft/kv/n2"));
     }
 
-    /// <summary>A mark that says more than was confirmed would keep a healthy server out.</summary>
+    /// <summary>A mark above the last acknowledged event would prevent a healthy server from starting.</summary>
     [Fact]
     public void No_damage_makes_the_mark_claim_more()
     {

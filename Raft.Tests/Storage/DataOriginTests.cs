@@ -4,7 +4,7 @@ using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Storage;
 
-/// <summary>A server's directory that was copied, moved or set back.</summary>
+/// <summary>Tests startup from a data directory that was copied, moved or restored from a backup.</summary>
 public sealed class DataOriginTests : IDisposable
 {
     private static readonly ServerId N1 = new("n1");
@@ -37,7 +37,7 @@ public sealed class DataOriginTests : IDisposable
         Start("copy", JournalKind.Sql);
     }
 
-    /// <summary>As rsync and tar do: a new file takes the old one's place and name.</summary>
+    /// <summary>Replaces the journal with a new file of the same name, as rsync and tar do.</summary>
     [Fact]
     public void A_journal_that_took_the_place_of_the_original_is_refused()
     {

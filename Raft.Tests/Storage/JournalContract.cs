@@ -3,7 +3,7 @@ using Raft.Actors.Storage;
 
 namespace Raft.Tests.Storage;
 
-/// <summary>What a node relies on in its journal, the same for each provider.</summary>
+/// <summary>Contract tests for the journal behavior that a node relies on, shared by all storage providers.</summary>
 internal static class JournalContract
 {
     public static string NewGroup() => "g." + Guid.NewGuid().ToString("N")[..12];
@@ -24,7 +24,7 @@ internal static class JournalContract
         await using var second = StorageWorld.Start(settings, group);
         Assert.Equal<object>(["state"], await StorageWorld.Read(second.Probe(group)));
         var rows = $"SELECT COUNT(*) FROM {{0}} WHERE persistence_id = 'raft/{group}/n1'";
-        // The last one that was deleted stays, marked.
+        // The last deleted row remains, marked as deleted.
         Assert.Equal(4, second.Query<int>(RaftStorage.JournalPlugin(group), string.Format(null, rows, "raft_journal")));
         Assert.Equal(1, second.Query<int>(RaftStorage.SnapshotPlugin(group), string.Format(null, rows, "raft_snapshots")));
     }
@@ -65,7 +65,8 @@ internal static class JournalContract
             var row = $"FROM raft_journal WHERE persistence_id = 'raft/{group}/n1' AND sequence_number =";
             Assert.Equal(NoteSerializer.Id, first.Query<int>(RaftStorage.JournalPlugin(group), $"SELECT identifier {row} 1"));
             Assert.Equal("note", first.Query<string>(RaftStorage.JournalPlugin(group), $"SELECT manifest {row} 1"));
-            Assert.Equal(4, first.Query<int>(RaftStorage.JournalPlugin(group), $"SELECT identifier {row} 2")); // Akka's bytes
+            // Akka.NET's byte array serializer
+            Assert.Equal(4, first.Query<int>(RaftStorage.JournalPlugin(group), $"SELECT identifier {row} 2"));
         }
 
         await using var second = StorageWorld.Start(settings, group);
@@ -92,7 +93,7 @@ internal static class JournalContract
     }
 
     /// <summary>
-    /// Akka replays over a row that is missing, which is why the node itself must look at its sequence numbers.
+    /// Akka.Persistence replays past a missing row without an error, so the node must check the sequence numbers itself.
     /// </summary>
     public static async Task ReplaysOverAMissingRow(RaftStorageSettings settings)
     {

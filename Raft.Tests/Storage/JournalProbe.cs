@@ -3,7 +3,9 @@ using Raft.Actors.Storage;
 
 namespace Raft.Tests.Storage;
 
-/// <summary>A persistent actor that writes what it is told, keeps what it recovers, and says what went wrong.</summary>
+/// <summary>
+/// A persistent actor that persists events on request, records the events that it recovers, and reports failures.
+/// </summary>
 internal sealed class JournalProbe : UntypedPersistentActor
 {
     private readonly Action<Exception> _onFailure;
@@ -20,16 +22,16 @@ internal sealed class JournalProbe : UntypedPersistentActor
 
     public override string PersistenceId { get; }
 
-    /// <summary>Writes events, each a row, all in one transaction; answered with the last sequence number.</summary>
+    /// <summary>Writes the events in one transaction, one row each. The response is the last sequence number.</summary>
     public sealed record Write(params ImmutableArray<object> Events);
 
-    /// <summary>Deletes what lies up to a sequence number, answered with it.</summary>
+    /// <summary>Deletes the events up to a sequence number. The response is that number.</summary>
     public sealed record Delete(long To);
 
-    /// <summary>Saves a snapshot, answered with its sequence number.</summary>
+    /// <summary>Saves a snapshot. The response is its sequence number.</summary>
     public sealed record Snapshot(object State);
 
-    /// <summary>Asks for the events seen since the start.</summary>
+    /// <summary>Requests all events recovered or written since the actor started.</summary>
     public sealed record Read;
 
     protected override void OnRecover(object message)

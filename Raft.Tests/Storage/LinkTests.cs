@@ -4,7 +4,7 @@ using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Storage;
 
-/// <summary>Whoever may make a name in a server's directory does not thereby have the server write elsewhere.</summary>
+/// <summary>Tests that a symbolic link planted in the data directory cannot make the server write elsewhere.</summary>
 public sealed class LinkTests : IDisposable
 {
     private static readonly ServerId N1 = new("n1");

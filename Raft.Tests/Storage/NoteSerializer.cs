@@ -3,10 +3,10 @@ using Akka.Serialization;
 
 namespace Raft.Tests.Storage;
 
-/// <summary>An event with a serializer of its own, as the library's events have.</summary>
+/// <summary>An event with its own serializer, like the library's journal events.</summary>
 internal sealed record Note(string Text);
 
-/// <summary>Writes notes; a test finds its id and manifest in the journal.</summary>
+/// <summary>Serializes <see cref="Note"/> events. Tests check that the journal stores its ID and manifest.</summary>
 internal sealed class NoteSerializer(ExtendedActorSystem system) : SerializerWithStringManifest(system)
 {
     public const int Id = 4711;

@@ -130,13 +130,14 @@ public sealed class PostgresStorageTests(PostgresFixture postgres)
         probe.Tell(new JournalProbe.Write("on a session that is gone"), Akka.Actor.ActorRefs.NoSender);
         await first.Failure();
 
-        // As the supervisor does. The lock went with its session, so a second process is let in ...
+        // Restart the actor, as the supervisor would. The lock was released with its database session, so a second process
+        // can start ...
         probe = first.Probe("kv");
         await StorageWorld.Read(probe);
         await using var second = StorageWorld.Start(settings, "kv");
         Assert.Equal(2, await StorageWorld.Write(second.Probe("kv"), "b"));
 
-        // ... and the first one's next write fails.
+        // ... and the first process's next write fails.
         probe.Tell(new JournalProbe.Write("c"), Akka.Actor.ActorRefs.NoSender);
         Assert.Contains("unique", (await first.Failure()).ToString(), StringComparison.Ordinal);
         Assert.Equal(
@@ -193,7 +194,7 @@ public sealed class PostgresStorageTests(PostgresFixture postgres)
     [Fact]
     public void The_lock_key_is_the_same_in_every_version()
     {
-        Assert.Equal(unchecked((long)0xaf63dc4c8601ec8c), PostgresGroupStorage.LockKey("a")); // FNV-1a's published vector
+        Assert.Equal(unchecked((long)0xaf63dc4c8601ec8c), PostgresGroupStorage.LockKey("a")); // published FNV-1a test vector
         Assert.NotEqual(PostgresGroupStorage.LockKey("raft/kv/n1"), PostgresGroupStorage.LockKey("raft/kv/n2"));
     }
 

@@ -11,7 +11,9 @@ using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Storage;
 
-/// <summary>A single server with real files, which are damaged while it runs. It has no peer to repair them from.</summary>
+/// <summary>
+/// Tests scrubbing on a single server whose real files are corrupted while it runs. It has no peer to repair them from.
+/// </summary>
 public sealed class ScrubbingTests : IAsyncLifetime, IDisposable
 {
     private const string PassEnded = "scrubbed its snapshots";
@@ -211,7 +213,7 @@ public sealed class ScrubbingTests : IAsyncLifetime, IDisposable
         }
     }
 
-    /// <summary>Waits for a whole pass that begins after the call.</summary>
+    /// <summary>Waits for a complete scrub pass that starts after the call.</summary>
     private async Task NextPassAsync()
     {
         while (_log.Reader.TryRead(out var earlier))

@@ -4,7 +4,7 @@ using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Storage;
 
-/// <summary>The journal of segments as Akka.Persistence sees it: what a node relies on.</summary>
+/// <summary>Tests the segment journal through Akka.Persistence, for the behavior that a node relies on.</summary>
 public sealed class SegmentStorageTests : IDisposable
 {
     private static readonly ServerId N1 = new("n1");

@@ -6,7 +6,7 @@ using Raft.Tests.Infrastructure;
 namespace Raft.Tests.Storage;
 
 /// <summary>
-/// The files of a journal of segments: what was confirmed is there after a crash, and damage is not taken for the end.
+/// Tests the segment files: acknowledged events survive a crash, and corruption is not mistaken for the end of the log.
 /// </summary>
 public sealed class SegmentedLogTests : IDisposable
 {
@@ -69,7 +69,8 @@ public sealed class SegmentedLogTests : IDisposable
     }
 
     /// <summary>
-    /// A crash during a write leaves any part of its sectors: all that was confirmed before is there, and the log goes on.
+    /// A crash during a write can persist any subset of its sectors. All events acknowledged earlier survive, and the log
+    /// accepts new writes.
     /// </summary>
     [Fact]
     [Trait("Category", TestSeed.Category)]
@@ -88,7 +89,7 @@ public sealed class SegmentedLogTests : IDisposable
         Gen.Select(Gen.Int[confirmed, used - 1], Gen.Int[1, (1 << ((used / TornWrite.Sector) + 1)) - 1], Gen.Bool).TryEach(
             (at, missing, isShort) =>
             {
-                // Either the file ends there, or some of its sectors have not reached the disk.
+                // Either the file is truncated at that offset, or some of its sectors never reached the disk.
                 var torn = isShort ? whole[..at] : [.. whole];
                 if (!isShort)
                 {
@@ -116,7 +117,7 @@ public sealed class SegmentedLogTests : IDisposable
             inputs: 300);
     }
 
-    /// <summary>The last write is as good as any other: a bit of it that turned is no crash's doing.</summary>
+    /// <summary>The last write is protected like any other: a flipped bit in it is corruption, not a torn write.</summary>
     [Fact]
     public void Every_flipped_bit_is_refused_or_lies_where_nothing_counts()
     {
@@ -147,7 +148,10 @@ public sealed class SegmentedLogTests : IDisposable
         }
     }
 
-    /// <summary>Zeros at the end look as a torn write does, and so does a file that is cut: only the mark tells.</summary>
+    /// <summary>
+    /// Trailing zeros and a truncated file both look like a torn write. Only the confirmed mark reveals that acknowledged
+    /// events are missing.
+    /// </summary>
     [Fact]
     public void Confirmed_events_are_not_cut_off()
     {
@@ -169,7 +173,7 @@ public sealed class SegmentedLogTests : IDisposable
             Assert.Equal(damaged, File.ReadAllBytes(TheFile()));
         }
 
-        // It says at least so many, and no more.
+        // The mark is only a lower bound, so events above it may be truncated.
         FileContent.Replace(TheFile(), zeroed);
         using var shorter = Open(confirmed: 10);
         Assert.InRange(shorter.LastSequenceNr, 10, 39);
@@ -190,7 +194,7 @@ public sealed class SegmentedLogTests : IDisposable
             StringComparison.Ordinal);
     }
 
-    /// <summary>What a link points at is not ours to write to, nor to remove.</summary>
+    /// <summary>The log must neither write to nor delete the target of a symbolic link.</summary>
     [UnixFact(SkipReason.SymbolicLinks)]
     public void A_link_in_the_place_of_the_next_file_is_not_followed()
     {
@@ -203,7 +207,7 @@ public sealed class SegmentedLogTests : IDisposable
         Assert.Equal("mine", File.ReadAllText(target));
     }
 
-    /// <summary>However small the file is: it holds a confirmed event.</summary>
+    /// <summary>Even a very small file may hold an acknowledged event, so it must not be discarded.</summary>
     [Fact]
     public void A_damaged_header_is_refused_and_the_file_stays()
     {
@@ -246,7 +250,7 @@ public sealed class SegmentedLogTests : IDisposable
         Assert.Equal(torn, File.ReadAllBytes(file));
         Assert.True(File.Exists(unfinished));
 
-        // Who writes clears up.
+        // Opening the log for writing cleans up.
         Open().Dispose();
         Assert.False(File.Exists(unfinished));
         Assert.True(new FileInfo(file).Length < torn.Length);
@@ -306,7 +310,9 @@ public sealed class SegmentedLogTests : IDisposable
         Append(again, "two");
     }
 
-    /// <summary>What a failed write left in its file is void once the next write has begun a new one.</summary>
+    /// <summary>
+    /// Anything that a failed write left in its segment is ignored once the next write has started a new segment.
+    /// </summary>
     [Fact]
     public void A_later_file_makes_the_end_of_an_earlier_one_void()
     {
@@ -365,7 +371,7 @@ public sealed class SegmentedLogTests : IDisposable
 
     private string TheFile() => Assert.Single(Directory.GetFiles(Files));
 
-    // The file is longer than what is used of it, for the next writes' sake.
+    // The file is preallocated for later writes, so it is longer than its content.
     private long UsedBytes() =>
         Array.FindLastIndex(File.Exists(Path.Combine(Files, Segment.NameOf(1))) ? ReadShared() : [], static octet => octet != 0)
             + 1;

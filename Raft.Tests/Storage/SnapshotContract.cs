@@ -9,9 +9,7 @@ using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Storage;
 
-/// <summary>
-/// What snapshots rely on in the snapshot store, the same for each provider; and a node with its snapshots on it.
-/// </summary>
+/// <summary>Contract tests for the snapshot store and for a node that uses it, shared by all storage providers.</summary>
 internal static class SnapshotContract
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
@@ -30,14 +28,14 @@ internal static class SnapshotContract
         var snapshot = new StoredSnapshot(new SnapshotDescriptor(9, 1, Configuration.Empty, 0, 8, 0), 3, 2, 4);
         Assert.Equal(Chunk(3, 1).Bytes.ToArray(), ChunkReader.BytesOf(snapshot, 1, await Load(store, keys.Load(3, 1))).ToArray());
 
-        // What is not there is answered with what is below it; that must be seen.
+        // Loading a missing chunk returns the closest earlier row, and the reader must detect that.
         Assert.Equal(SnapshotKeys.SequenceNr(3, 2), (await Load(store, keys.Load(3, 3))).Snapshot.Metadata.SequenceNr);
         var missing = await Load(store, keys.Load(2, 1));
         Assert.Equal(SnapshotKeys.SequenceNr(1, 2), missing.Snapshot.Metadata.SequenceNr);
         Assert.Throws<Raft.Actors.Serialization.MalformedMessageException>(
             () => ChunkReader.BytesOf(snapshot with { Number = 2 }, 1, missing));
 
-        // A row goes alone, and those below it stay.
+        // Deleting a row leaves the earlier rows in place.
         Assert.IsType<DeleteSnapshotSuccess>(await store.Ask<object>(keys.Delete(3, 1), Patience));
         Assert.Equal(SnapshotKeys.SequenceNr(1, 2), (await Load(store, keys.Load(3, 1))).Snapshot.Metadata.SequenceNr);
         Assert.Equal(SnapshotKeys.SequenceNr(3, 2), (await Load(store, keys.Load(3, 2))).Snapshot.Metadata.SequenceNr);
@@ -53,7 +51,7 @@ internal static class SnapshotContract
         Assert.IsType<SaveSnapshotSuccess>(await store.Ask<object>(keys.Save(Chunk(1, 1)), Patience));
         using (var connection = new DataConnection(world.Options(RaftStorage.SnapshotPlugin(group))))
         {
-            // The bytes of another chunk: as good as any to SQL, and to everything but the checksum.
+            // Flip one bit. The row is still valid SQL data, so only the checksum can detect the change.
             var bytes = connection.Execute<byte[]>(
                 $"SELECT snapshot FROM raft_snapshots WHERE persistence_id = 'raft/{group}/n1/snapshot'");
             bytes[^6] ^= 1;
@@ -67,7 +65,9 @@ internal static class SnapshotContract
         Assert.True(ChunkReader.IsDamage(failed.Cause), failed.Cause.ToString());
     }
 
-    /// <summary>A group of one takes a snapshot, lets its journal go, starts again and has everything.</summary>
+    /// <summary>
+    /// A single-server group takes a snapshot, compacts its journal, restarts, and recovers its whole state.
+    /// </summary>
     public static async Task ANodeStartsFromItsSnapshot(RaftStorageSettings settings)
     {
         var group = JournalContract.NewGroup();

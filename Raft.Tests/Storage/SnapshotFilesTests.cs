@@ -8,7 +8,7 @@ using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Storage;
 
-/// <summary>Snapshots in files, as a server has them that needs no package but the core.</summary>
+/// <summary>Tests the file-based snapshot store, which needs only the core package.</summary>
 public sealed class SnapshotFilesTests : IDisposable
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);

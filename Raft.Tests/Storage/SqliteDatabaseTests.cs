@@ -21,7 +21,7 @@ public sealed class SqliteDatabaseTests : IDisposable
 
         Assert.True(File.Exists(database.File));
 
-        // The last connection folds the write-ahead log in and takes it away.
+        // Closing the last connection checkpoints the write-ahead log and deletes it.
         Assert.Equal([database.File], Directory.GetFiles(_directory.Path));
     }
 

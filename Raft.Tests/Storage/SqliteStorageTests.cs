@@ -68,7 +68,8 @@ public sealed class SqliteStorageTests : IDisposable
         await StorageWorld.Snapshot(probe, new byte[100_000]);
         foreach (var plugin in new[] { RaftStorage.JournalPlugin("kv"), RaftStorage.SnapshotPlugin("kv") })
         {
-            // Ten at once, so that some come out of the pool and some are new; twice, so that all have been pooled.
+            // Open ten connections at once, so that some are pooled and some are new. Repeat, so that all of them have been
+            // pooled.
             for (var round = 0; round < 2; round++)
             {
                 var connections = Enumerable.Range(0, 10).Select(_ => new DataConnection(world.Options(plugin))).ToList();
@@ -122,7 +123,7 @@ public sealed class SqliteStorageTests : IDisposable
         DeleteDatabase("journal.db");
         for (var life = 1; life <= 2; life++)
         {
-            // A life of the server after the other.
+            // Each iteration is a new incarnation of the server.
             _ = StorageWorld.Write(world.Probe("kv"), new byte[1]);
             var failure = await world.Failure();
             Assert.Contains("was deleted, moved or replaced", failure.GetBaseException().Message, StringComparison.Ordinal);
@@ -171,7 +172,7 @@ public sealed class SqliteStorageTests : IDisposable
                 refusal.Message,
                 StringComparison.Ordinal);
             Assert.Contains("runs server n1 of group kv on", refusal.Message, StringComparison.Ordinal);
-            RaftStorage.Open(Settings, N1, "other").Dispose(); // the refused one has let go of it
+            RaftStorage.Open(Settings, N1, "other").Dispose(); // the rejected Open released this group's lock
             RaftStorage.Open(Settings, new ServerId("n2"), "kv").Dispose();
         }
 

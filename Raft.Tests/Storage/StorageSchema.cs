@@ -9,7 +9,7 @@ using Raft.Actors.Storage;
 
 namespace Raft.Tests.Storage;
 
-/// <summary>The tables that Akka.Persistence.Sql makes for itself, to hold ours against them.</summary>
+/// <summary>Reads the schema that Akka.Persistence.Sql creates by itself, for comparison with the library's tables.</summary>
 internal static class StorageSchema
 {
     public static DataOptions AutoInitialized(string provider, string connectionString)
@@ -35,7 +35,7 @@ internal static class StorageSchema
         return new DataOptions().UseConnectionString(provider, connectionString);
     }
 
-    /// <summary>How a plugin of a storage reaches its database.</summary>
+    /// <summary>Returns the database connection options of a storage plugin.</summary>
     public static DataOptions Options(RaftStorage storage, string plugin)
     {
         Assert.True(((MultiDataOptionsSetup)storage.Setup).TryGetDataOptionsFor(plugin, out var options));

@@ -6,7 +6,7 @@ using Raft.Actors.Storage;
 
 namespace Raft.Tests.Storage;
 
-/// <summary>One actor system with its storage, as a process has it.</summary>
+/// <summary>An actor system with its storage, as in one server process.</summary>
 internal sealed class StorageWorld : IAsyncDisposable
 {
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(30);
@@ -50,14 +50,14 @@ internal sealed class StorageWorld : IAsyncDisposable
 
     public DataOptions Options(string plugin) => StorageSchema.Options(Storage, plugin);
 
-    /// <summary>The next failure of a probe.</summary>
+    /// <summary>Waits for the next failure that a probe reports.</summary>
     public async Task<Exception> Failure()
     {
         using var limit = new CancellationTokenSource(Limit);
         return await _failures.Reader.ReadAsync(limit.Token);
     }
 
-    /// <summary>Changes a group's journal behind its back.</summary>
+    /// <summary>Runs SQL directly against a group's journal, bypassing the plugin.</summary>
     public int Tamper(string group, string sql)
     {
         using var connection = new DataConnection(Options(RaftStorage.JournalPlugin(group)));

@@ -3,7 +3,7 @@ using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Telemetry;
 
-/// <summary>What gauges tell of running servers, without asking them.</summary>
+/// <summary>Tests the gauges, which report the state of running servers without sending them messages.</summary>
 public sealed class GaugeTests(ITestOutputHelper output) : GroupTest(output, TestTime.Real)
 {
     private const string Group = "gauges";

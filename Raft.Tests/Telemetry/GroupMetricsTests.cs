@@ -3,10 +3,12 @@ using Raft.Tests.TestKit;
 
 namespace Raft.Tests.Telemetry;
 
-/// <summary>What a group in virtual time measures of itself.</summary>
+/// <summary>Tests the metrics that a group records in virtual time.</summary>
 public sealed class GroupMetricsTests
 {
-    /// <summary>The group runs in the test's thread, and other tests in theirs.</summary>
+    /// <summary>
+    /// The group runs on the test's thread, so the thread ID separates its measurements from those of other tests.
+    /// </summary>
     private readonly int _thread = Environment.CurrentManagedThreadId;
 
     [Fact]

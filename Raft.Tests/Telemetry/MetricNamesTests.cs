@@ -6,8 +6,8 @@ using Raft.Tests.Documentation;
 namespace Raft.Tests.Telemetry;
 
 /// <summary>
-/// Dashboards and alerts name what the library measures. So a name, a unit and a tag stay what they are, and
-/// <c>Golden/metrics.txt</c> has them: a line that is missing there is an addition, one that changes breaks somebody's alert.
+/// Dashboards and alerts depend on metric names, units and tags, so <c>Golden/metrics.txt</c> pins them. Adding a line is
+/// compatible; changing one breaks users' alerts.
 /// </summary>
 public sealed class MetricNamesTests
 {
@@ -68,7 +68,7 @@ public sealed class MetricNamesTests
     private static string InText<T>(IEnumerable<T> buckets) =>
         string.Create(CultureInfo.InvariantCulture, $" | {string.Join(' ', buckets)}");
 
-    /// <summary>A server to which everything has happened that is measured. Whoever calls this ends it.</summary>
+    /// <summary>Creates server metrics and records a value for every instrument. The caller must end them.</summary>
     internal static ServerMetrics MeasureEverything(string group)
     {
         var server = new ServerMetrics(group, N1);
@@ -102,7 +102,7 @@ public sealed class MetricNamesTests
         return server;
     }
 
-    /// <summary>A clock that stands.</summary>
+    /// <summary>A clock that never advances.</summary>
     private sealed class Clock : ITimeProvider
     {
         public DateTimeOffset Now => DateTimeOffset.UnixEpoch;

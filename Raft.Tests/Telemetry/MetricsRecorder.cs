@@ -3,7 +3,7 @@ using Raft.Actors.Telemetry;
 
 namespace Raft.Tests.Telemetry;
 
-/// <summary>What the library's meter measured.</summary>
+/// <summary>One measurement from the library's meter.</summary>
 internal sealed record Measured(string Name, double Value, IReadOnlyDictionary<string, string> Tags)
 {
     public override string ToString() =>
@@ -11,7 +11,8 @@ internal sealed record Measured(string Name, double Value, IReadOnlyDictionary<s
 }
 
 /// <summary>
-/// Listens to the library's meter. Other tests of the process are measured too, so it keeps what a filter lets through.
+/// Records measurements from the library's meter. The meter is shared by all tests in the process, so only measurements that
+/// match a filter are kept.
 /// </summary>
 internal sealed class MetricsRecorder : IDisposable
 {
@@ -37,10 +38,10 @@ internal sealed class MetricsRecorder : IDisposable
         _listener.Start();
     }
 
-    /// <summary>The instruments, in the order of their names.</summary>
+    /// <summary>The instruments, sorted by name.</summary>
     public IReadOnlyList<Instrument> Instruments => [.. _instruments.OrderBy(static one => one.Name, StringComparer.Ordinal)];
 
-    /// <summary>What came so far of the instruments that count and record.</summary>
+    /// <summary>The counter and histogram measurements recorded so far.</summary>
     public IReadOnlyList<Measured> All
     {
         get
@@ -52,7 +53,7 @@ internal sealed class MetricsRecorder : IDisposable
         }
     }
 
-    /// <summary>What the gauges show now.</summary>
+    /// <summary>Returns the current values of the gauges.</summary>
     public IReadOnlyList<Measured> ReadGauges()
     {
         lock (_measured)

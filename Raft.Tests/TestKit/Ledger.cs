@@ -7,7 +7,7 @@ public sealed record Deposit(string Account, long Amount);
 
 public sealed record Transfer(string From, string To, long Amount);
 
-/// <summary>A state machine as users write them, without a fault.</summary>
+/// <summary>A correct state machine, typical of what users write.</summary>
 public class Ledger : IStateMachine
 {
     private static readonly string[] Names = ["ann", "bob", "eve"];
@@ -16,7 +16,7 @@ public class Ledger : IStateMachine
 
     protected long Transfers { get; set; }
 
-    /// <summary>Any command.</summary>
+    /// <summary>Generates a random command.</summary>
     public static object DrawCommand(Random random) => random.Next(2) == 0
         ? new Deposit(Names[random.Next(3)], 1 + random.Next(100))
         : new Transfer(Names[random.Next(3)], Names[random.Next(3)], 1 + random.Next(100));
@@ -56,7 +56,7 @@ public class Ledger : IStateMachine
     protected sealed record State(SortedDictionary<string, long> Balances, long Transfers);
 }
 
-/// <summary>One that reads the clock.</summary>
+/// <summary>A nondeterministic ledger that returns the wall-clock time.</summary>
 public sealed class ClockLedger : Ledger
 {
     public override object? Apply(in Command command)
@@ -66,7 +66,7 @@ public sealed class ClockLedger : Ledger
     }
 }
 
-/// <summary>One whose snapshot forgets how many transfers there were.</summary>
+/// <summary>A faulty ledger whose snapshot omits the number of transfers.</summary>
 public sealed class ForgetfulLedger : Ledger
 {
     public override IStateMachineSnapshot TakeSnapshot()

@@ -3,7 +3,9 @@ using Raft.TestKit;
 
 namespace Raft.Tests.TestKit;
 
-/// <summary>Users' state machines under seeds: a right one passes, and what only faults bring to light is found.</summary>
+/// <summary>
+/// Tests the simulation of user state machines: a correct one passes, and bugs that appear only under faults are found.
+/// </summary>
 public sealed class RaftSimulationTests(ITestOutputHelper output)
 {
     [Fact]
@@ -53,7 +55,7 @@ public sealed class RaftSimulationTests(ITestOutputHelper output)
         new RaftSimulation(factory) { Types = [typeof(Deposit), typeof(Transfer)], Queries = ["bob", "eve"] }.Run(
             seed, Ledger.DrawCommand);
 
-    /// <summary>Answers each command of a batch with the state after the whole batch.</summary>
+    /// <summary>A faulty ledger that returns the last result of a batch for every command in it.</summary>
     private sealed class HastyLedger : Ledger, IStateMachine
     {
         public void ApplyBatch(ReadOnlySpan<Command> commands, Span<object?> results)

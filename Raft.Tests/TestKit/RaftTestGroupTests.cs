@@ -4,7 +4,7 @@ using Raft.TestKit;
 
 namespace Raft.Tests.TestKit;
 
-/// <summary>A group in a test does what a real one does, at once.</summary>
+/// <summary>Tests that <see cref="RaftTestGroup"/> behaves like a real group, in virtual time.</summary>
 public sealed class RaftTestGroupTests
 {
     [Fact]
@@ -46,7 +46,7 @@ public sealed class RaftTestGroupTests
         Assert.All(group.Servers, server => Assert.Equal(6L, group.ReadFrom(server, "bob")));
     }
 
-    /// <summary>For times to live: they may be long, but never short.</summary>
+    /// <summary>A time to live based on log time may therefore expire late, but never early.</summary>
     [Fact]
     public void The_time_that_a_state_machine_sees_goes_on_with_a_leader_and_stands_still_without()
     {

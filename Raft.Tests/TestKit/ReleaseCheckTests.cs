@@ -3,7 +3,7 @@ using Raft.TestKit;
 
 namespace Raft.Tests.TestKit;
 
-/// <summary>Releases of one application: types of the same name that have changed.</summary>
+/// <summary>Simulates successive releases of an application with different types that share a payload name.</summary>
 public sealed class ReleaseCheckTests : IDisposable
 {
     private readonly string _file = Path.GetTempFileName();

@@ -5,7 +5,9 @@ using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.TestKit;
 
-/// <summary><see cref="ReleaseCheck.Replay"/>, and the check of canonical snapshots by <see cref="StateMachineCheck"/>.</summary>
+/// <summary>
+/// Tests <see cref="ReleaseCheck.Replay"/>, and the check of canonical snapshots in <see cref="StateMachineCheck"/>.
+/// </summary>
 public sealed class ReplayTests : IDisposable
 {
     private static readonly object[] Commands = [new Sell(1.5), "text", new byte[] { 1 }, 2.5, new Sell(19.99), new Sell(3)];

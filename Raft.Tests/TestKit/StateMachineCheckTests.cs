@@ -4,7 +4,9 @@ using Raft.TestKit;
 
 namespace Raft.Tests.TestKit;
 
-/// <summary>A right state machine passes, and each wrong one is told what is wrong with it.</summary>
+/// <summary>
+/// Tests that a correct state machine passes the check, and that each kind of bug gets a specific diagnosis.
+/// </summary>
 public sealed class StateMachineCheckTests(ITestOutputHelper output)
 {
     [Fact]
@@ -148,7 +150,7 @@ public sealed class StateMachineCheckTests(ITestOutputHelper output)
         public IStateMachineRestore BeginRestore() => new StreamRestore(static _ => { });
     }
 
-    /// <summary>A state machine that keeps every word, one to a block of its snapshot.</summary>
+    /// <summary>A state machine that stores every word, and writes one snapshot block per word.</summary>
     private sealed class WordList(Fault fault) : IStateMachine
     {
         private List<ReadOnlyMemory<byte>> _words = [];

@@ -5,7 +5,7 @@ using Raft.Collections.KeyValue;
 
 namespace Raft.Tests.Watching;
 
-/// <summary>What watchers are told: every change once, in order, or that some are forgotten.</summary>
+/// <summary>Tests that a reader gets every change once and in order, or learns that changes were compacted.</summary>
 public sealed class ChangeFeedTests
 {
     private readonly ChangeFeed _feed = new(maxBytes: 1000);

@@ -4,7 +4,7 @@ using Raft.Actors.Watching;
 
 namespace Raft.Tests.Watching;
 
-/// <summary>What a server answers to who reads its changes.</summary>
+/// <summary>Tests how a server responds to requests for its changes.</summary>
 public sealed class ChangesActorTests : Akka.TestKit.Xunit2.TestKit
 {
     private static readonly TimeSpan Long = TimeSpan.FromSeconds(30);
@@ -72,7 +72,10 @@ public sealed class ChangesActorTests : Akka.TestKit.Xunit2.TestKit
         Assert.Equal(51, Assert.Single((await Read(51)).Changes).Index);
     }
 
-    /// <summary>It knows a log that is no more. Whoever asks a server that is only behind the others goes on waiting.</summary>
+    /// <summary>
+    /// A reader beyond the end of the group's log holds an index from a log that no longer exists. A reader that is only
+    /// ahead of a lagging server keeps waiting.
+    /// </summary>
     [Fact]
     public async Task A_reader_beyond_the_end_of_the_log_is_told_so()
     {

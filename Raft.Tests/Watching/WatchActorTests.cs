@@ -4,7 +4,7 @@ using Raft.Tests.Client;
 
 namespace Raft.Tests.Watching;
 
-/// <summary>A watch between servers that a test plays and a subscriber that takes its time.</summary>
+/// <summary>Tests a watch against fake servers and a slow subscriber.</summary>
 public sealed class WatchActorTests : Akka.TestKit.Xunit2.TestKit
 {
     private readonly TestProbe _servers;
@@ -27,7 +27,7 @@ public sealed class WatchActorTests : Akka.TestKit.Xunit2.TestKit
         (await Asked(5)).Answer(Changes(5, 6));
         Assert.Equal([5L, 6L], (await Told()).Changes.Select(static change => change.Index));
 
-        // One answer is fetched ahead, and no more.
+        // The watch prefetches exactly one response.
         (await Asked(7)).Answer(Changes(9));
         await _servers.ExpectNoMsgAsync(TimeSpan.FromMilliseconds(150));
         await _subscriber.ExpectNoMsgAsync(TimeSpan.FromMilliseconds(50));
@@ -51,7 +51,7 @@ public sealed class WatchActorTests : Akka.TestKit.Xunit2.TestKit
         var third = await Asked(6);
         third.Answer(Changes(6));
 
-        // Its late answer is no second one.
+        // The late response from the unresponsive server must not deliver the change twice.
         silent.Answer(Changes(6));
         Assert.Equal(6, Assert.Single((await Told()).Changes).Index);
         watch.Tell(new ContinueWatch());

@@ -6,7 +6,7 @@ using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Watching;
 
-/// <summary>Watching a real group while its servers come and go.</summary>
+/// <summary>Tests watches on a real group whose servers stop and restart.</summary>
 public sealed class WatchGroupTests(ITestOutputHelper output) : GroupTest(output, TestTime.Real)
 {
     private readonly ConcurrentDictionary<ServerId, ChangeFeed> _feeds = [];
@@ -73,7 +73,8 @@ public sealed class WatchGroupTests(ITestOutputHelper output) : GroupTest(output
         var server = Servers.First(other => other != leader);
         await StopAsync(server);
 
-        // It hears of a leader, and not yet of what is committed: by its own knowledge all is still to come.
+        // The server learns who the leader is but not the commit index, so from its local state all committed entries look
+        // like future changes.
         Network.Drop(message => message is AppendEntries && message.Header.To == server.Id);
         server = StartServer(server.Settings);
         await Eventually(
@@ -122,7 +123,7 @@ public sealed class WatchGroupTests(ITestOutputHelper output) : GroupTest(output
         var refused = await Assert.ThrowsAsync<RaftRequestException>(() => StreamAsync(client, "none"));
         Assert.IsType<ChangesForgotten>(refused.Failure);
 
-        // As the answer says: read the state, and watch from behind its index.
+        // Recover as the error advises: read the state, then watch from the index after it.
         var state = await client.ReadAsync(new ReadOnlyMemory<byte>(Bytes("all")));
         client.Watch(subscriber, state.Index + 1);
         await client.ApplyAsync(Bytes("next"), TimeSpan.FromSeconds(20));
@@ -160,7 +161,7 @@ public sealed class WatchGroupTests(ITestOutputHelper output) : GroupTest(output
             7)));
     }
 
-    /// <summary>Tells a feed of each command, as a change of one key.</summary>
+    /// <summary>A state machine wrapper that publishes each command to a feed as a change of one key.</summary>
     private sealed class TellingMachine(IStateMachine inner, ChangeFeed feed) : IStateMachine, IRestoreObserver
     {
         public object? Apply(in Command command)

@@ -3,8 +3,9 @@ using Akka.Persistence;
 namespace ShardedBank;
 
 /// <summary>
-/// An ordinary persistent actor: nothing here knows of Raft. A transfer takes the money from this account, and then repeats a
-/// deposit to the other one until its receipt comes. Accounts are remembered, so open transfers go on after any crash.
+/// An ordinary persistent actor with no dependency on Raft. A transfer withdraws the money from this account, then retries a
+/// deposit to the other account until its receipt arrives. Accounts are remembered entities, so open transfers resume after a
+/// crash.
 /// </summary>
 public sealed class Account : ReceivePersistentActor, IWithTimers
 {
@@ -12,7 +13,7 @@ public sealed class Account : ReceivePersistentActor, IWithTimers
 
     private readonly IActorRef _accounts;
 
-    // A real bank would forget old receipts.
+    // A real bank would expire old receipts.
     private Dictionary<string, Receipt> _receipts = [];
     private Dictionary<string, Withdrawn> _open = [];
     private long _balance;

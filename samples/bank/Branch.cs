@@ -12,11 +12,11 @@ using Raft.Persistence;
 
 namespace ShardedBank;
 
-/// <summary>One of the bank's processes: a member of the cluster, a server of the group, and HTTP.</summary>
+/// <summary>One process of the bank: an Akka.Cluster member, a Raft server and an HTTP endpoint.</summary>
 public sealed record Branch(string Id, string Host, int ClusterPort, int RaftPort, int HttpPort)
 {
-    // Short times, so that the accounts of a dead process soon live elsewhere. Should an account ever live twice, the group
-    // refuses the writes of the one that is behind.
+    // Short timeouts move the accounts of a dead process to another node quickly. If an account ever runs twice, the Raft
+    // group rejects the writes of the stale instance.
     private const string Times = """
         akka.remote { retry-gate-closed-for = 500ms, use-passive-connections = off, log-remote-lifecycle-events = off }
         akka.cluster {
@@ -31,7 +31,9 @@ public sealed record Branch(string Id, string Host, int ClusterPort, int RaftPor
 
     private string RaftAddress => $"akka.tcp://raft@{Host}:{RaftPort}";
 
-    /// <summary>The settings of this branch's Raft server. An application would have them in appsettings.json.</summary>
+    /// <summary>
+    /// Returns the settings of this branch's Raft server. A real application would keep them in appsettings.json.
+    /// </summary>
     public string RaftSettings(IReadOnlyList<Branch> all) => $$"""
         raft.server-id = {{Id}}
         raft.servers = [{{string.Join(", ", all.Select(static one => $"{{ id = {one.Id}, address = \"{one.RaftAddress}\" }}"))}}]

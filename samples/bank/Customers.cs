@@ -2,7 +2,9 @@ using System.Net.Http.Json;
 
 namespace ShardedBank;
 
-/// <summary>Customers who pay one another, keep books of their own, and hold the bank's statements against them.</summary>
+/// <summary>
+/// Simulates customers who pay one another, track their expected balances, and compare them with the bank's statements.
+/// </summary>
 public sealed class Customers(IReadOnlyList<Branch> branches, int accounts, CancellationToken giveUp) : IDisposable
 {
     public const long FirstDeposit = 1000;
@@ -10,12 +12,12 @@ public sealed class Customers(IReadOnlyList<Branch> branches, int accounts, Canc
     private readonly HttpClient _http = new() { Timeout = TimeSpan.FromSeconds(5) };
     private readonly ParallelOptions _together = new() { MaxDegreeOfParallelism = 16 };
 
-    // Each run has accounts of its own, so the bank may have data of earlier runs.
+    // Each run uses new account names, so data from earlier runs does not interfere.
     private readonly string _run = Guid.NewGuid().ToString("N")[..6];
     private readonly long[] _books = new long[accounts];
     private int _booked;
 
-    /// <summary>How many transfers the bank has acknowledged.</summary>
+    /// <summary>The number of transfers that the bank has acknowledged.</summary>
     public int Booked => Volatile.Read(ref _booked);
 
     public Task OpenAsync() => Parallel.ForAsync(0, accounts, _together, async (account, _) =>
@@ -24,7 +26,7 @@ public sealed class Customers(IReadOnlyList<Branch> branches, int accounts, Canc
         _books[account] = FirstDeposit;
     });
 
-    /// <summary>Makes transfers until it is stopped, and ends when each has its receipt.</summary>
+    /// <summary>Sends transfers until cancelled, and completes when every transfer has its receipt.</summary>
     public Task PayAsync(CancellationToken stop) => Parallel.ForAsync(0, 16, _together, async (_, _) =>
     {
         while (!stop.IsCancellationRequested)
@@ -41,7 +43,10 @@ public sealed class Customers(IReadOnlyList<Branch> branches, int accounts, Canc
         }
     });
 
-    /// <summary>Waits until no transfer is open. Returns the sum of the balances, and those that differ from the books.</summary>
+    /// <summary>
+    /// Waits until no transfer is open. Returns the sum of the balances, and the accounts whose balance is not the expected
+    /// one.
+    /// </summary>
     public async Task<(long Sum, string[] Wrong)> CheckAsync()
     {
         await Parallel.ForAsync(0, accounts, _together, async (account, _) =>
@@ -67,7 +72,7 @@ public sealed class Customers(IReadOnlyList<Branch> branches, int accounts, Canc
 
     private Task<Statement> StatementAsync(int account) => SendAsync<Statement>($"accounts/{NameOf(account)}", null);
 
-    /// <summary>Sends the same request to one branch after another, until one answers it.</summary>
+    /// <summary>Sends a request to a random branch, and retries until one responds successfully.</summary>
     private async Task<T> SendAsync<T>(string path, object? command)
     {
         while (true)

@@ -11,7 +11,7 @@ using Raft.Persistence.Migration;
 
 namespace ShardedBank;
 
-/// <summary>An operator's commands, each on the machine of one branch (docs/entities-operations.md).</summary>
+/// <summary>Operator commands. Each runs on the machine of one branch (docs/entities-operations.md).</summary>
 public sealed class Maintenance(Branch here, IReadOnlyList<Branch> all)
 {
     public const string Usage = """
@@ -21,7 +21,7 @@ public sealed class Maintenance(Branch here, IReadOnlyList<Branch> all)
         bank 1|2|3 import FILE   copies the accounts from a SQLite file of Akka.Persistence.Sql.
         """;
 
-    /// <summary>Returns the exit code.</summary>
+    /// <summary>Runs a command and returns the process exit code.</summary>
     public async Task<int> RunAsync(string[] command)
     {
         try
@@ -78,7 +78,7 @@ public sealed class Maintenance(Branch here, IReadOnlyList<Branch> all)
         await database.OpenAsync();
         var source = $$"""{ connection-string = "{{database.ConnectionString}}", provider-name = SQLite.MS }""";
 
-        // Akka.Remote brings serializers that the branches use, such as the one for strings.
+        // Akka.Remote provides serializers that the branches use, such as the one for strings.
         Config plugins = $"""
             akka.loglevel = WARNING
             akka.actor.provider = remote
@@ -90,7 +90,7 @@ public sealed class Maintenance(Branch here, IReadOnlyList<Branch> all)
             akka.persistence.query.journal.sql {source}
             """;
 
-        // Sharding's own entities remember which accounts run. Their events need its serializer.
+        // Cluster Sharding persists which accounts are running (remember entities), and those events need its serializer.
         var defaults = SqlPersistence.DefaultConfiguration.WithFallback(ClusterSharding.DefaultConfig());
         await using var client = StartClient();
         var setup = BootstrapSetup.Create().WithConfig(plugins.WithFallback(defaults)).And(client);

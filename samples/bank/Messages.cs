@@ -1,19 +1,19 @@
 namespace ShardedBank;
 
-/// <summary>A message that Cluster Sharding brings to an account.</summary>
+/// <summary>A message that Cluster Sharding routes to an account.</summary>
 public interface IToAccount
 {
     string Account { get; }
 }
 
-// Commands. Each has an id, so its sender may repeat it until an answer comes.
+// Commands. Each has an ID that makes it idempotent, so the sender can retry until it gets a response.
 public sealed record Deposit(string Id, string Account, long Amount) : IToAccount;
 
 public sealed record Transfer(string Id, string Account, string To, long Amount) : IToAccount;
 
 public sealed record GetStatement(string Account) : IToAccount;
 
-// Answers.
+// Responses.
 public sealed record Receipt(string Id, bool IsBooked);
 
 public sealed record Statement(long Balance, int OpenTransfers);

@@ -1,6 +1,6 @@
 using ShardedBank;
 
-// docker-compose.yml gives each branch a host of its own.
+// docker-compose.yml gives each branch its own host.
 var hosts = (Environment.GetEnvironmentVariable("BANK_HOSTS") ?? "127.0.0.1,127.0.0.1,127.0.0.1").Split(',');
 Branch[] branches =
     [.. hosts.Select((host, place) => new Branch($"{place + 1}", host, 4111 + place, 4121 + place, 5111 + place))];

@@ -2,7 +2,7 @@ using Raft.Actors.StateMachine;
 
 namespace Samples.Ledger;
 
-/// <summary>The replicated state: what each account has, and the receipts of what was booked.</summary>
+/// <summary>The replicated state: the account balances, and the receipts of processed commands.</summary>
 public sealed class Book : IStateMachine
 {
     private SortedDictionary<string, long> _accounts = new(StringComparer.Ordinal);
@@ -38,7 +38,8 @@ public sealed class Book : IStateMachine
         _ => null,
     };
 
-    // Written at once, so that later commands cannot change it. A large state gives blocks instead.
+    // The state is serialized immediately, so later commands cannot change the snapshot. A large state should be streamed in
+    // blocks instead.
     public IStateMachineSnapshot TakeSnapshot() => JsonSnapshot.Of(new Saved(_accounts, _receipts));
 
     public IStateMachineRestore BeginRestore() => JsonSnapshot.Restore<Saved>(saved =>
@@ -48,9 +49,9 @@ public sealed class Book : IStateMachine
     });
 
     /// <summary>
-    /// A caller that got no answer sends the same command again, perhaps to another server and after a restart of its own. So
-    /// the ledger itself knows what it has booked. (A real one would drop receipts that are older than a week, by
-    /// <see cref="Command.Timestamp"/>.)
+    /// Makes commands idempotent. A caller that got no response retries the command, possibly on another server or after its
+    /// own restart, so the ledger records which IDs it has processed. (A real ledger would use
+    /// <see cref="Command.Timestamp"/> to drop receipts older than a week.)
     /// </summary>
     private Receipt Once(string id, Func<Receipt> book)
     {

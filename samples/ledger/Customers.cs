@@ -6,8 +6,8 @@ using Raft.Actors.Remoting;
 namespace Samples.Ledger;
 
 /// <summary>
-/// A process outside the group. Its customers pay one another as fast as they get receipts. In the end it compares the ledger
-/// with what the receipts say.
+/// A client process outside the group. Its customers pay one another as fast as receipts arrive. At the end, it compares the
+/// ledger's balances with the receipts.
 /// </summary>
 public static class Customers
 {
@@ -21,7 +21,7 @@ public static class Customers
         var client = RaftClient.Start(system, new RaftClientSettings { Group = "ledger", Contacts = [.. servers] });
         var book = new RaftGroup<object, Receipt>(client);
 
-        // Names of their own, so that you can run it again on the same ledger.
+        // Unique account names let you run the client again against the same ledger.
         var run = Guid.NewGuid().ToString("N")[..8];
         string[] names = [.. new[] { "ann", "bob", "cat", "dan" }.Select(name => $"{name}-{run}")];
         foreach (var name in names)
@@ -29,7 +29,7 @@ public static class Customers
             await UntilKnown(book, new Deposit($"{name}-first", name, Start));
         }
 
-        // Each pays the next one a cent at a time, so that each must end with what it had.
+        // Each customer pays the next one a cent at a time, so the final balances follow from the payment counts.
         var end = DateTime.UtcNow + time;
         var paid = await Task.WhenAll(names.Select(async (name, place) =>
         {
@@ -56,7 +56,7 @@ public static class Customers
         return isRight ? 0 : 1;
     }
 
-    /// <summary>Sends a command until its receipt is here. The id sees to it that it is booked once.</summary>
+    /// <summary>Retries a command until its receipt arrives. The command's ID ensures that it is booked only once.</summary>
     private static async Task UntilKnown(RaftGroup<object, Receipt> book, object command)
     {
         while (true)

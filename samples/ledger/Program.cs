@@ -40,8 +40,8 @@ async Task<int> ServeAsync(string server)
     return 0;
 }
 
-// 200: booked. 409: refused, for the same reason each time. 503: certainly not booked. 504: nobody knows; send it again with the
-// same id, and it is booked once.
+// 200: booked. 409: refused; a retry gets the same reason. 503: definitely not booked. 504: outcome unknown; retry with the
+// same ID, and the command is booked once.
 static async Task<IResult> BookAsync(IRaftGroup<object, Receipt> book, object command)
 {
     try

@@ -11,7 +11,9 @@ using Raft.Persistence;
 
 namespace Market;
 
-/// <summary>Every feature in one application: one settings section, one Raft port and one data directory.</summary>
+/// <summary>
+/// Combines every feature in one application, with one settings section, one Raft port and one data directory.
+/// </summary>
 public static class MarketApplication
 {
     public static WebApplication Build(string[] args)
@@ -40,7 +42,7 @@ public static class MarketApplication
         app.MapPost("/prices/{item}", (string item, IReplicatedDictionary<string, decimal> prices) =>
             prices.AddOrUpdateAsync(item, 1, price => price + 1));
 
-        // The lock keeps two processes from running the same customer's entity at a time.
+        // The lock prevents two processes from running the same customer's entity at the same time.
         app.MapPost("/visits/{customer}", async (string customer, CoordinationClient locks, ActorSystem system) =>
         {
             await using var held = await locks.AcquireAsync(customer, waitUpTo: TimeSpan.FromSeconds(30));

@@ -9,7 +9,8 @@ using Raft.Actors.Settings;
 using Raft.Actors.StateMachine;
 using Raft.Actors.Storage;
 
-// A group of three processes adds numbers up. This one starts them, writes, kills the leader, and reads.
+// A group of three processes keeps a running sum. This process starts them, writes a value, kills the leader, and reads the
+// value back.
 if (args is ["server", var id, var directory])
 {
     await Server.RunAsync(id, directory);
@@ -32,7 +33,7 @@ try
     var leader = string.Empty;
     while (leader.Length == 0)
     {
-        // Any server answers. One that has heard of no leader yet names none.
+        // Any server can respond, but one that does not know the leader yet returns an empty ID.
         leader = (await client.RequestAsync<LeaderInfo>(new GetLeader(), patience)).LeaderId.Value;
     }
 
@@ -53,7 +54,10 @@ finally
     Directory.Delete(data, recursive: true);
 }
 
-/// <summary>Adds numbers up. Every server has one, and each gets the same commands in the same order.</summary>
+/// <summary>
+/// A state machine that keeps a running sum. Every server has an instance, and all instances apply the same commands in the
+/// same order.
+/// </summary>
 internal sealed class Sum : IStateMachine
 {
     private long _value;
@@ -76,7 +80,9 @@ internal static class Server
         ["n3"] = "akka.tcp://raft@127.0.0.1:4063",
     };
 
-    /// <summary>Runs one server until it is told to end, or its input ends: then the process that started it is gone.</summary>
+    /// <summary>
+    /// Runs one server until it is shut down or its standard input closes, which means that the parent process has exited.
+    /// </summary>
     public static async Task RunAsync(string id, string directory)
     {
         var servers = Addresses.Select(server => $$"""{ id = {{server.Key}}, address = "{{server.Value}}" }""");

@@ -4,7 +4,8 @@ using Raft.Actors.StateMachine;
 namespace Samples.Worker;
 
 /// <summary>
-/// Gives out jobs by number. A command is the name of a worker, and its answer is the next job. No two workers ever get the same.
+/// A state machine that assigns job numbers. A command is a worker's name, and its result is the next job number. No two
+/// workers get the same job.
 /// </summary>
 public sealed class Jobs : IStateMachine
 {

@@ -2,7 +2,7 @@ using Raft.Actors.Client;
 
 namespace Samples.Worker;
 
-/// <summary>Takes one job after the other.</summary>
+/// <summary>A background service that claims and runs one job at a time.</summary>
 public sealed class Worker(string name, IRaftGroup<string, long> jobs) : BackgroundService
 {
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
@@ -17,7 +17,7 @@ public sealed class Worker(string name, IRaftGroup<string, long> jobs) : Backgro
             }
             catch (RaftRequestException failure)
             {
-                // If the outcome is unknown, a job may have been given out that nobody does.
+                // If the outcome is unknown, a job may have been assigned that no worker will run.
                 Console.Error.WriteLine($"worker {name} got no job: {failure.Outcome}, {failure.Message}");
             }
         }

@@ -13,10 +13,12 @@ using Raft.Partitions;
 
 namespace Raft.AspNetCore;
 
-/// <summary>An application's groups with their endpoints. They are known once its host has started.</summary>
+/// <summary>
+/// Resolves an application's Raft groups and their endpoints, which become available once the host has started.
+/// </summary>
 internal sealed class ApplicationGroups
 {
-    /// <summary>The route's parameter with the group's name.</summary>
+    /// <summary>The route parameter that holds the group name.</summary>
     public const string Parameter = "raftGroup";
 
     private static readonly EndpointSettings Settings = new();
@@ -32,7 +34,7 @@ internal sealed class ApplicationGroups
             var runtime = services.GetService<RaftRuntime>()
                 ?? (application is null ? null : RaftRuntime.Locate(application)?.Invoke());
 
-            // The application's own actor system may have servers of RaftExtension.Start too.
+            // The application's own actor system may also contain servers started with RaftExtension.Start.
             var servers = new[] { runtime?.ActorSystem, application }.OfType<ActorSystem>().Distinct()
                 .Where(static system => system.HasExtension<RaftExtension>())
                 .SelectMany(static system => RaftExtension.Get(system).Servers)
@@ -47,7 +49,7 @@ internal sealed class ApplicationGroups
             return [.. servers.Select(server => Serve(server, process, runtime))];
         });
 
-        // The dashboard also shows what happened before anybody looked.
+        // Initialize at startup, so that the dashboard's history includes events from before the first request.
         _started = services.GetRequiredService<IHostApplicationLifetime>().ApplicationStarted;
         _started.Register(() => _ = _groups.Value);
     }
@@ -65,8 +67,8 @@ internal sealed class ApplicationGroups
     public ActorSystem SystemOf(HttpContext context) => GroupOf(context).Server.System;
 
     /// <summary>
-    /// The locks of the named group, or of the only one that has any. Another state machine must never get their commands: if it
-    /// threw at one, its group would stand still.
+    /// Returns the lock endpoints of the requested group, or of the only lock group. Lock commands must never reach another
+    /// state machine, because an exception there would halt its group.
     /// </summary>
     public LockEndpoints LocksOf(HttpContext context)
     {

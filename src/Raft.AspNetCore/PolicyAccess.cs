@@ -7,14 +7,16 @@ using Raft.AspNetCore.Requests;
 namespace Raft.AspNetCore;
 
 /// <summary>
-/// Gives roles by the application's authorization policies. ASP.NET Core's middleware does not do here: it knows no "one of
-/// these policies", an AllowAnonymous around the routes would turn it off, and it sends programs to a login page.
+/// Grants roles by evaluating the application's authorization policies. ASP.NET Core's authorization middleware is unsuitable
+/// here: it cannot express "any of these policies", an enclosing AllowAnonymous would disable it, and it redirects API
+/// clients to a login page.
 /// </summary>
 internal sealed class PolicyAccess
 {
     private readonly ImmutableArray<(Role Role, string Name, AuthorizationPolicy Policy)> _grants;
 
-    /// <exception cref="InvalidOperationException">The application has no policy of such a name.</exception>
+    /// <summary>Resolves the policy for each role.</summary>
+    /// <exception cref="InvalidOperationException">The application has no policy with a given name.</exception>
     public PolicyAccess(IServiceProvider services, params (Role Role, string? Policy)[] grants)
     {
         using var scope = services.CreateScope();
@@ -39,7 +41,8 @@ internal sealed class PolicyAccess
 
     public async Task<bool> MayAsync(HttpContext context, Role role) => await JudgeAsync(context, role) == Verdict.Allowed;
 
-    /// <exception cref="RequestRefusedException">The sender does not have the role.</exception>
+    /// <summary>Requires the caller to have a role.</summary>
+    /// <exception cref="RequestRefusedException">The caller is not authenticated, or does not have the role.</exception>
     public async Task RequireAsync(HttpContext context, Role role)
     {
         var verdict = role == Role.None ? Verdict.Allowed : await JudgeAsync(context, role);
@@ -64,7 +67,8 @@ internal sealed class PolicyAccess
                 : $"nobody may do this: the application names no policy for it, as in MapRaft({Word(role)}: \"…\")");
     }
 
-    /// <summary>Challenges a stranger who opens the dashboard; true if that has answered, as by a login page.</summary>
+    /// <summary>Challenges an unauthenticated user who opens the dashboard.</summary>
+    /// <returns><see langword="true"/> if the challenge produced a response, such as a redirect to a login page.</returns>
     public async Task<bool> SendsToLoginAsync(HttpContext context)
     {
         if (_grants.IsEmpty || context.RequestServices.GetService<IAuthenticationSchemeProvider>() is not { } known
@@ -98,7 +102,7 @@ internal sealed class PolicyAccess
             var login = await evaluator.AuthenticateAsync(policy, context);
             var result = await evaluator.AuthorizeAsync(policy, login, context, resource: context);
 
-            // A policy with schemes of its own has replaced the user. The next policy must not judge that one.
+            // A policy with its own authentication schemes replaces the user. Restore it before the next policy is evaluated.
             context.User = user;
             if (result.Succeeded)
             {

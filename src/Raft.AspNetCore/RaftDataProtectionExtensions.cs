@@ -7,17 +7,32 @@ using Raft.Hosting;
 
 namespace Raft.AspNetCore;
 
-/// <summary>ASP.NET Core's data protection keys in a Raft group.</summary>
+/// <summary>Extension methods that store ASP.NET Core Data Protection keys in a Raft group.</summary>
 public static class RaftDataProtectionExtensions
 {
     /// <summary>
-    /// Keeps the keys in a replicated dictionary, so that each process reads the others' cookies and tokens. Every process takes
-    /// up a new or revoked key as soon as it hears of it. The keys are not encrypted unless you add <c>ProtectKeysWith…</c>.
+    /// Stores the key ring in a replicated dictionary, so that every process can read cookies and tokens protected by the
+    /// others.
     /// </summary>
-    /// <param name="builder">What <c>AddDataProtection()</c> returns.</param>
-    /// <param name="name">The dictionary's name.</param>
-    /// <param name="group">The group that holds it, which this call adds to the builder of <c>AddRaft</c>.</param>
-    /// <exception cref="ArgumentException">The name is not allowed, or is that of a dictionary in another group.</exception>
+    /// <param name="builder">The builder returned by <c>AddDataProtection()</c>.</param>
+    /// <param name="name">The name of the dictionary. The default is <c>data-protection</c>.</param>
+    /// <param name="group">
+    /// The group that stores the dictionary. This method adds it to the <c>AddRaft</c> builder. The default is
+    /// <see cref="RaftBuilder.DefaultDictionaryGroup"/>.
+    /// </param>
+    /// <returns>The same builder, for chaining.</returns>
+    /// <exception cref="ArgumentException">
+    /// The name is invalid, or is already used by a dictionary in another group.
+    /// </exception>
+    /// <remarks>
+    /// Each process picks up a new or revoked key as soon as it receives the change. The keys are stored unencrypted unless
+    /// you also call a <c>ProtectKeysWith…</c> method.
+    /// </remarks>
+    /// <example>
+    /// <code>
+    /// builder.Services.AddDataProtection().PersistKeysToRaft();
+    /// </code>
+    /// </example>
     public static IDataProtectionBuilder PersistKeysToRaft(
         this IDataProtectionBuilder builder,
         string name = "data-protection",

@@ -6,29 +6,43 @@ using Raft.AspNetCore.Requests;
 
 namespace Raft.AspNetCore;
 
-/// <summary>The process's Raft groups over HTTP, for operators and <c>raftctl</c> (docs/aspnetcore.md).</summary>
+/// <summary>
+/// Extension methods that expose the process's Raft groups over HTTP, for operators and <c>raftctl</c> (docs/aspnetcore.md).
+/// </summary>
 public static class RaftEndpointExtensions
 {
-    // An endpoint without any policy would get the application's fallback policy on top of those that it has named for us.
+    // A policy that always succeeds. Without it, the application's fallback policy would apply in addition to the policies
+    // passed to MapRaft.
     private static readonly AuthorizationPolicy DecidedLater =
         new AuthorizationPolicyBuilder().RequireAssertion(static _ => true).Build();
 
     /// <summary>
-    /// Maps the dashboard, status, health, members, snapshots and locks of every group that has a server in this host, each
-    /// below <c>{prefix}/groups/{name}</c>. One group is also right below the prefix: the one that <c>Raft:Group</c> names, or
-    /// else the first.
+    /// Maps the dashboard and the status, health, membership, snapshot and lock endpoints of every group that has a server in
+    /// this host.
     /// </summary>
+    /// <param name="routes">The application, or one of its route groups.</param>
+    /// <param name="prefix">
+    /// The path of the dashboard, under which all other endpoints are mapped. The default is <c>/raft</c>.
+    /// </param>
+    /// <param name="read">The name of the authorization policy for viewing the groups' status, but not their data.</param>
+    /// <param name="write">The name of the policy that also allows acquiring locks and adding to counters.</param>
+    /// <param name="operate">
+    /// The name of the policy that also allows membership changes, leadership transfer, and exporting or replacing all data.
+    /// </param>
+    /// <returns>A builder for further conventions, such as <c>RequireHost</c>.</returns>
+    /// <exception cref="InvalidOperationException">The application has no policy with one of the given names.</exception>
     /// <remarks>
-    /// Each policy also grants the rights of those before it. Without any, only <c>health/live</c> and <c>health/ready</c>
-    /// answer. A browser may change something only from a page of the same origin, so a login by cookie is safe here.
+    /// Each group is mapped under <c>{prefix}/groups/{name}</c>. The group named by <c>Raft:Group</c>, or else the first
+    /// group, is also mapped directly under the prefix.
+    /// <para>Each policy includes the permissions of the policies before it. If no policy is given, only <c>health/live</c>
+    /// and <c>health/ready</c> are accessible. Cross-origin browser requests cannot change anything, so cookie authentication
+    /// is safe.</para>
     /// </remarks>
-    /// <param name="routes">The application, or a group of its routes.</param>
-    /// <param name="prefix">The path of the dashboard; everything else is below it.</param>
-    /// <param name="read">The authorization policy of those who may see how the groups are, but not their data.</param>
-    /// <param name="write">The policy of those who may also take locks and add to counters.</param>
-    /// <param name="operate">The policy of those who may also change members and leader, and export and replace all data.</param>
-    /// <returns>The endpoints, for conventions such as <c>RequireHost</c>.</returns>
-    /// <exception cref="InvalidOperationException">The application has no policy of such a name.</exception>
+    /// <example>
+    /// <code>
+    /// app.MapRaft(read: "Staff", operate: "Operators");
+    /// </code>
+    /// </example>
     public static IEndpointConventionBuilder MapRaft(
         this IEndpointRouteBuilder routes,
         string prefix = "/raft",
@@ -69,8 +83,9 @@ public static class RaftEndpointExtensions
     }
 
     /// <summary>
-    /// Of the path only a lock's or counter's part matters. It is taken as it was sent, because routing reads %2F and %252F
-    /// alike, and from its end, because proxies and the application put anything before it.
+    /// Parses the request target, keeping only the part of the path that identifies a lock or counter. It uses the raw path,
+    /// because routing does not distinguish %2F from %252F, and counts segments from the end, because proxies and the
+    /// application may add any prefix.
     /// </summary>
     private static RequestTargetFeature TargetOf(HttpContext context)
     {

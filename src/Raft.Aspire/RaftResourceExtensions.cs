@@ -5,23 +5,45 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace Raft.Aspire;
 
-/// <summary>Raft groups in Aspire's app host (docs/aspire.md).</summary>
+/// <summary>Extension methods that run Raft groups in an Aspire app host (docs/aspire.md).</summary>
 public static class RaftResourceExtensions
 {
     /// <summary>
-    /// Runs a project several times on this machine, as the resources <c>{name}-1</c>, <c>{name}-2</c>, … with the server ids
-    /// <c>n1</c>, <c>n2</c>, … They are the servers of all groups that the project adds by <c>services.AddRaft</c>. Their
-    /// data is in <c>data/{name}</c> beside the app host's project. A server that was healthy and dies starts again.
+    /// Runs several instances of a project on the local machine, as the servers of every group that the project registers
+    /// with <c>services.AddRaft</c>.
     /// </summary>
-    /// <typeparam name="TProject">The project. Its launch profile is not used: all servers would ask for its ports.</typeparam>
-    /// <param name="builder">The app host.</param>
-    /// <param name="name">The beginning of the resources' names.</param>
-    /// <param name="servers">How many; at least 1. A group remembers its members: delete its data after a change.</param>
-    /// <param name="firstPort">The port at which the others reach the first server; the next servers have the next ports.</param>
-    /// <param name="healthPath">The project's path for health checks; null if it has none, or serves no HTTP.</param>
-    /// <returns>The servers, for further settings. Never let one wait for another: none is healthy before all run.</returns>
-    /// <exception cref="ArgumentException">A number is out of range, or another resource has one of the ports.</exception>
-    /// <exception cref="NotSupportedException">The app host publishes, and does not run.</exception>
+    /// <typeparam name="TProject">
+    /// The project to run. Its launch profile is ignored, because all servers would bind the same ports.
+    /// </typeparam>
+    /// <param name="builder">The app host's builder.</param>
+    /// <param name="name">The prefix of the resource names.</param>
+    /// <param name="servers">
+    /// The number of servers; at least 1, and 3 by default. A group persists its membership, so delete its data after
+    /// changing this number.
+    /// </param>
+    /// <param name="firstPort">
+    /// The Raft port of the first server, 4051 by default. The other servers use consecutive ports.
+    /// </param>
+    /// <param name="healthPath">
+    /// The path of the project's health check, <c>/health</c> by default; <see langword="null"/> if the project has none or
+    /// serves no HTTP.
+    /// </param>
+    /// <returns>
+    /// The server resources, for further configuration. Never make one wait for another: none becomes healthy until all are
+    /// running.
+    /// </returns>
+    /// <exception cref="ArgumentException">A number is out of range, or another resource uses one of the ports.</exception>
+    /// <exception cref="NotSupportedException">The app host is in publish mode.</exception>
+    /// <remarks>
+    /// The resources are named <c>{name}-1</c>, <c>{name}-2</c>, … and have the server ids <c>n1</c>, <c>n2</c>, …. Their
+    /// data is stored in <c>data/{name}</c> in the app host's directory. A server that crashes after it was healthy is
+    /// restarted.
+    /// </remarks>
+    /// <example>
+    /// <code>
+    /// builder.AddRaftGroup&lt;Projects.Shop&gt;("shop");
+    /// </code>
+    /// </example>
     public static IReadOnlyList<IResourceBuilder<ProjectResource>> AddRaftGroup<TProject>(
         this IDistributedApplicationBuilder builder,
         [ResourceName] string name,
@@ -51,7 +73,7 @@ public static class RaftResourceExtensions
                 nameof(firstPort));
         }
 
-        // As one value it replaces the project's own list. Single keys would be added to that.
+        // A single value replaces the project's own server list, whereas indexed keys would be merged with it.
         var list = string.Join(',', all.Select(static server => $"n{server.Number}@127.0.0.1:{server.Port}"));
         builder.Services.AddHostedService<ServerRestarter>();
         return [.. all.Select(server => Add(server.Number, server.Port))];
@@ -62,14 +84,16 @@ public static class RaftResourceExtensions
                 .WithAnnotation(new RaftServerAnnotation())
                 .WithHttpEndpoint()
 
-                // The group keeps this address in its log, and Akka.Remote takes only messages to the one at which it listens.
+                // The port is not proxied: the group stores this address in its log, and Akka.Remote accepts only messages
+                // addressed to the one it listens on.
                 .WithEndpoint(port, port, scheme: "tcp", name: "raft", isProxied: false)
                 .WithEnvironment("Raft__ServerId", "n" + number)
                 .WithEnvironment("Raft__Servers", list)
                 .WithEnvironment("Raft__Storage__Directory", Path.Combine(builder.AppHostDirectory, "data", name))
                 .WithEnvironment("DOTNET_ENVIRONMENT", builder.Environment.EnvironmentName)
 
-                // Aspire kills some 12 s after SIGTERM. A leader hands over after the services, which may take 30 s by default.
+                // Aspire kills a process about 12 s after SIGTERM. Leadership is transferred only after the hosted services
+                // have stopped, which may take 30 s by default.
                 .WithEnvironment("DOTNET_SHUTDOWNTIMEOUTSECONDS", "5");
             return healthPath is null ? server : server.WithHttpHealthCheck(healthPath);
         }

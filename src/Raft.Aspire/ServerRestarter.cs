@@ -9,8 +9,8 @@ namespace Raft.Aspire;
 internal sealed class RaftServerAnnotation : IResourceAnnotation;
 
 /// <summary>
-/// Starts a server again that has died, as a supervisor in production does and Aspire does not. A server stays down if somebody
-/// stopped it, or if it never was healthy: a wrong setting would fail for ever.
+/// Restarts a crashed server, as a production supervisor would; Aspire itself does not. A server is not restarted if it was
+/// stopped deliberately, or if it was never healthy, because a misconfigured server would restart forever.
 /// </summary>
 internal sealed partial class ServerRestarter(
     ResourceNotificationService notifications,

@@ -4,16 +4,14 @@ using Raft.Actors.Membership.Discovery;
 
 namespace Raft.Cluster;
 
-/// <summary>The members of an Akka.Cluster; the core finds it by its name.</summary>
+/// <summary>Provides the Akka.Cluster membership to the core library, which loads this type by name.</summary>
 internal sealed class AkkaCluster : ICluster
 {
     /// <inheritdoc />
     public bool Has(ActorSystem system) => ((ExtendedActorSystem)system).Provider is IClusterActorRefProvider;
 
     /// <inheritdoc />
-    /// <remarks>
-    /// Members that join count as well as those that are up: while any member is unreachable, none becomes up.
-    /// </remarks>
+    /// <remarks>Joining members are included, because no member moves to Up while any member is unreachable.</remarks>
     public ClusterView Look(ActorSystem system, string role)
     {
         var cluster = Akka.Cluster.Cluster.Get(system);

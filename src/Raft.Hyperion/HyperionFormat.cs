@@ -6,7 +6,7 @@ using Raft.Actors.Serialization;
 
 namespace Raft.Hyperion;
 
-/// <summary>Makes formats; the core finds it by its name.</summary>
+/// <summary>The factory of Hyperion formats. The core library loads it by its type name.</summary>
 internal sealed class HyperionFormats : IObjectFormats
 {
     /// <inheritdoc />
@@ -14,9 +14,9 @@ internal sealed class HyperionFormats : IObjectFormats
 }
 
 /// <summary>
-/// Objects of listed types as Hyperion writes them. Nothing is given to it that was not looked through before. In front stands
-/// which types a reader must have, each with the fields that it had here: Hyperion writes values without the names of their
-/// fields, and would read them as those of others.
+/// Serializes objects of the listed types with Hyperion. Every payload is validated before Hyperion reads it. A header lists
+/// the types that a reader needs, each as a hash that covers its fields, because Hyperion writes no field names and would
+/// silently assign values to the wrong fields.
 /// </summary>
 internal sealed class HyperionFormat : IObjectFormat
 {
@@ -57,7 +57,7 @@ internal sealed class HyperionFormat : IObjectFormat
 
         try
         {
-            // Of the exact size, because it may stay in the log for long.
+            // Allocate the exact size, because the payload may stay in the log for a long time.
             return [.. PayloadHead.Of(PayloadInspector.Inspect(stream.Bytes.Span, _types)), .. stream.Bytes.Span];
         }
         catch (PayloadException cause)
@@ -117,9 +117,9 @@ internal sealed class HyperionFormat : IObjectFormat
 
     private static Serializer MakeSerializer(PayloadTypes types)
     {
-        // Known types, which Hyperion writes as their place in a list instead of their name, are not used: a list that
-        // grows or is ordered otherwise on another server would read them, and old journals, as other types. References
-        // are not preserved because Hyperion takes objects that are equal for the same one.
+        // Known types are not used. Hyperion writes them as a list position instead of a name, so a longer or reordered list
+        // on another server would read them, and old journals, as different types. References are not preserved, because
+        // Hyperion treats equal objects as the same instance.
         var serializer = new Serializer(new SerializerOptions(
             versionTolerance: false,
             preserveObjectReferences: false,
@@ -131,8 +131,8 @@ internal sealed class HyperionFormat : IObjectFormat
             disallowUnsafeTypes: true,
             typeFilter: types));
 
-        // Hyperion generates the code for a type at its first use. A type for which that fails in one thread leaves all others
-        // waiting forever, so it is done here, where a type that is unfit is an error in the settings.
+        // Hyperion generates a type's serializer on first use, and if that fails on one thread, all other threads wait
+        // forever. Generate them now, so that an unsupported type is a configuration error.
         foreach (var type in types.Types)
         {
             serializer.GetSerializerByType(type).GetElementType();

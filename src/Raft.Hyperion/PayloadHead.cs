@@ -4,22 +4,23 @@ using Raft.Actors.Serialization;
 namespace Raft.Hyperion;
 
 /// <summary>
-/// The head of an object: a byte with the number of types with fields in it, and eight bytes for each.
+/// The header of a serialized object: one byte with the number of types that have fields, followed by an eight-byte hash for
+/// each.
 /// </summary>
 internal readonly ref struct PayloadHead
 {
     private PayloadHead(ReadOnlySpan<byte> bytes) => Bytes = bytes;
 
-    /// <summary>The hashes of the types (<see cref="CarriedType.Hash"/>), in the order in which the object names them.</summary>
+    /// <summary>The type hashes (<see cref="CarriedType.Hash"/>), in order of first occurrence in the object.</summary>
     public ulong[] Types => MemoryMarshal.Cast<byte, ulong>(Bytes[1..]).ToArray();
 
-    /// <summary>How long it is, in bytes.</summary>
+    /// <summary>The header's length in bytes.</summary>
     public int Length => Bytes.Length;
 
     private ReadOnlySpan<byte> Bytes { get; }
 
-    /// <summary>The head of an object that names these types.</summary>
-    /// <exception cref="PayloadException">There are too many.</exception>
+    /// <summary>Builds the header for an object that contains the given types.</summary>
+    /// <exception cref="PayloadException">There are more than 255 types with fields.</exception>
     public static byte[] Of(IReadOnlyList<PayloadShape> named)
     {
         var types = TypesOf(named);
@@ -28,12 +29,12 @@ internal readonly ref struct PayloadHead
             : throw new PayloadException($"it has {types.Length} types; the limit is {byte.MaxValue}");
     }
 
-    /// <summary>The hashes of those of these types that have fields.</summary>
+    /// <summary>Returns the hashes of the given types that have fields.</summary>
     public static ulong[] TypesOf(IReadOnlyList<PayloadShape> named) =>
         [.. named.Where(static type => !type.IsCounted).Select(static type => type.Hash)];
 
-    /// <summary>Reads one.</summary>
-    /// <exception cref="PayloadException">The bytes are too few.</exception>
+    /// <summary>Reads the header at the start of a payload.</summary>
+    /// <exception cref="PayloadException">The payload is truncated.</exception>
     public static PayloadHead In(ReadOnlySpan<byte> bytes)
     {
         var length = bytes.IsEmpty ? 1 : 1 + (bytes[0] * sizeof(ulong));

@@ -5,23 +5,24 @@ using Raft.Actors.Serialization;
 namespace Raft.Hyperion;
 
 /// <summary>
-/// Walks through an object as Hyperion 0.12.2 wrote it, without making anything of it, and refuses what Hyperion must not be
-/// given.
+/// Validates a payload in Hyperion 0.12.2's wire format without deserializing it, and rejects input that is unsafe to pass to
+/// Hyperion.
 /// </summary>
 /// <remarks>
-/// Hyperion allocates an array of any length that a message claims (seven bytes cost 1.9 GB). It loads types by the names that
-/// it finds. It calls itself for each level of nesting, so 100 KB of nested objects end the process with a stack overflow. None
-/// of that can be caught or bounded from outside, because a stream cannot tell a length from a number. So this walk comes
-/// first: every type must be allowed, every length and count must fit into the bytes that are left, the nesting must not be too
-/// deep, and the object must end where the bytes end. It also runs on what was just written, so that a command whose type is
-/// unfit for it (or an unlisted object in one of its fields) is refused at the sender, and not when each replica reads it.
+/// Hyperion allocates an array of whatever length a message declares (seven bytes can cost 1.9 GB), and loads types by the
+/// names that it finds. It recurses for each level of nesting, so 100 KB of nested objects crash the process with a stack
+/// overflow. None of this can be caught or bounded from outside, because a stream cannot distinguish a length from any other
+/// number. The inspector therefore runs first: every type must be allowed, every length and count must fit in the remaining
+/// bytes, the nesting depth is limited, and the object must end exactly where the bytes do.
+/// <para>It also runs after serialization, so that a command with an unsupported type, or with an unlisted object in a field,
+/// is rejected at the sender instead of on each replica.</para>
 /// </remarks>
 internal ref struct PayloadInspector
 {
-    /// <summary>How deeply objects may be nested: the same everywhere, for all replicas must refuse the same payloads.</summary>
+    /// <summary>The maximum nesting depth. It is a constant, because all replicas must reject the same payloads.</summary>
     public const int MaxDepth = 100;
 
-    /// <summary>Stands before the name of a type.</summary>
+    /// <summary>The manifest byte that precedes a type name.</summary>
     public const byte NamedType = 255;
 
     private const byte Null = 0;
@@ -49,9 +50,9 @@ internal ref struct PayloadInspector
 
     private readonly int Remaining => _bytes.Length - _position;
 
-    /// <summary>Walks through one object.</summary>
-    /// <returns>The types that it names, on the outside and within.</returns>
-    /// <exception cref="PayloadException">It is not one that may be given to Hyperion.</exception>
+    /// <summary>Validates one serialized object.</summary>
+    /// <returns>The types that the payload names, at any depth.</returns>
+    /// <exception cref="PayloadException">The payload is unsafe or malformed.</exception>
     public static IReadOnlyList<PayloadShape> Inspect(ReadOnlySpan<byte> bytes, PayloadTypes types)
     {
         var inspector = new PayloadInspector(bytes, types);
@@ -64,7 +65,9 @@ internal ref struct PayloadInspector
         return inspector._named is { } named ? named : [];
     }
 
-    /// <summary>The name that an object gives its type, whether it is listed or not; empty where it gives none.</summary>
+    /// <summary>
+    /// Returns the name of the root object's type, whether it is listed or not; empty if the payload has none.
+    /// </summary>
     public static string OutermostName(ReadOnlySpan<byte> bytes)
     {
         const int Start = 1 + sizeof(int);
@@ -86,7 +89,7 @@ internal ref struct PayloadInspector
             throw new PayloadException($"the type '{primitive.Type}' is not listed in raft.types");
         }
 
-        // A field within an object may hold one. It cannot be a whole payload.
+        // A plain System.Object is allowed in a field, but not as the whole payload.
         if (Remaining > 0 && _bytes[0] == EmptyObject)
         {
             throw new PayloadException($"the type '{typeof(object)}' is not listed in raft.types");
@@ -136,7 +139,7 @@ internal ref struct PayloadInspector
     {
         if (shape.IsCounted)
         {
-            // Each value takes a byte at least: its manifest.
+            // Each value takes at least one byte, for its manifest.
             var count = Int();
             if (count < 0 || count > Remaining)
             {

@@ -7,22 +7,25 @@ using Raft.Actors.Serialization;
 namespace Raft.Hyperion;
 
 /// <summary>
-/// The data that Hyperion 0.12.2 writes after the name of a type: its fields in a row, or a count and that many values.
+/// The layout that Hyperion 0.12.2 writes after a type name: either the type's fields in order, or a count followed by that
+/// many values.
 /// </summary>
 /// <param name="Type">The type.</param>
 /// <param name="Name">The type's name as Hyperion writes it.</param>
-/// <param name="Fields">Its fields in Hyperion's order, each with the primitive that is written there without a manifest, or
-/// null where a value with a manifest stands; default where a count and values stand instead.</param>
+/// <param name="Fields">
+/// The fields in Hyperion's order. An element is the primitive that is written without a manifest, or null for a value that
+/// has a manifest. The array is default for a collection.
+/// </param>
 internal sealed record PayloadShape(Type Type, string Name, ImmutableArray<PayloadPrimitive?> Fields)
     : CarriedType(Name, HashOf(Type, Name))
 {
     private const BindingFlags Instance = BindingFlags.Instance | BindingFlags.NonPublic | BindingFlags.Public;
 
-    /// <summary>Whether a count and that many values follow.</summary>
+    /// <summary>Whether the type is written as a count followed by that many values.</summary>
     public bool IsCounted => Fields.IsDefault;
 
-    /// <summary>The shape of a type other than a primitive or an array of primitives.</summary>
-    /// <exception cref="NotSupportedException">The type cannot be carried; the message says why.</exception>
+    /// <summary>Computes the shape of a type that is neither a primitive nor an array of primitives.</summary>
+    /// <exception cref="NotSupportedException">The type cannot be serialized; the message gives the reason.</exception>
     public static PayloadShape Of(Type type)
     {
         Refuse(type);
@@ -32,12 +35,12 @@ internal sealed record PayloadShape(Type Type, string Name, ImmutableArray<Paylo
         return new PayloadShape(type, NameOf(type), fields);
     }
 
-    /// <summary>The name by which Hyperion writes a type, without the versions of assemblies.</summary>
+    /// <summary>Returns the name that Hyperion writes for a type, without assembly versions.</summary>
     public static string NameOf(Type type) => TypeFilterBuilder.Create().Include(type).Build().FilteredTypes.Single();
 
     /// <summary>
-    /// The fields that Hyperion writes, in its order: those of the type and of its base types, by name. An inherited field
-    /// that is not private is found at each level and stands there several times, as it does in Hyperion.
+    /// Returns the fields that Hyperion writes: those of the type and its base types, sorted by name. As in Hyperion, an
+    /// inherited non-private field appears once for each level of the hierarchy.
     /// </summary>
     public static IEnumerable<FieldInfo> FieldsOf(Type type)
     {
@@ -54,7 +57,9 @@ internal sealed record PayloadShape(Type Type, string Name, ImmutableArray<Paylo
         return fields.OrderBy(static field => field.Name, StringComparer.Ordinal);
     }
 
-    /// <summary>Two builds in which a type has other fields must not take one's objects for the other's.</summary>
+    /// <summary>
+    /// Hashes a type's name and fields, so that builds in which the type has different fields reject each other's objects.
+    /// </summary>
     private static ulong HashOf(Type type, string name) => CarriedType.HashOf(
         $"{name}({string.Join(',', FieldsOf(type).Select(static field => $"{field.Name} {NameOf(field.FieldType)}"))})");
 
@@ -81,7 +86,9 @@ internal sealed record PayloadShape(Type Type, string Name, ImmutableArray<Paylo
         }
     }
 
-    /// <summary>Whether Hyperion writes the type by its elements. Its rules, in its order.</summary>
+    /// <summary>
+    /// Whether Hyperion writes the type as a sequence of elements. The checks mirror Hyperion's own, in the same order.
+    /// </summary>
     private static bool IsCollection(Type type)
     {
         if (type.IsSZArray)
@@ -119,13 +126,13 @@ internal sealed record PayloadShape(Type Type, string Name, ImmutableArray<Paylo
     }
 }
 
-/// <summary>A value that Hyperion writes without a name.</summary>
-/// <param name="Type">Its type.</param>
-/// <param name="Manifest">The byte that stands before it where its type is not known otherwise.</param>
-/// <param name="Size">Its size in bytes; 0 for a string, which carries its length.</param>
+/// <summary>A primitive type, which Hyperion writes without a type name.</summary>
+/// <param name="Type">The .NET type.</param>
+/// <param name="Manifest">The byte that precedes a value whose type is not known from the context.</param>
+/// <param name="Size">The size in bytes; 0 for a string, which is length-prefixed.</param>
 internal sealed record PayloadPrimitive(Type Type, byte Manifest, int Size)
 {
-    /// <summary>All of them.</summary>
+    /// <summary>All primitives of Hyperion's format.</summary>
     public static readonly ImmutableArray<PayloadPrimitive> All =
     [
         new(typeof(long), 2, 8),
@@ -147,9 +154,9 @@ internal sealed record PayloadPrimitive(Type Type, byte Manifest, int Size)
         new(typeof(sbyte), 20, 1),
     ];
 
-    /// <summary>The primitive of a type, or null if the type is none.</summary>
+    /// <summary>Returns the primitive for a type, or null if the type is not a primitive.</summary>
     public static PayloadPrimitive? Of(Type type) => All.FirstOrDefault(primitive => primitive.Type == type);
 
-    /// <summary>The primitive of a manifest, or null.</summary>
+    /// <summary>Returns the primitive for a manifest byte, or null if there is none.</summary>
     public static PayloadPrimitive? Of(byte manifest) => All.FirstOrDefault(primitive => primitive.Manifest == manifest);
 }

@@ -3,14 +3,14 @@ using System.Runtime.CompilerServices;
 namespace Raft.Hyperion;
 
 /// <summary>
-/// The stream that Hyperion writes into: keeps up to a limit, counts on beyond it, and stops a walk through an object that goes
-/// in circles before it overflows the stack.
+/// The output stream for Hyperion. It buffers up to a limit and only counts the bytes beyond it. It also aborts the
+/// serialization of a cyclic object graph before the stack overflows.
 /// </summary>
 internal sealed class PayloadStream(int limit) : Stream
 {
     private byte[] _buffer = new byte[Math.Min(256, limit)];
 
-    /// <summary>How many bytes were written in all, those beyond the limit included.</summary>
+    /// <summary>The total number of bytes written, including those beyond the limit.</summary>
     public long Written { get; private set; }
 
     /// <summary>The written bytes, up to the limit.</summary>

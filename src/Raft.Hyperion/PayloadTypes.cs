@@ -5,9 +5,8 @@ using Hyperion;
 namespace Raft.Hyperion;
 
 /// <summary>
-/// The types that payloads may contain: those that are listed, and what goes without saying, which is arrays and lists of
-/// them, and the collections, enumerations and simple structs that the fields of listed types are declared with. A class
-/// or record of the users' own never goes without saying.
+/// The allowlist of types in payloads. It holds the listed types and those that they imply: arrays and lists of them, and the
+/// collections, enums and simple structs used by their fields. An application's own classes and records are never implied.
 /// </summary>
 internal sealed class PayloadTypes : ITypeFilter
 {
@@ -39,7 +38,7 @@ internal sealed class PayloadTypes : ITypeFilter
     private readonly FrozenSet<string> _qualifiedNames;
     private readonly FrozenDictionary<ulong, PayloadShape> _withFields;
 
-    /// <exception cref="NotSupportedException">A listed type cannot be carried; the message says why.</exception>
+    /// <exception cref="NotSupportedException">A listed type cannot be serialized; the message gives the reason.</exception>
     public PayloadTypes(ImmutableArray<Type> listed)
     {
         _shapesBySpan = _shapes.GetAlternateLookup<ReadOnlySpan<char>>();
@@ -50,27 +49,28 @@ internal sealed class PayloadTypes : ITypeFilter
             Add(type.MakeArrayType());
         }
 
-        // Hyperion asks for the long name when it writes and for the short name when it reads.
+        // Hyperion passes the assembly-qualified name to the filter when it writes, and the short name when it reads.
         _allowed.UnionWith(PayloadPrimitive.All.Select(static primitive => primitive.Type.MakeArrayType()));
         _qualifiedNames = _allowed.Select(static type => type.AssemblyQualifiedName!).ToFrozenSet(StringComparer.Ordinal);
         _withFields = _shapes.Values.Where(static shape => !shape.IsCounted).ToFrozenDictionary(static shape => shape.Hash);
     }
 
-    /// <summary>The types that have a shape, in the order in which they were come across.</summary>
+    /// <summary>The types that have a shape, in order of discovery.</summary>
     public IEnumerable<Type> Types => _shapes.Values.Select(static shape => shape.Type);
 
     /// <summary>
-    /// The types with fields. A collection has a count and values instead, and needs only the types of its values.
+    /// The shapes of the types with fields. Collections are excluded, because a reader needs only the types of their
+    /// elements.
     /// </summary>
     public IEnumerable<PayloadShape> WithFields => _withFields.Values;
 
-    /// <summary>Whether a payload as a whole may be of that type.</summary>
+    /// <summary>Whether the root object of a payload may have this type.</summary>
     public bool IsAllowedAsPayload(Type type) => _allowed.Contains(type);
 
-    /// <summary>The shape of the type with that name, or null if the type is not allowed.</summary>
+    /// <summary>Returns the shape of the type with this name, or null if the type is not allowed.</summary>
     public PayloadShape? Find(ReadOnlySpan<char> name) => _shapesBySpan.TryGetValue(name, out var shape) ? shape : null;
 
-    /// <summary>The type with fields that a hash stands for, or null if there is none.</summary>
+    /// <summary>Returns the shape with this hash, or null if there is none.</summary>
     public PayloadShape? Find(ulong hash) => _withFields.GetValueOrDefault(hash);
 
     /// <inheritdoc />
@@ -116,7 +116,7 @@ internal sealed class PayloadTypes : ITypeFilter
         }
     }
 
-    /// <summary>Adds what a declared type lets one expect, if it is harmless.</summary>
+    /// <summary>Allows the types that a declared type implies, if they are safe.</summary>
     private void Imply(Type declared)
     {
         var type = Nullable.GetUnderlyingType(declared) ?? declared;

@@ -6,8 +6,8 @@ using Raft.Persistence.Client;
 namespace Raft.Persistence;
 
 /// <summary>
-/// The timeouts after which Akka stops waiting for its journal. Each must outlast ours: otherwise a slow election, which the
-/// journal survives, breaks the feature on top of it (docs/entities.md).
+/// The Akka timeouts that limit how long a feature waits for the journal. Each must exceed the journal's own timeouts;
+/// otherwise a slow election, which the journal survives, breaks the feature (docs/entities.md).
 /// </summary>
 internal static class AkkaTimeouts
 {
@@ -45,7 +45,7 @@ internal static class AkkaTimeouts
             select $"{timeout.Key} = {(long)raised.TotalMilliseconds}ms");
     }
 
-    /// <summary>Logs a warning for each timeout in an actor system's configuration that ends before ours.</summary>
+    /// <summary>Logs a warning for each Akka timeout that does not exceed the journal's own timeouts.</summary>
     public static void WarnOfShortOnes(ActorSystem application, EntitySettings settings)
     {
         var (config, needed) = (application.Settings.Config, NeededBy(settings));
@@ -61,7 +61,7 @@ internal static class AkkaTimeouts
         }
     }
 
-    /// <summary>Returns the value in force; null if the configuration does not have the feature.</summary>
+    /// <summary>Returns a timeout's effective value; null if the configuration does not include the feature.</summary>
     private static TimeSpan? Read(Config config, string key) =>
         config.HasPath(key) ? config.GetTimeSpan(key)
         : key == Recovery ? config.GetTimeSpan(RecoveryFallback, TimeSpan.FromSeconds(DefaultRecoverySeconds))

@@ -11,16 +11,19 @@ using Raft.Persistence.Transfer;
 namespace Raft.Persistence;
 
 /// <summary>
-/// The state machine of a group that stores the events and snapshots of persistent actors. Each server keeps them in a SQLite
-/// file, as bytes: it needs none of the application's types (docs/entities-operations.md).
+/// The state machine of a group that stores the events and snapshots of persistent actors. Each server stores them as opaque
+/// bytes in a SQLite file, so it needs none of the application's types (docs/entities-operations.md).
 /// </summary>
 public sealed class EntityLog : IDurableStateMachine, IRestoreObserver
 {
     private readonly IEventStore _store;
     private readonly ChangeFeed? _changes;
 
-    /// <summary>Makes one. The library opens and disposes it.</summary>
-    /// <param name="changes">The feed that the server was started with. Live queries wait on it; null if there are none.</param>
+    /// <summary>Creates the state machine. The library opens and disposes it.</summary>
+    /// <param name="changes">
+    /// The change feed that the server was started with, which notifies live queries; null (the default) if there are no live
+    /// queries.
+    /// </param>
     public EntityLog(ChangeFeed? changes = null)
         : this(new SqliteEventStore(new StoreLimits()), changes)
     {
@@ -29,9 +32,11 @@ public sealed class EntityLog : IDurableStateMachine, IRestoreObserver
     internal EntityLog(IEventStore store, ChangeFeed? changes = null) => (_store, _changes) = (store, changes);
 
     /// <inheritdoc />
-    /// <exception cref="InvalidDataException">The file is of a newer version, or of another program.</exception>
-    /// <exception cref="StateDamagedException">The file is damaged. Other members throw it too.</exception>
-    /// <exception cref="IOException">The file is of release 0.1.0, and the disk lacks room for its upgrade.</exception>
+    /// <exception cref="InvalidDataException">The file was written by a newer version, or by another application.</exception>
+    /// <exception cref="StateDamagedException">The file is corrupt. Other members can throw this exception too.</exception>
+    /// <exception cref="IOException">
+    /// The file was written by release 0.1.0, and there is not enough disk space to upgrade it.
+    /// </exception>
     public ReadOnlyMemory<byte> Open(string directory) => _store.Open(directory);
 
     /// <inheritdoc />
@@ -96,7 +101,7 @@ public sealed class EntityLog : IDurableStateMachine, IRestoreObserver
     /// <inheritdoc />
     public void OnRestored(long index) => _changes?.Restored(index);
 
-    /// <summary>Closes the file, and drops what is not committed.</summary>
+    /// <summary>Closes the file and discards uncommitted changes.</summary>
     public void Dispose() => _store.Dispose();
 
     private static ReadOnlyMemory<byte> BytesOf(object query) => query as ReadOnlyMemory<byte>? ?? query as byte[];

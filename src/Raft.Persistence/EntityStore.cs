@@ -5,25 +5,28 @@ using Raft.Persistence.Client;
 namespace Raft.Persistence;
 
 /// <summary>
-/// This process's connection to the group, or the partitions, that hold the entities. Inject it, or get it from
-/// <see cref="RaftPersistence"/>, for backups, imports and operators' requests. It lives as long as its runtime. Thread-safe.
+/// This process's connection to the group or partitions that store the entities. Inject it, or get it from
+/// <see cref="RaftPersistence"/>, for backups, imports and administration. It has the same lifetime as its runtime.
+/// Thread-safe.
 /// </summary>
 public sealed class EntityStore
 {
     internal EntityStore(RaftClient client, EntityGroups groups) => (Client, Groups) = (client, groups);
 
     /// <summary>
-    /// A client of the group, for operators' requests such as a membership change. With partitions it is the map's group, whose
-    /// members are the servers.
+    /// The group's client, for administrative requests such as membership changes. With partitions, this is the client of the
+    /// map's group, whose members are the servers.
     /// </summary>
     public RaftClient Client { get; }
 
-    /// <summary>For operators: shows the partitions and drains servers. Null if one group holds all entities.</summary>
+    /// <summary>
+    /// The client for inspecting partitions and draining servers; null if a single group stores all entities.
+    /// </summary>
     public PartitionClient? Partitions => Groups.Partitions;
 
     internal EntityGroups Groups { get; }
 
-    /// <summary>Gives an actor system another store than its runtime's. Tests inject faults with it.</summary>
+    /// <summary>A setup that replaces the runtime's store for one actor system. Tests use it to inject faults.</summary>
     internal sealed class Override(EntityStore store) : Akka.Actor.Setup.Setup
     {
         public EntityStore Store => store;

@@ -9,27 +9,41 @@ namespace Raft.Persistence;
 public static class PersistenceExtensions
 {
     /// <summary>
-    /// Stores the events and snapshots of persistent actors in a Raft group, and makes its journal, snapshot store and read
-    /// journal the plugins of Akka.Hosting's actor system. The settings are in <c>Raft:Persistence</c> (reference.conf).
+    /// Stores the events and snapshots of persistent actors in a Raft group, and registers its journal, snapshot store and
+    /// read journal as plugins of Akka.Hosting's actor system. The settings are in <c>Raft:Persistence</c> (reference.conf).
     /// </summary>
-    /// <remarks>
-    /// The health check <c>raft-persistence</c> is unhealthy while the group does not respond. It has the tag <c>ready</c>, and
-    /// those of Akka.Persistence's own checks: <c>akka</c>, <c>persistence</c>, <c>journal</c> and <c>snapshot-store</c>.
-    /// Timeouts of sharding, reliable delivery and recovery that are at Akka's defaults are raised to 10 seconds above
-    /// <c>write-timeout</c> and <c>read-timeout</c>.
-    /// </remarks>
     /// <param name="raft">The builder.</param>
-    /// <param name="journal">Adds event adapters, as for any journal of Akka.Persistence.Hosting; null: none.</param>
-    /// <param name="partitions">0: one group holds all entities. 1 to 256: this many groups share them by persistence id
-    /// (docs/entities-partitions.md). It can never change, and is appended to the group's name: <c>entities-16</c>.</param>
+    /// <param name="journal">
+    /// Adds event adapters, as for any journal of Akka.Persistence.Hosting; null (the default) for none.
+    /// </param>
+    /// <param name="partitions">
+    /// 0 (the default) stores all entities in one group. A value from 1 to 256 shards them by persistence ID over that many
+    /// groups (docs/entities-partitions.md). The number can never change, and is appended to the group's name:
+    /// <c>entities-16</c>.
+    /// </param>
     /// <param name="group">The group's name.</param>
-    /// <param name="isDefaultPlugin">False: only actors that name <see cref="RaftPersistence.JournalPlugin"/> use it.</param>
-    /// <exception cref="ArgumentException">The name is malformed or taken, or the number is out of range.</exception>
-    /// <exception cref="InvalidOperationException">It was called before.</exception>
-    /// <example><code>
+    /// <param name="isDefaultPlugin">
+    /// Whether to make these the default plugins. If false, only actors that name <see cref="RaftPersistence.JournalPlugin"/>
+    /// use them.
+    /// </param>
+    /// <returns>The same builder, for chaining.</returns>
+    /// <exception cref="ArgumentException">
+    /// The name is malformed or already in use, or the number of partitions is out of range.
+    /// </exception>
+    /// <exception cref="InvalidOperationException">The method was already called on this builder.</exception>
+    /// <remarks>
+    /// The health check <c>raft-persistence</c> is unhealthy while the group does not respond. It has the tag <c>ready</c>,
+    /// and the tags of Akka.Persistence's own checks: <c>akka</c>, <c>persistence</c>, <c>journal</c> and
+    /// <c>snapshot-store</c>.
+    /// <para>Sharding, reliable delivery and recovery timeouts that are at Akka's defaults are raised to 10 seconds above
+    /// <c>write-timeout</c> and <c>read-timeout</c>.</para>
+    /// </remarks>
+    /// <example>
+    /// <code>
     /// builder.Services.AddRaft(raft => raft
     ///     .AddPersistence(journal => journal.AddWriteEventAdapter&lt;Tagger&gt;("tagger", [typeof(IOrderEvent)])));
-    /// </code></example>
+    /// </code>
+    /// </example>
     public static RaftBuilder AddPersistence(
         this RaftBuilder raft,
         Action<AkkaPersistenceJournalBuilder>? journal = null,

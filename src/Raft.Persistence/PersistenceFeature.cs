@@ -13,7 +13,10 @@ using Raft.Persistence.Client;
 
 namespace Raft.Persistence;
 
-/// <summary>What <see cref="PersistenceExtensions.AddPersistence"/> adds to a runtime, and to the application.</summary>
+/// <summary>
+/// The group, plugins and health check that <see cref="PersistenceExtensions.AddPersistence"/> adds to a runtime and to the
+/// application.
+/// </summary>
 internal sealed class PersistenceFeature(
     string name, int partitions, Action<AkkaPersistenceJournalBuilder>? journal, bool isDefaultPlugin)
     : RaftFeature(nameof(PersistenceExtensions.AddPersistence))
@@ -39,7 +42,7 @@ internal sealed class PersistenceFeature(
             CheckHealthAsync),
     ];
 
-    /// <summary>Returns one section of a configuration, at its own path.</summary>
+    /// <summary>Returns a configuration that contains only the given section, at its original path.</summary>
     public static Config Only(Config config, string path) => Enumerable.Reverse(path.Split('.'))
         .Aggregate(config.GetConfig(path), static (inner, key) => GroupSections.Under(key, inner.Root));
 
@@ -86,7 +89,7 @@ internal sealed class PersistenceFeature(
             .WithActors(static (system, _) => RaftPersistence.Get(system));
         if (journal is not null)
         {
-            // Akka.Persistence.Hosting puts values of its own in front of the HOCON so far, such as an unset serializer.
+            // WithJournal prepends values of its own, such as an unset serializer, so put the existing HOCON back on top.
             var before = application.Configuration.Value;
             application.WithJournal(new PluginOptions(), journal).AddHocon(before, HoconAddMode.Prepend);
         }
@@ -122,7 +125,10 @@ internal sealed class PersistenceFeature(
             : GroupDefinition.Single(_group, static feed => new EntityLog(feed!), isWatched: true).Prepare(config);
     }
 
-    /// <summary>Another number of partitions is another group. It would start empty, beside the entities' events.</summary>
+    /// <summary>
+    /// Rejects a changed number of partitions. The number is part of the group's name, so a change would start an empty group
+    /// next to the existing events.
+    /// </summary>
     private void RefuseOtherPartitionCount(Config config)
     {
         var server = RaftSettings.Create(config, _group).ServerId.Value;
@@ -137,7 +143,7 @@ internal sealed class PersistenceFeature(
         }
     }
 
-    /// <summary>Names our journal for the journal builder.</summary>
+    /// <summary>Identifies the Raft journal to Akka.Persistence.Hosting's journal builder.</summary>
     private sealed class PluginOptions() : JournalOptions(isDefault: false)
     {
         public override string Identifier { get; set; } = "raft";

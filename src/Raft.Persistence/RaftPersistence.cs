@@ -18,16 +18,17 @@ public static class RaftPersistence
     public const string MeterName = EntityMetrics.MeterName;
 
     /// <summary>
-    /// For an actor system without Akka.Hosting: a fallback that makes both plugins the default ones, and raises the timeouts of
-    /// sharding and reliable delivery above <c>write-timeout</c>. Put it before Akka's own default configurations, and pass a
-    /// <see cref="RaftRuntime"/> with <c>AddPersistence</c> as a setup.
+    /// The fallback configuration for an actor system without Akka.Hosting. It makes the journal and the snapshot store the
+    /// default plugins, and raises the timeouts of sharding and reliable delivery above <c>write-timeout</c>. Give it
+    /// precedence over Akka's own default configurations, and pass a <see cref="RaftRuntime"/> with <c>AddPersistence</c> as
+    /// a setup.
     /// </summary>
     public static Config Defaults { get; } =
         PersistenceFeature.Only(EntitySettings.Reference, "akka").WithFallback(DurableQueueDefaults);
 
     /// <summary>
-    /// Akka's own defaults of the durable queue. Akka loads them only when Akka.Persistence starts; until then, one key that the
-    /// application sets in this section makes all others read as zero.
+    /// Akka's own defaults for the durable queue. Akka loads them only when Akka.Persistence starts; until then, setting one
+    /// key in this section makes all the others read as zero.
     /// </summary>
     internal static Config DurableQueueDefaults =>
         PersistenceFeature.Only(Akka.Persistence.Persistence.DefaultConfig(), "akka.reliable-delivery");
@@ -35,11 +36,14 @@ public static class RaftPersistence
     /// <summary>Returns the store that an application's plugins use.</summary>
     /// <param name="application">The application's actor system.</param>
     /// <exception cref="InvalidOperationException">The actor system has no runtime with <c>AddPersistence</c>.</exception>
-    /// <exception cref="Actors.Settings.RaftConfigurationException">It has settings of version 0.1.</exception>
+    /// <exception cref="Actors.Settings.RaftConfigurationException">
+    /// The configuration contains settings of version 0.1 that were removed.
+    /// </exception>
     public static EntityStore Get(ActorSystem application) => application.WithExtension<Link, LinkProvider>().Store;
 
     /// <summary>Returns the store of a runtime.</summary>
-    /// <exception cref="InvalidOperationException">Its builder has no <c>AddPersistence</c>.</exception>
+    /// <param name="runtime">The runtime.</param>
+    /// <exception cref="InvalidOperationException"><c>AddPersistence</c> was not called on the runtime's builder.</exception>
     public static EntityStore Get(RaftRuntime runtime)
     {
         ArgumentNullException.ThrowIfNull(runtime);
@@ -55,7 +59,7 @@ public static class RaftPersistence
         {
             EntitySettings.RefuseOldSection(system.Settings.Config);
 
-            // Akka's scheduler starts lazily. Let it do so now, and not while entities recover.
+            // Akka's scheduler starts lazily. Start it now, instead of during entity recovery.
             system.Scheduler.Advanced.ScheduleOnce(TimeSpan.Zero, static () => { });
             var store = system.Settings.Setup.Get<EntityStore.Override>() is { HasValue: true } given
                 ? given.Value.Store

@@ -10,7 +10,8 @@ using Raft.Sql.Tables;
 namespace Raft.Sql;
 
 /// <summary>
-/// Journals and snapshots in SQLite and PostgreSQL, by way of Akka.Persistence.Sql; the core finds it by its name.
+/// Stores journals and snapshots in SQLite or PostgreSQL through Akka.Persistence.Sql. The core library loads this class by
+/// its type name.
 /// </summary>
 internal sealed class SqlStorage : IDatabaseStorage
 {

@@ -6,42 +6,55 @@ using Raft.TestKit.World;
 
 namespace Raft.TestKit;
 
-/// <summary>
-/// Runs your state machine in a simulated group, while servers are killed, cut off, stand still, take snapshots and wait for hung
-/// disks. Three clients send your commands and queries meanwhile. All servers must answer alike and come to the same state, and
-/// every answer must be the one that a single instance gives which applies the same log. A seed takes about a
-/// second.
-/// </summary>
-/// <param name="factory">Makes a state machine without any state, as for a server.</param>
-/// <example><code>
+/// <summary>Tests a state machine in a deterministic simulation of a Raft group with injected faults.</summary>
+/// <param name="factory">Creates an empty state machine, as for a new server.</param>
+/// <remarks>
+/// Three clients send your commands and queries while servers are killed, isolated and paused, take snapshots, and wait for
+/// stalled disks. All servers must return the same results and converge to the same state, and every result must match that
+/// of a single instance that applies the same log. One seed takes about a second.
+/// </remarks>
+/// <example>
+/// Running one seed:
+/// <code>
 /// new RaftSimulation(() => new Ledger()) { Types = [typeof(Deposit)] }
 ///     .Run(seed, random => new Deposit("bob", random.Next(100)));
-/// </code></example>
+/// </code>
+/// </example>
 public sealed class RaftSimulation(Func<IStateMachine> factory)
 {
     private static readonly TimeSpan LongestRecovery = TimeSpan.FromSeconds(60);
 
-    /// <summary>Types of commands, queries and answers that are not bytes, as in <c>raft.types</c>; none by default.</summary>
+    /// <summary>
+    /// The types of the commands, queries and results that are not raw bytes, as in <c>raft.types</c>. Empty by default.
+    /// </summary>
     public IReadOnlyList<Type> Types { get; init; } = [];
 
-    /// <summary>The queries of clients beside their commands; none by default.</summary>
+    /// <summary>The queries that clients send in addition to commands. Empty by default.</summary>
     public IReadOnlyList<object> Queries { get; init; } = [];
 
-    /// <summary>As <see cref="StateMachineCheck.IgnoredFields"/>.</summary>
+    /// <summary>The fields to exclude when states are compared. See <see cref="StateMachineCheck.IgnoredFields"/>.</summary>
     public IReadOnlyCollection<string> IgnoredFields { get; init; } = [];
 
-    /// <summary>Puts a command or query into words, for messages. Bytes come as <c>byte[]</c>. Null, the default: its type and
-    /// fields, or its bytes.</summary>
+    /// <summary>
+    /// Formats a command or query for failure messages. Raw bytes are passed as <c>byte[]</c>. If null (the default),
+    /// messages show the type and fields, or the bytes.
+    /// </summary>
     public Func<object, string>? Describe { get; init; }
 
-    /// <summary>For how long the group is disturbed, in virtual time; above zero, 30 seconds by default.</summary>
+    /// <summary>How long faults are injected, in virtual time. Must be positive. The default is 30 seconds.</summary>
     public TimeSpan Duration { get; init; } = TimeSpan.FromSeconds(30);
 
-    /// <summary>Runs one seed. The same seed always runs the same way, if the state machine is deterministic.</summary>
-    /// <param name="seed">Decides what befalls the group, and when, and begins the random numbers of the commands.</param>
-    /// <param name="next">Makes the next command. It draws from the random numbers alone.</param>
-    /// <returns>What happened, so that your test can tell whether it was enough.</returns>
-    /// <exception cref="StateMachineCheckException">Something went wrong. The message says what, and names the seed.</exception>
+    /// <summary>
+    /// Runs the simulation for one seed. If the state machine is deterministic, the same seed always produces the same run.
+    /// </summary>
+    /// <param name="seed">
+    /// Determines which faults occur and when, and seeds the random generator passed to <paramref name="next"/>.
+    /// </param>
+    /// <param name="next">Creates the next command. It must use no source of randomness other than its argument.</param>
+    /// <returns>Statistics of the run, with which a test can assert that it exercised enough.</returns>
+    /// <exception cref="StateMachineCheckException">
+    /// A check failed. The message describes the failure and includes the seed.
+    /// </exception>
     public RaftSimulationResult Run(int seed, Func<Random, object> next)
     {
         Subject.InMemory(factory());
@@ -79,8 +92,8 @@ public sealed class RaftSimulation(Func<IStateMachine> factory)
     }
 
     /// <summary>
-    /// The log says in which order everything happened. One instance that applies it must give every answer that a client
-    /// got, and come to the state that all servers have.
+    /// Replays the log on a single reference instance. That instance must reproduce every result that a client received, and
+    /// reach the same state as every server.
     /// </summary>
     private Flaw? CompareWithOne(SimulatedGroup group, AppliedLog log, IEnumerable<ToldAnswer> told)
     {
@@ -148,9 +161,9 @@ public sealed class RaftSimulation(Func<IStateMachine> factory)
     }
 }
 
-/// <summary>The report of a simulation.</summary>
-/// <param name="Commands">How many commands the group applied.</param>
-/// <param name="Answers">How many commands and queries were answered to clients.</param>
-/// <param name="Faults">How many things befell the group.</param>
-/// <param name="Restores">How often a server restored a snapshot.</param>
+/// <summary>Statistics of one <see cref="RaftSimulation"/> run.</summary>
+/// <param name="Commands">The number of commands that the group applied.</param>
+/// <param name="Answers">The number of commands and queries for which a client received a result.</param>
+/// <param name="Faults">The number of injected faults.</param>
+/// <param name="Restores">The number of times that a server restored a snapshot.</param>
 public sealed record RaftSimulationResult(int Commands, int Answers, int Faults, int Restores);

@@ -9,15 +9,26 @@ using Raft.TestKit.World;
 namespace Raft.TestKit;
 
 /// <summary>
-/// A whole group in your test: real servers with your state machine, on a simulated network, simulated disks and in virtual time.
-/// Nothing is asynchronous. Each call runs the group until the call is done, and between calls the group stands still. So a test
-/// never waits, and always runs the same way.
+/// An in-process Raft group for tests: real servers with your state machine, on a simulated network and simulated disks, in
+/// virtual time.
 /// </summary>
-/// <remarks>Servers are called <c>n1</c>, <c>n2</c> and so on. Calls may come from any thread, and run one after the other.
+/// <remarks>
+/// All methods are synchronous. Each call runs the group until the call completes, and the group is paused between calls, so
+/// a test never sleeps and is deterministic.
+/// <para>Servers are named <c>n1</c>, <c>n2</c> and so on. Calls may come from any thread, and run one at a time.</para>
 /// </remarks>
+/// <example>
+/// Checking that a command survives the loss of the leader:
+/// <code>
+/// var group = new RaftTestGroup(servers: 3, () => new Counters());
+/// group.Apply("visits");
+/// group.Kill(group.Leader);
+/// Assert.Equal(1L, group.Read("visits"));
+/// </code>
+/// </example>
 public sealed class RaftTestGroup
 {
-    /// <summary>For so long of virtual time a call tries; no healthy group needs a tenth of it.</summary>
+    /// <summary>The timeout of a call, in virtual time. A healthy group needs less than a tenth of it.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
 
     private readonly Lock _turn = new();
@@ -25,34 +36,37 @@ public sealed class RaftTestGroup
     private readonly SimulatedGroup _group;
     private readonly List<string> _warnings = [];
 
-    /// <summary>Starts a group.</summary>
-    /// <param name="servers">How many servers it has; 1 to 9.</param>
-    /// <param name="factory">Makes the state machine of a server without any state.</param>
-    /// <param name="types">The types of commands, queries and answers that are not bytes, as in <c>raft.types</c>.</param>
-    /// <exception cref="RaftConfigurationException">A type cannot be carried; the message says why.</exception>
+    /// <summary>Creates a group and starts its servers.</summary>
+    /// <param name="servers">The number of servers, 1 to 9.</param>
+    /// <param name="factory">Creates the empty state machine of a server.</param>
+    /// <param name="types">
+    /// The types of the commands, queries and results that are not raw bytes, as in <c>raft.types</c>.
+    /// </param>
+    /// <exception cref="RaftConfigurationException">A type cannot be serialized. The message gives the reason.</exception>
     public RaftTestGroup(int servers, Func<IStateMachine> factory, params IEnumerable<Type> types)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(servers, 1);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(servers, 9);
         _world = new SimulatedWorld(1, new Trace(false), types) { Logged = (life, entry) => Log(life, entry) };
 
-        // Without trailing entries a server that was away gets a snapshot, whenever one was taken.
+        // With no trailing entries, a server that fell behind always receives a snapshot if one was taken in the meantime.
         var snapshots = new SnapshotSettings { TrailingEntries = 0 };
         var plan = new GroupPlan { Servers = servers, Snapshots = snapshots, StateDirectory = () => StateDirectory };
         _group = new SimulatedGroup(_world, plan, _ => factory());
     }
 
     /// <summary>
-    /// An empty directory, if the state machine is an <see cref="IDurableStateMachine"/>. Each server makes a real directory in
-    /// it. Kill the servers before you delete it: that closes their files.
+    /// An empty directory for the servers' state, required if the state machine is an <see cref="IDurableStateMachine"/>.
+    /// Each server creates a real subdirectory in it. Kill the servers before you delete the directory, so that their files
+    /// are closed.
     /// </summary>
     public string? StateDirectory { get; init; }
 
     /// <summary>The names of the servers.</summary>
     public IReadOnlyList<string> Servers => [.. _group.Servers.Select(static server => server.Id.Value)];
 
-    /// <summary>The server that leads. If none does, the group runs until one is elected.</summary>
-    /// <exception cref="TimeoutException">No server can be elected.</exception>
+    /// <summary>The name of the current leader. If there is none, the getter runs the group until one is elected.</summary>
+    /// <exception cref="TimeoutException">No leader was elected within 60 seconds of virtual time.</exception>
     public string Leader
     {
         get
@@ -63,49 +77,55 @@ public sealed class RaftTestGroup
         }
     }
 
-    /// <summary>The virtual time since the group began.</summary>
+    /// <summary>The virtual time elapsed since the group was created.</summary>
     public TimeSpan Time => _world.Elapsed;
 
-    /// <summary>Has a command applied by the group.</summary>
-    /// <param name="command">Bytes, or an object of a listed type.</param>
-    /// <returns>What the state machine answered: null, a <c>ReadOnlyMemory&lt;byte&gt;</c>, or an object.</returns>
-    /// <exception cref="RaftRequestException">It was refused, or the state machine threw; the message says why.</exception>
-    /// <exception cref="TimeoutException">There is no majority to apply it.</exception>
+    /// <summary>Replicates a command and returns the state machine's result.</summary>
+    /// <param name="command">Raw bytes, or an object of a type passed to the constructor.</param>
+    /// <returns>The state machine's result: null, a <c>ReadOnlyMemory&lt;byte&gt;</c>, or an object.</returns>
+    /// <exception cref="RaftRequestException">
+    /// The request was refused, or the state machine threw. The message gives the reason.
+    /// </exception>
+    /// <exception cref="TimeoutException">
+    /// There was no response within 60 seconds of virtual time, typically because no majority is available.
+    /// </exception>
     public object? Apply(object command) => ((Applied)AskLeader(new Apply(command))).Result;
 
-    /// <summary>Asks the group: the answer shows every command that was applied.</summary>
-    /// <inheritdoc cref="Apply" />
+    /// <summary>
+    /// Runs a linearizable query on the leader. The result reflects every command that has been applied.<inheritdoc
+    /// cref="Apply" />
+    /// </summary>
     public object? Read(object query) => ((ReadResult)AskLeader(new Read(query))).Result;
 
-    /// <summary>Asks one server, which answers from what it has applied so far.</summary>
-    /// <param name="server">The server.</param>
-    /// <param name="query">Bytes, or an object of a listed type.</param>
-    /// <inheritdoc cref="Apply" />
+    /// <summary>Runs a query on one server's local state, which may be stale.</summary>
+    /// <param name="server">The server's name.</param>
+    /// <param name="query">Raw bytes, or an object of a type passed to the constructor. <inheritdoc cref="Apply" /></param>
     public object? ReadFrom(string server, object query) =>
         ((ReadResult)Ask(() => Find(server), new Read(query, ReadConsistency.Stale))).Result;
 
     /// <summary>
-    /// A client of the group, for code of yours that takes an <see cref="IRaftGroup{TCommand, TResult}"/>. Each call runs the
-    /// group, and returns a task that is complete.
+    /// Creates a typed client, for testing code that depends on <see cref="IRaftGroup{TCommand, TResult}"/>. Each call runs
+    /// the group and returns a completed task.
     /// </summary>
-    /// <remarks>
-    /// It fails as a real client does, with a <see cref="RaftRequestException"/>, and gives up after the call's timeout, by
-    /// default 10 s, of virtual time.
-    /// </remarks>
     /// <typeparam name="TCommand">The type of the commands.</typeparam>
-    /// <typeparam name="TResult">The type of the state machine's answers to them.</typeparam>
+    /// <typeparam name="TResult">The type of the commands' results.</typeparam>
+    /// <remarks>
+    /// Like a real client, it fails with a <see cref="RaftRequestException"/>, and gives up after the call's timeout (10 s by
+    /// default), measured in virtual time.
+    /// </remarks>
     public IRaftGroup<TCommand, TResult> Client<TCommand, TResult>()
         where TCommand : notnull => new TestClient<TCommand, TResult>(
             (request, patience) => TryAsk(() => _group.Leader, request, patience));
 
-    /// <summary>Has a server take a snapshot and compact its log.</summary>
-    /// <exception cref="RaftRequestException">It took none; the message says why.</exception>
+    /// <summary>Takes a snapshot on a server and compacts its log.</summary>
+    /// <param name="server">The server's name.</param>
+    /// <exception cref="RaftRequestException">No snapshot was taken. The message gives the reason.</exception>
     public void TakeSnapshot(string server) => Ask(() => Find(server), new TakeSnapshot());
 
-    /// <summary>Kills a server, as <c>kill -9</c> does. Its disk keeps what it has confirmed.</summary>
+    /// <summary>Kills a server, as <c>kill -9</c> does. Its disk keeps all acknowledged writes.</summary>
     public void Kill(string server) => Do(() => _group.Kill(Find(server)));
 
-    /// <summary>Starts a server that was killed, and lets it restore its state.</summary>
+    /// <summary>Starts a server that was killed, and runs the group until the server has recovered its state.</summary>
     public void Start(string server)
     {
         Do(() => _group.Start(Find(server)));
@@ -119,17 +139,19 @@ public sealed class RaftTestGroup
         Start(server);
     }
 
-    /// <summary>Cuts a server off from the others. If it leads, the others elect another one.</summary>
+    /// <summary>
+    /// Isolates a server from the others with a network partition. If it is the leader, the others elect a new one.
+    /// </summary>
     public void Isolate(string server) => Do(() => _group.Isolate(Find(server)));
 
-    /// <summary>Connects a server with the others again.</summary>
+    /// <summary>Reconnects an isolated server to the others.</summary>
     public void Reconnect(string server) => Do(() => _group.Reconnect(Find(server)));
 
-    /// <summary>Runs the group until every server that is up and connected has applied every command.</summary>
-    /// <exception cref="TimeoutException">They do not get there.</exception>
+    /// <summary>Runs the group until every running, connected server has applied every command.</summary>
+    /// <exception cref="TimeoutException">The servers did not catch up within 60 seconds of virtual time.</exception>
     public void WaitForAgreement() => RunUntil(() => _group.IsAtRest, "the servers do not come to the same state");
 
-    /// <summary>Lets virtual time pass.</summary>
+    /// <summary>Runs the group for the given amount of virtual time.</summary>
     public void Advance(TimeSpan time) => Do(() => _world.RunUntil(_world.Elapsed + time));
 
     private object AskLeader(IRaftRequest request) => Ask(() => _group.Leader, request);
@@ -142,11 +164,11 @@ public sealed class RaftTestGroup
             var answer => answer,
         };
 
-    /// <summary>Asks again while the answer is "not done, but worth another try".</summary>
-    /// <param name="choose">Whom to ask; null: nobody can be asked now.</param>
+    /// <summary>Sends a request, and retries while it fails with a transient error and was not executed.</summary>
+    /// <param name="choose">Selects the server to send to, or returns null if none is available yet.</param>
     /// <param name="request">The request.</param>
-    /// <param name="patience">For how long.</param>
-    /// <returns>The answer; <see cref="DeadlinePassed"/> if none came in time.</returns>
+    /// <param name="patience">The total timeout, in virtual time.</param>
+    /// <returns>The response, or <see cref="DeadlinePassed"/> if none arrived in time.</returns>
     private object TryAsk(Func<SimulatedServer?> choose, IRaftRequest request, TimeSpan patience)
     {
         var attempts = 0;

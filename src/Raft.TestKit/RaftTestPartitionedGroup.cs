@@ -13,16 +13,22 @@ using Raft.TestKit.World;
 namespace Raft.TestKit;
 
 /// <summary>
-/// A partitioned group in your test: real servers, routing, splits and merges with your state machine, on a simulated network,
-/// simulated disks and in virtual time. As with <see cref="RaftTestGroup"/>, each call runs the group until it is complete.
+/// An in-process partitioned group for tests: real servers, routing, splits and merges with your state machine, on a
+/// simulated network and simulated disks, in virtual time. As with <see cref="RaftTestGroup"/>, each call runs the group
+/// until the call completes.
 /// </summary>
-/// <remarks>Servers are named <c>n1</c>, <c>n2</c> and so on. Calls may come from any thread, and run one at a time.</remarks>
-/// <example><code>
+/// <remarks>
+/// Servers are named <c>n1</c>, <c>n2</c> and so on. Calls may come from any thread, and run one at a time.
+/// </remarks>
+/// <example>
+/// Checking that state survives a split:
+/// <code>
 /// var orders = new RaftTestPartitionedGroup(servers: 3, partitions: 1, () => new Orders(), typeof(Place));
 /// orders.Apply("ann", new Place("ann", "tea"));
 /// orders.Split(1);
 /// Assert.Equal(1L, orders.Read("ann", "ann"));
-/// </code></example>
+/// </code>
+/// </example>
 public sealed class RaftTestPartitionedGroup
 {
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(60);
@@ -59,54 +65,60 @@ public sealed class RaftTestPartitionedGroup
     /// <summary>The names of the servers.</summary>
     public IReadOnlyList<string> Servers => [.. _state.Processes.Select(static process => process.Id.Value)];
 
-    /// <summary>The newest map that any server has applied.</summary>
+    /// <summary>The newest partition map that any server has applied.</summary>
     public PartitionMap Map => _state.Map;
 
-    /// <summary>Replicates a command in the slot of a key, as <see cref="PartitionClient.For"/> does.</summary>
+    /// <summary>Replicates a command in the slot of a key, as a client from <see cref="PartitionClient.For"/> does.</summary>
     /// <param name="key">The key that selects the slot.</param>
-    /// <param name="command">Bytes, or an object of a listed type.</param>
+    /// <param name="command">Raw bytes, or an object of a type passed to the constructor.</param>
     /// <returns>The state machine's result.</returns>
-    /// <exception cref="RaftRequestException">It was refused, or got no response in a minute of virtual time.</exception>
+    /// <exception cref="RaftRequestException">
+    /// The request was refused, or received no response within one minute of virtual time.
+    /// </exception>
     public object? Apply(string key, object command) => Require<Applied>(Send(key, new Apply(command), RequestTimeout)).Result;
 
     /// <summary>Runs a linearizable query in the slot of a key.</summary>
     /// <param name="key">The key that selects the slot.</param>
-    /// <param name="query">Bytes, or an object of a listed type.</param>
-    /// <inheritdoc cref="Apply" path="/returns|/exception"/>
+    /// <param name="query">
+    /// Raw bytes, or an object of a type passed to the constructor. <inheritdoc cref="Apply" path="/returns|/exception"/>
+    /// </param>
     public object? Read(string key, object query) => Require<ReadResult>(Send(key, new Read(query), RequestTimeout)).Result;
 
-    /// <summary>Returns a client of a key's slot. Its tasks are complete when they are returned.</summary>
+    /// <summary>Creates a typed client for a key's slot. Each call runs the group and returns a completed task.</summary>
     /// <typeparam name="TCommand">The type of the commands.</typeparam>
-    /// <typeparam name="TResult">The type of their results.</typeparam>
+    /// <typeparam name="TResult">The type of the commands' results.</typeparam>
     /// <param name="key">The key that selects the slot.</param>
     public IRaftGroup<TCommand, TResult> Client<TCommand, TResult>(string key)
         where TCommand : notnull => new TestClient<TCommand, TResult>((request, timeout) => Send(key, request, timeout));
 
-    /// <summary>Moves half of a partition's slots to a new one, through the snapshots of their state machines.</summary>
-    /// <param name="partition">The partition's id in <see cref="Map"/>.</param>
-    /// <exception cref="RaftRequestException">The map has refused it.</exception>
-    /// <exception cref="TimeoutException">It is not complete after five minutes of virtual time.</exception>
+    /// <summary>
+    /// Moves half of a partition's slots to a new partition, by transferring snapshots of their state machines.
+    /// </summary>
+    /// <param name="partition">The partition's ID in <see cref="Map"/>.</param>
+    /// <exception cref="RaftRequestException">The partition map refused the operation.</exception>
+    /// <exception cref="TimeoutException">The operation did not complete within five minutes of virtual time.</exception>
     public void Split(int partition) => Reshape(new SplitPartition(partition));
 
-    /// <summary>Moves all slots of one partition to another, and retires the empty one.</summary>
-    /// <param name="from">The id of the partition that ends.</param>
-    /// <param name="into">The id of the partition that gets its slots.</param>
-    /// <inheritdoc cref="Split" path="/exception"/>
+    /// <summary>Moves all slots of one partition to another, and retires the emptied partition.</summary>
+    /// <param name="from">The ID of the partition to retire.</param>
+    /// <param name="into">
+    /// The ID of the partition that receives the slots. <inheritdoc cref="Split" path="/exception"/>
+    /// </param>
     public void Merge(int from, int into) => Reshape(new MergePartitions(from, into));
 
-    /// <summary>Kills a server with all its replicas, as <c>kill -9</c> does. Its disk keeps what was synced.</summary>
+    /// <summary>Kills a server with all of its replicas, as <c>kill -9</c> does. Its disk keeps all fsynced writes.</summary>
     public void Kill(string server) => Run(() => Find(server).Kill());
 
     /// <summary>Starts a server that was killed.</summary>
     public void Start(string server) => Run(() => Find(server).Begin());
 
-    /// <summary>Cuts the network between a server and the others.</summary>
+    /// <summary>Isolates a server from the others with a network partition.</summary>
     public void Isolate(string server) => Run(() => ForEachLink(server, _isolated.Add, _state.Cut));
 
-    /// <summary>Ends the isolation of a server.</summary>
+    /// <summary>Reconnects an isolated server to the others.</summary>
     public void Reconnect(string server) => Run(() => ForEachLink(server, _isolated.Remove, _state.Mend));
 
-    /// <summary>Lets virtual time pass.</summary>
+    /// <summary>Runs the group for the given amount of virtual time.</summary>
     public void Advance(TimeSpan time) => Run(() => _world.RunUntil(_world.Elapsed + time));
 
     private static T Require<T>(object response) =>

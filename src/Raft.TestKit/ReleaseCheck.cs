@@ -6,37 +6,46 @@ using Raft.TestKit.Checking;
 namespace Raft.TestKit;
 
 /// <summary>
-/// Checks that this release of an application reads the commands, queries and answers of the releases before, with all that is in
-/// them. It keeps a file of samples. At first it writes your samples there, and later each one that has a new form. Commit the
-/// file with the release, and change none of its lines.
+/// Checks that the current release of an application can deserialize, without data loss, the commands, queries and results
+/// written by earlier releases.
 /// </summary>
-/// <param name="file">The file's path, beside your tests. A missing one is made.</param>
-/// <example><code>
+/// <param name="file">The path of the samples file, usually next to your tests. It is created if it does not exist.</param>
+/// <remarks>
+/// The first run writes your samples to the file. Later runs append each sample whose JSON shape is new. Commit the file with
+/// each release, and never edit its lines.
+/// </remarks>
+/// <example>
+/// Checking a command type and a result type:
+/// <code>
 /// new ReleaseCheck("../../../releases.txt").Run(new Reserve("nail", 2), new Reserved(Left: 98));
-/// </code></example>
+/// </code>
+/// </example>
 public sealed class ReleaseCheck(string file)
 {
     private const string Title = "# What releases have written. ReleaseCheck adds lines. Change none.";
 
     /// <summary>
-    /// Names that earlier releases wrote and this one passes over on purpose, such as <c>Shop.Reserve.Colour</c>; none by
-    /// default.
+    /// The properties that earlier releases wrote and this release intentionally ignores, such as <c>Shop.Reserve.Colour</c>.
+    /// Empty by default.
     /// </summary>
     public IReadOnlyCollection<string> Removed { get; init; } = [];
 
     /// <summary>
-    /// Whether new samples are added to the file. True by default, except where the environment variable CI is set: there nobody
-    /// would commit the file, and so a new sample is an error.
+    /// Whether new samples are appended to the file. If false, a new sample fails the check. The default is true unless the
+    /// <c>CI</c> environment variable is set, because a CI build would not commit the file.
     /// </summary>
     public bool AddsSamples { get; init; } = string.IsNullOrEmpty(Environment.GetEnvironmentVariable("CI"));
 
-    /// <summary>Checks the file with the types of these samples, and adds the samples that are new.</summary>
+    /// <summary>
+    /// Checks that every sample in the file can be read with the current types, and appends the samples that are new.
+    /// </summary>
     /// <param name="samples">
-    /// An object of each type that is sent, stored or answered, with a value in each property. The file's record of other types
-    /// cannot be read.
+    /// One object of each type that is sent, stored or returned, with a value in every property. A recorded sample whose type
+    /// is not among them fails the check.
     /// </param>
     /// <exception cref="StateMachineCheckException">
-    /// This release does not read a sample, or not all of it. The message names the type and the property, and says what helps.
+    /// This release cannot read a recorded sample, or loses part of it. The message names the type and the property, and
+    /// suggests a fix. Or a sample is new and <see cref="AddsSamples"/> is false.
     /// </exception>
     public void Run(params IReadOnlyCollection<object> samples)
     {
@@ -77,19 +86,21 @@ public sealed class ReleaseCheck(string file)
     }
 
     /// <summary>
-    /// Checks that this build, on this runtime, computes what an earlier one recorded. If the file is missing, the commands are
-    /// applied and recorded with each result and each hash of an <see cref="ICanonicalSnapshot"/>. Otherwise the file's commands
-    /// are replayed, with their recorded <see cref="Command.Version"/>, and compared. Use another file than for
-    /// <see cref="Run"/>.
+    /// Checks that this build, on this runtime, computes the same results and states as an earlier build recorded.
     /// </summary>
     /// <param name="factory">Creates an empty state machine that keeps its state in memory.</param>
     /// <param name="commands">
     /// The commands to record, as bytes or objects; at least one. A replay uses only their types, to read the file.
     /// </param>
     /// <exception cref="StateMachineCheckException">
-    /// A result or a state differs: the message names the first such command, and both builds and runtimes. Or the results are
-    /// equal but the snapshot's format has changed. Or the file is missing and <see cref="AddsSamples"/> is false.
+    /// A result or a state differs: the message names the first such command, and both builds and runtimes. Or the results
+    /// are equal but the snapshot's format has changed. Or the file is missing and <see cref="AddsSamples"/> is false.
     /// </exception>
+    /// <remarks>
+    /// If the file does not exist, the commands are applied and recorded, each with its result and the hash of the
+    /// <see cref="ICanonicalSnapshot"/>, if any. Otherwise the recorded commands are replayed with their recorded
+    /// <see cref="Command.Version"/>, and the outcomes are compared. Use a different file than for <see cref="Run"/>.
+    /// </remarks>
     public void Replay(Func<IStateMachine> factory, IEnumerable<object> commands)
     {
         object[] all = [.. commands];

@@ -7,51 +7,65 @@ using Raft.TestKit.Checking;
 namespace Raft.TestKit;
 
 /// <summary>
-/// Checks that a state machine is deterministic, that its snapshots hold the whole state, and that it never throws. It runs the
-/// same commands on several instances: as they come, on "another server" (later, in another thread and culture, in batches), and
-/// through snapshots. Answers, queries, fields and snapshots must be the same, and so must the bytes of an
-/// <see cref="ICanonicalSnapshot"/>. It takes milliseconds and needs no group.
+/// Checks that a state machine is deterministic, that its snapshots contain its whole state, and that it never throws. A
+/// check takes milliseconds and needs no Raft group.
 /// </summary>
-/// <param name="factory">Makes a state machine without any state, as for a server.</param>
-/// <example><code>
+/// <param name="factory">Creates an empty state machine, as for a new server.</param>
+/// <remarks>
+/// The same commands are applied to several instances: one at a time; in batches, slightly later and on another thread with
+/// another culture, as on a different server; and with snapshots taken and restored in between. Command results, query
+/// results, fields and snapshots must be identical, as must the bytes of an <see cref="ICanonicalSnapshot"/>.
+/// </remarks>
+/// <example>
+/// Checking a state machine with 200 random commands:
+/// <code>
 /// new StateMachineCheck(() => new Ledger()) { Queries = ["bob"] }.Run(random => new Deposit("bob", random.Next(100)));
-/// </code></example>
+/// </code>
+/// </example>
 public sealed class StateMachineCheck(Func<IStateMachine> factory)
 {
-    /// <summary>The queries for each instance, so that differences of their states show; none by default.</summary>
+    /// <summary>The queries to run on each instance to reveal differences in state. Empty by default.</summary>
     public IReadOnlyList<object> Queries { get; init; } = [];
 
     /// <summary>
-    /// Fields or properties of the state machine that may differ although the states are the same, such as a cache or a logger;
-    /// none by default.
+    /// The names of the state machine's fields or properties that may differ between equal states, such as a cache or a
+    /// logger. Empty by default.
     /// </summary>
     public IReadOnlyCollection<string> IgnoredFields { get; init; } = [];
 
-    /// <summary>Whether equal states must give the same snapshot, byte by byte; true by default.</summary>
+    /// <summary>Whether equal states must produce byte-identical snapshots. The default is true.</summary>
     public bool ComparesSnapshots { get; init; } = true;
 
     /// <summary>
-    /// The group's version, as <see cref="Command.Version"/> says it. Null, the default: the highest that the state machine
-    /// supports (<see cref="IVersionedStateMachine"/>).
+    /// The group version passed in <see cref="Command.Version"/>. If null (the default), the highest version that the state
+    /// machine supports is used (<see cref="IVersionedStateMachine"/>).
     /// </summary>
     public int? Version { get; init; }
 
     /// <summary>
-    /// A snapshot to begin with, from <see cref="WriteSnapshot"/>; null, the default: begin without a state. Keep one of each
-    /// release beside your tests, to see that later releases can read it.
+    /// A snapshot from <see cref="WriteSnapshot"/> to use as the initial state, or null (the default) to start empty. Keep a
+    /// snapshot from each release with your tests, to verify that later releases can restore it.
     /// </summary>
     public ReadOnlyMemory<byte>? Snapshot { get; init; }
 
-    /// <summary>Puts a command into words, for messages. Null, the default: its type and fields, or its bytes.</summary>
+    /// <summary>
+    /// Formats a command for failure messages. If null (the default), messages show the type and fields, or the bytes.
+    /// </summary>
     public Func<object, string>? Describe { get; init; }
 
-    /// <summary>Checks the state machine with commands that a function makes.</summary>
-    /// <param name="next">Makes the next command: bytes or an object, as <c>Apply</c> takes it. It draws from the random numbers
-    /// alone.</param>
-    /// <param name="count">How many commands; above zero.</param>
-    /// <param name="seed">Begins the random numbers: the same seed, the same commands.</param>
-    /// <returns>As the other overload.</returns>
-    /// <exception cref="StateMachineCheckException">The state machine breaks a rule; the message says where and how.</exception>
+    /// <summary>Checks the state machine with randomly generated commands.</summary>
+    /// <param name="next">
+    /// Creates the next command: bytes or an object, as for <c>Apply</c>. It must use no source of randomness other than its
+    /// argument.
+    /// </param>
+    /// <param name="count">The number of commands. Must be positive. The default is 200.</param>
+    /// <param name="seed">Seeds the random generator; the same seed produces the same commands. The default is 1.</param>
+    /// <returns>
+    /// A digest of all results and of the final state, which is identical in every process and on every machine.
+    /// </returns>
+    /// <exception cref="StateMachineCheckException">
+    /// The state machine violates a rule. The message says where and how.
+    /// </exception>
     public string Run(Func<Random, object> next, int count = 200, int seed = 1)
     {
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(count);
@@ -59,13 +73,16 @@ public sealed class StateMachineCheck(Func<IStateMachine> factory)
         return Run(Enumerable.Range(0, count).Select(_ => next(random)));
     }
 
-    /// <summary>Checks the state machine with these commands.</summary>
-    /// <param name="commands">The commands: bytes or objects, as <c>Apply</c> takes them.</param>
+    /// <summary>Checks the state machine with the given commands.</summary>
+    /// <param name="commands">The commands: bytes or objects, as for <c>Apply</c>.</param>
     /// <returns>
-    /// A digest of all answers and of the state at the end. It is the same in every process and on every machine. Compare it with
-    /// a constant, and your test also finds hash codes, time zones, and changes of what old commands mean.
+    /// A digest of all results and of the final state, which is identical in every process and on every machine. Compare it
+    /// with a constant to also detect dependencies on hash codes or time zones, and changes in the behavior of existing
+    /// commands.
     /// </returns>
-    /// <exception cref="StateMachineCheckException">The state machine breaks a rule; the message says where and how.</exception>
+    /// <exception cref="StateMachineCheckException">
+    /// The state machine violates a rule. The message says where and how.
+    /// </exception>
     public string Run(IEnumerable<object> commands)
     {
         object[] all = [.. commands];
@@ -84,9 +101,11 @@ public sealed class StateMachineCheck(Func<IStateMachine> factory)
     }
 
     /// <summary>
-    /// Writes a state machine's snapshot, in the form in which a group exports and restores them
+    /// Serializes a snapshot of a state machine in the format that a group exports and restores
     /// (<see cref="Actors.Protocol.RestoreRequest"/>).
     /// </summary>
+    /// <param name="stateMachine">The state machine to take the snapshot of.</param>
+    /// <returns>The serialized snapshot, suitable for <see cref="Snapshot"/>.</returns>
     public static byte[] WriteSnapshot(IStateMachine stateMachine)
     {
         using var snapshot = stateMachine.TakeSnapshot();
@@ -99,7 +118,7 @@ public sealed class StateMachineCheck(Func<IStateMachine> factory)
         return written.ToArray();
     }
 
-    /// <summary>The blocks that a state machine wrote into what <see cref="WriteSnapshot"/> made.</summary>
+    /// <summary>Extracts the state machine's blocks from the output of <see cref="WriteSnapshot"/>.</summary>
     internal static ImmutableArray<byte[]> BlocksOf(ReadOnlyMemory<byte> snapshot)
     {
         var reader = new FrameReader();
@@ -148,7 +167,10 @@ public sealed class StateMachineCheck(Func<IStateMachine> factory)
     }
 }
 
-/// <summary>A state machine breaks a rule. The message says which, where it shows, and what that usually means.</summary>
+/// <summary>
+/// The exception thrown when a state machine fails a check. The message names the violated rule, where the violation
+/// occurred, and the usual cause.
+/// </summary>
 public sealed class StateMachineCheckException : Exception
 {
     internal StateMachineCheckException(string message, Exception? cause)

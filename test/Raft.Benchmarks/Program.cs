@@ -11,7 +11,7 @@ using Raft.Benchmarks.Peers;
 using Raft.Benchmarks.Processes;
 using Raft.Benchmarks.Snapshots;
 
-// The servers that this process started end with it, however it ends.
+// Terminate the child server processes when this process exits, for whatever reason.
 using var end = args is ["node" or "dotnext-node" or "kommander-node" or "entity-node" or "partition-node" or "hog", ..]
     ? null
     : ProcessGroup.EndWithThisProcess();

@@ -4,10 +4,10 @@ using System.Security.Cryptography;
 
 namespace Raft.Fuzz;
 
-/// <summary>The command line.</summary>
+/// <summary>The fuzzer's command-line arguments.</summary>
 internal sealed record FuzzArguments
 {
-    /// <summary>How the program is used.</summary>
+    /// <summary>The usage text.</summary>
     public const string Usage =
         """
         usage: dotnet run -c Release --project test/Raft.Fuzz -- [TARGET]... [--inputs N] [--seconds S] [--seed SEED]
@@ -21,23 +21,23 @@ internal sealed record FuzzArguments
           http       the same servers, over HTTP                     transport  streams of frames, below Akka.Remote
         """;
 
-    /// <summary>Which targets; all if none is named.</summary>
+    /// <summary>The targets to run. An empty list means all targets.</summary>
     public IReadOnlyList<string> Targets { get; init; } = [];
 
-    /// <summary>How many inputs for each.</summary>
+    /// <summary>The maximum number of inputs per target.</summary>
     public long Inputs { get; init; } = long.MaxValue;
 
-    /// <summary>How long for each; null where nothing was said.</summary>
+    /// <summary>The value of <c>--seconds</c>, or null if it was not given.</summary>
     public TimeSpan? Seconds { get; init; }
 
-    /// <summary>How long for each at most.</summary>
+    /// <summary>The effective time limit per target.</summary>
     public TimeSpan Time => Seconds ?? (Inputs == long.MaxValue ? TimeSpan.FromSeconds(60) : TimeSpan.MaxValue);
 
     /// <summary>The seed of the first input.</summary>
     public ulong Seed { get; init; } = (ulong)RandomNumberGenerator.GetInt32(1, int.MaxValue);
 
-    /// <summary>Takes them apart.</summary>
-    /// <exception cref="FormatException">They make no sense; the message says why.</exception>
+    /// <summary>Parses the command line.</summary>
+    /// <exception cref="FormatException">The arguments are invalid; the message gives the reason.</exception>
     public static FuzzArguments Parse(IReadOnlyList<string> typed)
     {
         var targets = new Argument<string[]>("targets");

@@ -9,7 +9,7 @@ try
     var failed = false;
     foreach (var name in arguments.Targets.Count > 0 ? arguments.Targets : TargetList.Names)
     {
-        // Said first: a run that dies of its memory says nothing any more.
+        // Print the seed first, because a run that runs out of memory prints nothing more.
         Console.WriteLine($"{name}: inputs from seed {arguments.Seed} on");
         var report = await Fuzzer.RunAsync(await targets.FindAsync(name), arguments.Seed, arguments.Inputs, arguments.Time);
         failed |= report.Finding is not null;

@@ -1,24 +1,24 @@
 namespace Raft.Actors.Membership.Discovery;
 
 /// <summary>
-/// The configuration with which a group begins (Consul's bootstrap-expect): exactly as many empty servers as are expected, and
-/// no server in sight that has data.
+/// The proposed initial configuration of a group (Consul's bootstrap-expect). It requires exactly the expected number of
+/// empty servers, and no discovered server with data.
 /// </summary>
 /// <remarks>
-/// The plan is a proposal and no more. That two servers which see different halves of a cluster do not both begin rests on the
-/// pledges (<see cref="Protocol.PledgeBootstrap"/>), not on what is seen.
+/// The plan is only a proposal. The bootstrap votes (<see cref="Protocol.PledgeBootstrap"/>) are what prevents two servers
+/// that see different halves of a cluster from both bootstrapping.
 /// </remarks>
-/// <param name="Configuration">The configuration; null if the group is not to begin now.</param>
-/// <param name="Waits">The reason why it waits; empty if there is a configuration.</param>
+/// <param name="Configuration">The configuration; null if the group cannot bootstrap yet.</param>
+/// <param name="Waits">The condition that the server is waiting for; empty if there is a configuration.</param>
 internal sealed record BootstrapPlan(Configuration? Configuration, string Waits)
 {
-    /// <summary>The server that writes it down: the first by its id.</summary>
+    /// <summary>The server that performs the bootstrap: the one with the lowest id.</summary>
     public ServerId Coordinator => Configuration is { } configuration ? configuration.Servers[0].Id : default;
 
-    /// <summary>Makes the plan of a server.</summary>
-    /// <param name="expect">How many servers it expects.</param>
-    /// <param name="view">The cluster.</param>
-    /// <param name="seen">The servers that were seen, this one too.</param>
+    /// <summary>Computes a server's bootstrap plan.</summary>
+    /// <param name="expect">The expected number of servers.</param>
+    /// <param name="view">The current view of the cluster.</param>
+    /// <param name="seen">The discovered servers, including this one.</param>
     public static BootstrapPlan Make(int expect, ClusterView view, ImmutableArray<SeenServer> seen)
     {
         if (view.Members.FirstOrDefault(member =>
@@ -32,7 +32,7 @@ internal sealed record BootstrapPlan(Configuration? Configuration, string Waits)
             return Wait($"the group to add this server, for {full.Id} at {full.Address} has state");
         }
 
-        // Servers that expect no others wait to be added.
+        // Servers without bootstrap-expect do not take part, and wait to be added.
         var candidates = seen
             .Where(static server => server.BootstrapExpect > 0)
             .OrderBy(static server => server.Id.Value, StringComparer.Ordinal)

@@ -3,22 +3,24 @@ using Raft.Actors.Node;
 namespace Raft.Actors.Membership.Discovery;
 
 /// <summary>
-/// Reaches servers at the address where discovery sees them, and otherwise at their address in the configuration. So a group in
-/// which most servers come back at other addresses can elect a leader, which then writes the new addresses down. An address is
-/// a hint; messages name the server that they are meant for.
+/// Resolves a server to the address at which discovery found it, or else to its address in the configuration. A group whose
+/// servers restart at new addresses can therefore elect a leader, which then records those addresses. An address is only a
+/// hint, because each message names its intended recipient.
 /// </summary>
 internal sealed class DiscoveredPeerResolver(IPeerResolver inner) : IPeerResolver
 {
-    // By the server as the configuration had it: once that has another address, what was seen before counts no more. Written by
-    // the discovery, read by whoever sends: one reference, replaced as a whole.
+    // Keyed by id and configured address, so that an entry becomes obsolete when the configured address changes. Discovery
+    // replaces the dictionary atomically, and senders read it from any thread.
     private volatile ImmutableDictionary<(ServerId Id, string Address), string> _moved =
         ImmutableDictionary<(ServerId Id, string Address), string>.Empty;
 
     public IActorRef Resolve(Server server) => new PeerRef(this, server);
 
-    /// <summary>Takes over where servers with state are seen. If two claim one id, neither counts.</summary>
-    /// <param name="seen">The servers that are seen.</param>
-    /// <param name="known">The configuration in force.</param>
+    /// <summary>
+    /// Updates the addresses of non-empty servers that have moved. If two servers claim the same id, both are ignored.
+    /// </summary>
+    /// <param name="seen">The discovered servers.</param>
+    /// <param name="known">The latest configuration.</param>
     public void Update(ImmutableArray<SeenServer> seen, Configuration known) =>
         _moved = seen
             .Where(server => server.HasMovedIn(known) && seen.Count(other => other.Id == server.Id) == 1)
@@ -33,7 +35,10 @@ internal sealed class DiscoveredPeerResolver(IPeerResolver inner) : IPeerResolve
 
     private sealed record Route(ImmutableDictionary<(ServerId Id, string Address), string> Moved, IActorRef Peer);
 
-    /// <summary>A leader keeps its references for a whole term, and servers are seen to move within it.</summary>
+    /// <summary>
+    /// A reference that follows address changes. A leader keeps its peer references for a whole term, during which servers
+    /// may move.
+    /// </summary>
     private sealed class PeerRef(DiscoveredPeerResolver resolver, Server server) : ActorRefBase
     {
         private volatile Route _route = resolver.RouteTo(server);

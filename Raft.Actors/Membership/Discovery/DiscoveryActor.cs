@@ -4,13 +4,14 @@ using Raft.Actors.Settings;
 
 namespace Raft.Actors.Membership.Discovery;
 
-/// <summary>The things that a <see cref="DiscoveryActor"/> is given from outside.</summary>
+/// <summary>The dependencies of a <see cref="DiscoveryActor"/>.</summary>
 /// <param name="Settings">The server's settings.</param>
-/// <param name="Raft">Its supervisor.</param>
-/// <param name="View">Shows where servers may be now, to a node that has said this of itself and has seen these servers; must
-/// not block.</param>
-/// <param name="Resolver">Is told where servers are seen.</param>
-/// <param name="Down">Has a member of the cluster downed that has ended for certain.</param>
+/// <param name="Raft">The server's supervisor.</param>
+/// <param name="View">
+/// Returns the addresses to query, given the node's status and the servers discovered so far. It must not block.
+/// </param>
+/// <param name="Resolver">Receives the discovered addresses.</param>
+/// <param name="Down">Downs a cluster member whose process has certainly terminated.</param>
 internal sealed record DiscoveryEnvironment(
     RaftSettings Settings,
     IActorRef Raft,
@@ -23,13 +24,13 @@ internal sealed record DiscoveryEnvironment(
 }
 
 /// <summary>
-/// Stands at <c>/user/raft-{group}-discovery</c> beside the node: it asks the cluster's members who they are, begins the group
-/// if it may, and on the leader makes the configuration follow what is seen. It knows only what an operator could know, and
-/// asks the node only for what an operator could ask.
+/// Discovers the servers of a group, at <c>/user/raft-{group}-discovery</c>. It asks the cluster's members to identify
+/// themselves, bootstraps the group when allowed, and on the leader reconciles the configuration with the discovered servers.
+/// It uses only requests and information that are also available to an operator.
 /// </summary>
 internal sealed class DiscoveryActor : UntypedActor, IWithTimers
 {
-    // Of three questions one may be lost.
+    // A response stays valid for three intervals, so that one lost request is tolerated.
     private const int FreshIntervals = 3;
 
     private readonly DiscoveryEnvironment _environment;
@@ -71,7 +72,7 @@ internal sealed class DiscoveryActor : UntypedActor, IWithTimers
 
     private bool IsStatusFresh => _status is not null && Now - _statusAt <= FreshIntervals * Settings.Interval;
 
-    /// <summary>The name of a group's discovery below <c>/user</c>.</summary>
+    /// <summary>Returns the name of a group's discovery actor under <c>/user</c>.</summary>
     public static string NameOf(string group) => $"{RaftSupervisor.NameOf(group)}-discovery";
 
     public static Props Props(DiscoveryEnvironment environment) => Akka.Actor.Props.Create(() => new DiscoveryActor(environment));
@@ -109,7 +110,7 @@ internal sealed class DiscoveryActor : UntypedActor, IWithTimers
                 Say($"the configuration is {changed.Configuration}");
                 _pending = null;
 
-                // Else the next change would be planned by the configuration of before, and this one asked for again.
+                // Update the configuration now, or the next round would plan from the old one and request this change again.
                 OnConfiguration(new ConfigurationInfo(changed.Index, changed.Configuration, IsCommitted: true));
                 break;
             case RaftFailure failure:
@@ -191,11 +192,14 @@ internal sealed class DiscoveryActor : UntypedActor, IWithTimers
         };
     }
 
-    /// <summary>A pledge is a vote in term 1, in which no server leads.</summary>
+    /// <summary>
+    /// Returns whether a server has no state. Term 1 counts as empty, because it holds only bootstrap votes and never has a
+    /// leader.
+    /// </summary>
     private static bool IsEmpty(RaftStatus status) =>
         status.LastLogIndex == 0 && status.Configuration.IsEmpty && status.Term <= 1;
 
-    /// <summary>An empty server that will begin a group with others.</summary>
+    /// <summary>Advances the bootstrap if this server is empty and expects to form a group with others.</summary>
     private void Begin(RaftStatus status, ImmutableArray<SeenServer> seen, TimeSpan now)
     {
         if (Settings.BootstrapExpect == 0 || !IsEmpty(status))
@@ -225,7 +229,10 @@ internal sealed class DiscoveryActor : UntypedActor, IWithTimers
         }
     }
 
-    /// <summary>A coordinator asks. This server must have come to the same plan by itself.</summary>
+    /// <summary>
+    /// Handles a coordinator's request for a bootstrap vote. It is forwarded to the node only if this server has computed the
+    /// same plan.
+    /// </summary>
     private void OnPledge(PledgeBootstrap pledge)
     {
         if (pledge.Configuration.Equals(_plan.Configuration) && pledge.Coordinator == _plan.Coordinator)
@@ -246,7 +253,7 @@ internal sealed class DiscoveryActor : UntypedActor, IWithTimers
             return;
         }
 
-        // A second pledge of the same server answers a question that was asked again: the node is asked once.
+        // Ignore a duplicate vote, caused by a repeated request, so that the node is asked to bootstrap only once.
         if (_pledged.Add(pledged.ServerId.Value))
         {
             BeginWhenAllPledged(configuration);
@@ -254,7 +261,8 @@ internal sealed class DiscoveryActor : UntypedActor, IWithTimers
     }
 
     /// <summary>
-    /// Asks the node, and asks again after a long time if it has not begun: a node that restarts forgets that it was asked.
+    /// Asks the node to bootstrap once all servers have voted. The request is repeated after a long delay, because it is lost
+    /// if the node restarts.
     /// </summary>
     private void BeginWhenAllPledged(Configuration configuration)
     {
@@ -266,7 +274,7 @@ internal sealed class DiscoveryActor : UntypedActor, IWithTimers
         }
     }
 
-    /// <summary>A leader has the configuration follow what is seen, one change at a time.</summary>
+    /// <summary>On the leader, reconciles the configuration with the discovered servers, one change at a time.</summary>
     private void Lead(RaftStatus status, ImmutableArray<SeenServer> seen, TimeSpan now)
     {
         if (status.Role != RaftRole.Leader || now < _notBefore || (_pending is not null && now < _pendingUntil))
@@ -313,7 +321,7 @@ internal sealed class DiscoveryActor : UntypedActor, IWithTimers
     private ICanTell Discovery(string address) =>
         address == _view.Self ? Self : Context.ActorSelection($"{address}/user/{NameOf(_environment.Settings.Group)}");
 
-    /// <summary>Logs a line once, until there is something else to say.</summary>
+    /// <summary>Logs a message unless it repeats the previous one.</summary>
     private void Say(string what, bool isWarning = false)
     {
         if (what == _said)

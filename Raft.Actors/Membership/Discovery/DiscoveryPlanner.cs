@@ -3,60 +3,64 @@ using Raft.Actors.Settings;
 namespace Raft.Actors.Membership.Discovery;
 
 /// <summary>
-/// Decides what a leader does by itself about servers that come, move and stay away (the rules of Consul's autopilot).
+/// The policy by which a leader automatically handles servers that join, move or disappear (modeled on Consul's autopilot).
 /// </summary>
 /// <param name="JoinAs">
-/// The role that an empty server gets: a voter (a nonvoter until it has caught up), a nonvoter that stays one, or nothing.
+/// How an empty server is added: as a voter (after catching up as a nonvoter), as a permanent nonvoter, or not at all.
 /// </param>
-/// <param name="StableFor">A server must have been seen without a break for this long before anything is done about it.</param>
-/// <param name="RemoveAfter">A server that neither answers nor is seen for this long is removed; null removes nobody.</param>
-/// <param name="MinVoters">Nobody is removed where fewer voters than this would be left.</param>
+/// <param name="StableFor">How long a server must be continuously visible before the leader acts on it.</param>
+/// <param name="RemoveAfter">
+/// How long a server must be unresponsive and undiscovered before it is removed; null disables removal.
+/// </param>
+/// <param name="MinVoters">The number of voters below which no voter is removed.</param>
 internal sealed record DiscoveryPolicy(JoinPolicy JoinAs, TimeSpan StableFor, TimeSpan? RemoveAfter, int MinVoters);
 
-/// <summary>A server that a discovery, such as Akka.Cluster's membership, shows.</summary>
-/// <param name="Id">The id that it claims.</param>
-/// <param name="Address">Where it is.</param>
-/// <param name="SeenFor">For how long it has been seen there without a break.</param>
-/// <param name="IsEmpty">Whether it has no log and knows no configuration.</param>
-/// <param name="Configuration">The configuration in force there.</param>
+/// <summary>A server found by a discovery mechanism, such as Akka.Cluster membership.</summary>
+/// <param name="Id">The id that the server claims.</param>
+/// <param name="Address">The address at which it was found.</param>
+/// <param name="SeenFor">How long it has been continuously visible at that address.</param>
+/// <param name="IsEmpty">Whether it has no log and no configuration.</param>
+/// <param name="Configuration">Its latest configuration.</param>
 internal sealed record SeenServer(ServerId Id, string Address, TimeSpan SeenFor, bool IsEmpty, Configuration Configuration)
 {
-    /// <summary>With how many servers it would begin a group; 0: it would not.</summary>
+    /// <summary>The number of servers with which it would bootstrap a group; 0 if it does not bootstrap.</summary>
     public int BootstrapExpect { get; init; }
 
-    /// <summary>Of an empty server: the coordinator that has its pledge; none if it has not pledged itself.</summary>
+    /// <summary>The coordinator to which an empty server gave its bootstrap vote; none if it has not voted.</summary>
     public ServerId PledgedTo { get; init; }
 
     /// <summary>
-    /// Whether it is a member, with its state, at another address than a configuration has. Another group may have the same name
-    /// and the same ids.
+    /// Returns whether this is a non-empty member of a configuration, found at a different address. The group identity is
+    /// compared too, because another group may have the same name and server ids.
     /// </summary>
     public bool HasMovedIn(Configuration known) =>
         !IsEmpty && known.Find(Id) is { } member && member.Address != Address
         && (known.Identity.IsNone || Configuration.Identity.IsNone || known.Identity == Configuration.Identity);
 }
 
-/// <summary>A leader's view of a member by Raft's own messages.</summary>
+/// <summary>A leader's record of its last Raft contact with a member.</summary>
 /// <param name="Id">The member.</param>
-/// <param name="SilentFor">How long ago it last answered this leader, or since when it has led without an answer; zero for the
-/// leader itself.</param>
+/// <param name="SilentFor">
+/// The time since the member last responded, or since the leader was elected if it never has. Zero for the leader itself.
+/// </param>
 internal sealed record MemberContact(ServerId Id, TimeSpan SilentFor);
 
 /// <summary>
-/// Finds the next change of the configuration, if there is one to make. A sighting by discovery is a hint: it may add a server,
-/// tell where one has moved to, or fail to show one. Only the configuration says whether a member counts, and a quorum never gets
-/// smaller because a server is not seen.
+/// Plans the next automatic configuration change. Discovery is only a hint: it can reveal a new server or a new address, or
+/// miss a server. Only the configuration defines membership, and a quorum never shrinks merely because a server is not
+/// discovered.
 /// </summary>
 internal static class DiscoveryPlanner
 {
-    /// <summary>The next change, on top of the configuration that is given; null if there is none to make now.</summary>
+    /// <summary>Returns the next change, based on the given configuration, or null if none is due.</summary>
     /// <param name="policy">The changes that are allowed.</param>
     /// <param name="self">The leader.</param>
-    /// <param name="current">The configuration in force at the leader. Nothing is done while it is not committed.</param>
-    /// <param name="seen">The servers that are seen, in any order.</param>
-    /// <param name="contacts">The members by Raft's own messages. A missing member counts as unknown: not healthy, and not
-    /// gone.</param>
-    /// <param name="healthyWithin">A member that answered within this counts as healthy.</param>
+    /// <param name="current">The leader's latest configuration. No change is planned until it is committed.</param>
+    /// <param name="seen">The discovered servers, in any order.</param>
+    /// <param name="contacts">
+    /// The leader's last contact with each member. A missing member is considered neither healthy nor gone.
+    /// </param>
+    /// <param name="healthyWithin">A member is healthy if it has responded within this time.</param>
     public static MembershipRequest? Next(
         DiscoveryPolicy policy,
         ServerId self,
@@ -72,7 +76,7 @@ internal static class DiscoveryPlanner
             return null;
         }
 
-        // If two claim one id, or one address claims two ids, it is unknown which is meant, so neither is believed.
+        // Ignore servers that share an id or an address, because it is unknown which one is genuine.
         var believed = seen
             .Where(server => seen.Count(other => other.Id == server.Id || other.Address == server.Address) == 1
                 && server.SeenFor >= policy.StableFor)
@@ -86,8 +90,8 @@ internal static class DiscoveryPlanner
     }
 
     /// <summary>
-    /// A server that belongs to another group of the same name, which began beside this one. While there is one, no server is
-    /// added to either group: two leaders that fill one empty server would mix their logs. Null if there is none.
+    /// Returns a server of another group with the same name, or null if there is none. While one is visible, neither group
+    /// adds servers, because two leaders that replicate to the same empty server would mix their logs.
     /// </summary>
     public static SeenServer? ForeignGroup(Configuration configuration, ImmutableArray<SeenServer> seen) =>
         seen.FirstOrDefault(server => !configuration.Contains(server.Id)
@@ -95,8 +99,8 @@ internal static class DiscoveryPlanner
             && server.Configuration.Servers.All(other => !configuration.Contains(other.Id)));
 
     /// <summary>
-    /// A member that is seen with its state at another address, and nowhere else, has moved. It keeps its suffrage. An empty
-    /// one has lost its disk: an operator decides whether it may take the old one's place.
+    /// Plans an address update for a member that is found with its state at a single new address. It keeps its suffrage. An
+    /// empty server with a member's id has lost its disk, and an operator must decide whether it replaces that member.
     /// </summary>
     private static AddNonvoter? Move(Configuration configuration, List<SeenServer> seen) =>
         seen.Where(server => server.HasMovedIn(configuration)
@@ -105,9 +109,8 @@ internal static class DiscoveryPlanner
             .FirstOrDefault();
 
     /// <summary>
-    /// Only an empty server is added: one with state belongs to another group, or was removed from this one. A server that has
-    /// pledged itself to a server outside of this group is not added either: that one may be about to begin another group with
-    /// it.
+    /// Plans the addition of an empty server. A server with state belongs to another group or was removed from this one. A
+    /// server that gave its bootstrap vote to a non-member is skipped too, because it may be about to join another group.
     /// </summary>
     private static MembershipRequest? Join(DiscoveryPolicy policy, Configuration configuration, List<SeenServer> seen) =>
         policy.JoinAs == JoinPolicy.None ? null : seen
@@ -120,7 +123,7 @@ internal static class DiscoveryPlanner
                 : new AddNonvoter(server.Id, server.Address))
             .FirstOrDefault();
 
-    /// <summary>A nonvoter that did not catch up in time, when it answers again.</summary>
+    /// <summary>Plans the promotion of a nonvoter that failed to catch up earlier and is responding again.</summary>
     private static AddVoter? Promote(
         DiscoveryPolicy policy, Configuration configuration, ImmutableArray<MemberContact> contacts, TimeSpan healthyWithin) =>
         policy.JoinAs != JoinPolicy.Voter ? null : configuration.Servers
@@ -129,8 +132,8 @@ internal static class DiscoveryPlanner
             .FirstOrDefault();
 
     /// <summary>
-    /// A member that is long gone: only while the healthy voters are a quorum of the configuration with it, so that what is
-    /// removed is the few and not the many, and only where enough voters stay.
+    /// Plans the removal of a member that has been gone for long. The healthy voters must form a quorum of the current
+    /// configuration, so that only a minority is ever removed, and enough voters must remain.
     /// </summary>
     private static RemoveServer? Remove(
         DiscoveryPolicy policy,

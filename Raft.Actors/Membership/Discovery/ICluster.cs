@@ -5,21 +5,25 @@ namespace Raft.Actors.Membership.Discovery;
 /// <summary>The extension point through which the package Raft.Cluster reports the members of an Akka.Cluster.</summary>
 public interface ICluster
 {
-    /// <summary>Whether an actor system is a member of a cluster, or will be.</summary>
+    /// <summary>Returns whether an actor system uses Akka.Cluster, even if it has not joined a cluster yet.</summary>
+    /// <param name="system">The actor system.</param>
     bool Has(ActorSystem system);
 
     /// <summary>Returns an actor system's current view of its cluster.</summary>
     /// <param name="system">The actor system.</param>
-    /// <param name="role">The role of the members; empty: all members.</param>
+    /// <param name="role">The role that members must have, or an empty string for all members.</param>
+    /// <returns>The members with that role and their reachability.</returns>
     ClusterView Look(ActorSystem system, string role);
 
-    /// <summary>Downs a member.</summary>
-    /// <param name="system">The actor system that says so.</param>
-    /// <param name="address">The member's address.</param>
+    /// <summary>Marks a cluster member as down.</summary>
+    /// <param name="system">The actor system that performs the downing.</param>
+    /// <param name="address">The member's Akka address.</param>
     void Down(ActorSystem system, string address);
 
-    /// <summary>The cluster of an actor system, for a setting that needs it.</summary>
-    /// <exception cref="RaftConfigurationException">The package is missing, or the system has no cluster.</exception>
+    /// <summary>Returns the Akka.Cluster integration on behalf of a setting that requires it.</summary>
+    /// <exception cref="RaftConfigurationException">
+    /// The Raft.Cluster package is missing, or the actor system does not use Akka.Cluster.
+    /// </exception>
     internal static ICluster Require(ActorSystem system, string setting, string value)
     {
         var cluster = OptionalPackage.Require<ICluster>("Raft.Cluster", "AkkaCluster", $"{setting} = '{value}'");

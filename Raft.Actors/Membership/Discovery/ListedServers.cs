@@ -3,19 +3,19 @@ using Raft.Actors.Settings;
 namespace Raft.Actors.Membership.Discovery;
 
 /// <summary>
-/// Where a group's servers may be, without a cluster that shows them: at the addresses of the log, and at those of this server's
-/// own settings. When all servers have moved at once, only the settings know. A server at such an address is asked who it is; so
-/// neither a stranger nor an old list does harm.
+/// Discovery without Akka.Cluster: looks for servers at the addresses in the log and in this server's settings. If all
+/// servers move at once, only the settings have the new addresses. Each address is asked to identify itself, so an unknown
+/// server or an outdated list is harmless.
 /// </summary>
 /// <param name="self">This server's address.</param>
-/// <param name="listed"><c>raft.servers</c>.</param>
+/// <param name="listed">The servers in <c>raft.servers</c>.</param>
 internal sealed class ListedServers(string self, Configuration listed)
 {
     private Configuration _atStart = Configuration.Empty;
 
     /// <summary>
-    /// Discovery may then tell the node where a member has answered, and as the leader write that address down. It adds
-    /// and removes nobody.
+    /// Discovery settings that only track address changes, which the leader records in the configuration. Servers are never
+    /// added or removed.
     /// </summary>
     public static DiscoverySettings Settings { get; } = new()
     {
@@ -24,10 +24,10 @@ internal sealed class ListedServers(string self, Configuration listed)
         StableFor = TimeSpan.Zero,
     };
 
-    /// <summary>The servers to ask.</summary>
-    /// <param name="status">The node's status; null: none yet.</param>
-    /// <param name="seen">The servers that have answered of late.</param>
-    /// <returns>Nobody while there is a leader and no member is listed elsewhere than it is in the log.</returns>
+    /// <summary>Returns the addresses to query.</summary>
+    /// <param name="status">The node's status; null if it is not available yet.</param>
+    /// <param name="seen">The servers that have responded recently.</param>
+    /// <returns>An empty view while there is a leader and the settings agree with the log on all addresses.</returns>
     public ClusterView Look(RaftStatus? status, ImmutableArray<SeenServer> seen)
     {
         var known = status?.Configuration ?? Configuration.Empty;
@@ -53,8 +53,8 @@ internal sealed class ListedServers(string self, Configuration listed)
     }
 
     /// <summary>
-    /// The address that the settings have for a member, if it is another one than the log's. An address that an operator gave it
-    /// since this server started is newer than the settings.
+    /// Returns a member's address from the settings if it differs from the one in the log. Returns null if the address in the
+    /// log has changed since this server started, because it is then newer than the settings.
     /// </summary>
     private string? ListedElsewhere(Server member) =>
         listed.Find(member.Id) is { } server && server.Address != member.Address

@@ -1,19 +1,19 @@
 namespace Raft.Actors.Membership.Discovery;
 
 /// <summary>
-/// A group in which no leader can be elected although all voters are there: too many came back with an empty disk. These may not
-/// vote, as they do not know what they have confirmed.
+/// Detects a group that cannot elect a leader although all voters are running, because too many restarted with an empty disk.
+/// Those servers must not vote, because they have lost the entries that they acknowledged.
 /// </summary>
 internal static class LostMajority
 {
     /// <summary>
-    /// The steps that an operator must take, as commands of <c>Raft.Host</c>; null where that is not so, or not known.
+    /// Returns the <c>Raft.Host</c> commands that an operator must run, or null if the majority is not known to be lost.
     /// </summary>
     /// <param name="status">This server's status.</param>
-    /// <param name="seen">The servers that are seen, in any order.</param>
+    /// <param name="seen">The discovered servers, in any order.</param>
     public static string? Remedy(RaftStatus status, ImmutableArray<SeenServer> seen)
     {
-        // Before the first election the others may have said a moment ago that they are empty, and have begun since.
+        // Before the first election, servers that recently reported being empty may have bootstrapped since.
         if (!status.LeaderId.IsNone || status.Term <= 1)
         {
             return null;

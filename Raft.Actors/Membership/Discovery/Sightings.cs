@@ -1,14 +1,15 @@
 namespace Raft.Actors.Membership.Discovery;
 
 /// <summary>
-/// Which server was seen at which address, and for how long without a break. Bounded by the cluster's members.
+/// Tracks which server was discovered at each address, and for how long it has been continuously visible. Its size is bounded
+/// by the number of cluster members.
 /// </summary>
 internal sealed class Sightings(TimeSpan fresh)
 {
     private readonly SortedDictionary<string, Sighting> _byAddress = new(StringComparer.Ordinal);
     private readonly Dictionary<string, ServerId> _lastAt = [];
 
-    /// <summary>The servers that are seen now, in the order of their addresses.</summary>
+    /// <summary>Returns the currently visible servers, sorted by address.</summary>
     public ImmutableArray<SeenServer> Seen(TimeSpan now) =>
     [
         .. _byAddress.Values.Select(sighting => new SeenServer(
@@ -23,7 +24,7 @@ internal sealed class Sightings(TimeSpan fresh)
         }),
     ];
 
-    /// <summary>A server said who it is. Believed only of a member of the cluster.</summary>
+    /// <summary>Records a server's description of itself. It is ignored unless the address is a cluster member's.</summary>
     public void Add(ServerDescription description, ClusterView view, TimeSpan now)
     {
         if (!view.Members.Any(member => member.Address == description.Address))
@@ -39,7 +40,7 @@ internal sealed class Sightings(TimeSpan fresh)
         _lastAt[description.Address] = description.ServerId;
     }
 
-    /// <summary>Forgets those that have left, are unreachable or have fallen silent.</summary>
+    /// <summary>Removes the servers that have left the cluster, are unreachable or have stopped responding.</summary>
     public void Update(ClusterView view, TimeSpan now)
     {
         foreach (var (address, sighting) in _byAddress.ToArray())
@@ -57,8 +58,8 @@ internal sealed class Sightings(TimeSpan fresh)
     }
 
     /// <summary>
-    /// Forgets where members were seen that have been given another address since. A server that is still there will answer
-    /// again.
+    /// Removes the old addresses of members whose configured address has changed. A server that is still there is
+    /// rediscovered.
     /// </summary>
     public void OnConfigurationChanged(Configuration before, Configuration now)
     {
@@ -73,9 +74,9 @@ internal sealed class Sightings(TimeSpan fresh)
     }
 
     /// <summary>
-    /// Unreachable members whose server is now seen at another address. A process never changes its address, so the process at
-    /// the old address has certainly ended. Only such a member may be downed without the risk of cutting off one that lives on
-    /// the other side of a partition.
+    /// Returns the unreachable members whose server is now visible at another address. A process never changes its address,
+    /// so the old process has certainly terminated. Only such members are safe to down: any other may be alive on the other
+    /// side of a network partition.
     /// </summary>
     public ImmutableArray<string> Superseded(ClusterView view) =>
     [

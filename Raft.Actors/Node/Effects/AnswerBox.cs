@@ -1,12 +1,14 @@
 namespace Raft.Actors.Node.Effects;
 
-/// <summary>To a node from one of its boxes: what a server answered to a question of the node's.</summary>
-/// <param name="Answer">The answer.</param>
+/// <summary>
+/// Wraps a peer's response that reached the node through an <see cref="AnswerBox"/>, which proves that it was solicited.
+/// </summary>
+/// <param name="Answer">The response.</param>
 internal sealed record AnswerReceived(IPeerAnswer Answer);
 
 /// <summary>
-/// Stands as the sender of a question that a node asks other servers, and passes the answers on to it. Its name is a secret
-/// between the node and those whom it asks.
+/// Acts as the sender of the node's requests to peers, and forwards their responses to the node. Its unguessable name is
+/// known only to the node and the recipients.
 /// </summary>
 internal sealed class AnswerBox : UntypedActor
 {

@@ -1,35 +1,39 @@
 namespace Raft.Actors.Node.Effects;
 
-/// <summary>The end of a life of the node, and its answers to all who wait for it.</summary>
+/// <summary>
+/// Tracks how this incarnation of the node ends, and provides the failures that are returned to pending requests.
+/// </summary>
 internal sealed class LastWords(Outbox outbox)
 {
     private Func<long, RaftFailure> _openOutcome = static _ => new ShuttingDown(Outcome.Unknown);
 
-    /// <summary>Whether the node stops in good order.</summary>
+    /// <summary>Whether a graceful shutdown is in progress.</summary>
     public bool IsStopping { get; set; }
 
-    /// <summary>To those whose requests were surely not done.</summary>
+    /// <summary>The failure for requests that were definitely not applied.</summary>
     public RaftFailure NotDone { get; private set; } = new ShuttingDown(Outcome.NotDone);
 
-    /// <summary>Whether this life has failed. The node does nothing more then.</summary>
+    /// <summary>Whether this incarnation has failed. A failed node does no further work.</summary>
     public bool HasFailed { get; private set; }
 
-    /// <summary>Ends this life. The supervisor begins the next one.</summary>
-    /// <param name="failure">The reason, and the answer to clients whose entries may yet be applied.</param>
-    /// <param name="notDone">The answer to clients whose requests were surely not done.</param>
+    /// <summary>Reports a failure and stops the node. The supervisor starts the next incarnation.</summary>
+    /// <param name="failure">The reason, and the response for clients whose entries may still be applied.</param>
+    /// <param name="notDone">The response for clients whose requests were definitely not applied.</param>
     public void Fail(NodeFailed failure, RaftFailure notDone)
     {
         Announce(failure, notDone);
         outbox.Stop(outbox.Self);
     }
 
-    /// <summary>The same where Akka.Persistence stops the node by itself.</summary>
+    /// <summary>
+    /// Reports a failure to the supervisor without stopping the node, for cases in which Akka.Persistence stops it.
+    /// </summary>
     public void Announce(NodeFailed failure, RaftFailure notDone)
     {
         (HasFailed, _openOutcome, NotDone) = (true, failure.OpenOutcome, notDone);
         outbox.Tell(outbox.Supervisor, failure);
     }
 
-    /// <summary>To somebody whose entry may yet be applied.</summary>
+    /// <summary>Returns the failure for a client whose entry may still be applied.</summary>
     public RaftFailure OpenOutcome(long index) => _openOutcome(index);
 }

@@ -2,12 +2,15 @@ using Raft.Actors.Applying;
 
 namespace Raft.Actors.Node.Effects;
 
-/// <summary>To the supervisor: why the node is about to stop, and what a client is told whose entry was not answered.</summary>
+/// <summary>
+/// Notifies the supervisor that the node is about to stop, with the reason and the response for clients whose entries have an
+/// unknown outcome.
+/// </summary>
 internal sealed record NodeFailed(string Reason, Func<long, RaftFailure> OpenOutcome)
 {
-    /// <summary>Where the state machine threw; null where it did not.</summary>
+    /// <summary>The entries at which the state machine threw; null if it did not throw.</summary>
     public FailedEntries? Entries { get; init; }
 
-    /// <summary>Whether the node stops by its own decision, and is to be back soon.</summary>
+    /// <summary>Whether the node requested the restart itself, in which case the backoff is reset.</summary>
     public bool IsWanted { get; init; }
 }

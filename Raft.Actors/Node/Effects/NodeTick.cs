@@ -1,42 +1,42 @@
 namespace Raft.Actors.Node.Effects;
 
-/// <summary>The node's timers and its messages to itself.</summary>
+/// <summary>The timer ticks and other messages that the node sends to itself.</summary>
 internal enum NodeTick
 {
-    /// <summary>The changes that gathered while the mailbox was emptied are to be persisted and sent.</summary>
+    /// <summary>Persists and sends the changes that accumulated while the mailbox was drained.</summary>
     Flush,
 
-    /// <summary>Time to look whether an election is due.</summary>
+    /// <summary>Checks whether the election timeout has elapsed.</summary>
     Election,
 
-    /// <summary>A leader looks at its lease and at its disk.</summary>
+    /// <summary>Runs the leader's periodic checks of its quorum contact and its journal.</summary>
     Leadership,
 
-    /// <summary>A transfer of leadership takes too long.</summary>
+    /// <summary>A leadership transfer has timed out.</summary>
     Transfer,
 
-    /// <summary>A node that stops has waited for its journal for too long.</summary>
+    /// <summary>A stopping node has timed out waiting for its journal.</summary>
     StopDeadline,
 
-    /// <summary>Time to look whether a snapshot is due.</summary>
+    /// <summary>Checks whether a snapshot is due.</summary>
     Snapshot,
 
-    /// <summary>Time to verify the stored snapshots and the journal.</summary>
+    /// <summary>Starts verifying the stored snapshots and the journal.</summary>
     Scrub,
 
-    /// <summary>Reads wait on a follower: one may have reached its deadline, or the leader is to be asked again.</summary>
+    /// <summary>Expires a follower's waiting reads, and retries its read index request.</summary>
     Reads,
 
-    /// <summary>Time to look whether requests that were passed on wait for a leader that is gone.</summary>
+    /// <summary>Checks whether forwarded requests are waiting for a leader that is gone.</summary>
     PassedOn,
 
-    /// <summary>A group is to be begun here: time to ask those that have not pledged themselves.</summary>
+    /// <summary>Retries the bootstrap vote requests that have not been granted.</summary>
     Founding,
 
-    /// <summary>A command that waits to be accepted may have reached its deadline.</summary>
+    /// <summary>Expires commands that have waited too long for admission.</summary>
     EnqueueDeadline,
 
-    /// <summary>Time to try again to apply the entry at which the state machine threw.</summary>
+    /// <summary>Retries the entry at which the state machine threw.</summary>
     Retry,
 
     /// <summary>A consistency check is due.</summary>

@@ -3,9 +3,9 @@ using Raft.Actors.Node.State;
 namespace Raft.Actors.Node.Effects;
 
 /// <summary>
-/// The news for observers (as in hashicorp/raft). It goes through the supervisor, which knows them. After each message the
-/// node's state is compared with what was told last, so that no place which changes a role or a term has to think of it. Nothing
-/// here decides anything.
+/// Publishes events to observers (as in hashicorp/raft) through the supervisor, which holds the subscriptions. After each
+/// message it compares the node's state with the last published state, so code that changes the role or term does not have to
+/// publish anything. It never changes the node's state.
 /// </summary>
 internal sealed class Observing(NodeState state, Outbox outbox)
 {
@@ -13,7 +13,7 @@ internal sealed class Observing(NodeState state, Outbox outbox)
 
     private string Group => state.Settings.Group;
 
-    /// <summary>The node has handled a message.</summary>
+    /// <summary>Publishes any change of membership, leader, role or term. Called after each message.</summary>
     public void TellWhatChanged()
     {
         state.Metrics.Handled(state.CommitIndex);
@@ -41,14 +41,14 @@ internal sealed class Observing(NodeState state, Outbox outbox)
         }
     }
 
-    /// <summary>Tells the observers something.</summary>
+    /// <summary>Publishes an event to the observers.</summary>
     public void Tell(RaftObservation observation)
     {
         _told = _told.After(observation);
         outbox.Tell(outbox.Supervisor, observation);
     }
 
-    /// <summary>Tells the observers of a snapshot.</summary>
+    /// <summary>Publishes snapshot progress to the observers.</summary>
     public void TellSnapshot(SnapshotActivity activity, ServerId peer, long index, long bytesDone, long bytes) =>
         Tell(new SnapshotProgress(Group, state.Self, activity, peer, index, bytesDone, bytes));
 }

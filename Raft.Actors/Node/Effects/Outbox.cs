@@ -7,66 +7,71 @@ using Raft.Actors.Resting;
 namespace Raft.Actors.Node.Effects;
 
 /// <summary>
-/// Everything that the node's parts do to the world: messages, children, timers and log lines. The node's outbox is its actor's
-/// context; a test's is a list.
+/// The side effects available to the node's components: messages, child actors, timers and logging. The node implements it
+/// with its actor context; tests record the calls instead.
 /// </summary>
 internal abstract class Outbox(NodeState state)
 {
     private readonly RepeatedLines _lines = new();
 
-    /// <summary>The node's own address.</summary>
+    /// <summary>The node's actor reference.</summary>
     public abstract IActorRef Self { get; }
 
-    /// <summary>The sender of the message that is being handled. Steps that are due afterwards must not use it.</summary>
+    /// <summary>The sender of the current message. The follow-up steps in <c>Settle</c> must not use it.</summary>
     public abstract IActorRef Sender { get; }
 
     /// <summary>The node's supervisor.</summary>
     public abstract IActorRef Supervisor { get; }
 
-    /// <summary>The pulse of the node's process; null: the group never rests.</summary>
+    /// <summary>The process's coalesced heartbeat actor; null if the group never quiesces.</summary>
     public abstract IActorRef? Pulse { get; }
 
-    /// <summary>The node's log.</summary>
+    /// <summary>The node's logger.</summary>
     public abstract ILoggingAdapter Logger { get; }
 
-    /// <summary>Timers by <see cref="NodeTick"/>.</summary>
+    /// <summary>The node's timers, keyed by <see cref="NodeTick"/>.</summary>
     public abstract ITimerScheduler Timers { get; }
 
-    /// <summary>The actor that carries messages to another server's node.</summary>
+    /// <summary>Returns the actor reference through which another server's node is reached.</summary>
     public abstract IActorRef Resolve(Server server);
 
-    /// <summary>Draws 64 random bits that nobody can guess.</summary>
+    /// <summary>Generates 64 unguessable random bits.</summary>
     public abstract ulong NewToken();
 
-    /// <summary>The same as a part of an actor's name.</summary>
+    /// <summary>Generates an unguessable token in a form that can be part of an actor name.</summary>
     public string NewSecret() => NewToken().ToString("x16", CultureInfo.InvariantCulture);
 
     /// <summary>Starts a child of the node.</summary>
     public abstract IActorRef Spawn(Props props, string name);
 
-    /// <summary>Stops the node or a child of it.</summary>
+    /// <summary>Stops the node or one of its children.</summary>
     public abstract void Stop(IActorRef actor);
 
-    /// <summary>Has the journal delete its events up to a sequence number.</summary>
+    /// <summary>Deletes the journal's events up to a sequence number, asynchronously.</summary>
     public abstract void DeleteJournalTo(long sequenceNr);
 
-    /// <summary>Tells an actor something in the node's name.</summary>
+    /// <summary>Sends a message with the node as its sender.</summary>
     public void Tell(IActorRef receiver, object message) => receiver.Tell(message, Self);
 
-    /// <summary>Tells another server something in the node's name.</summary>
+    /// <summary>Sends a message to a peer with the node as its sender.</summary>
     public void Tell(Server receiver, IPeerMessage message) => Tell(Resolve(receiver), message);
 
-    /// <summary>Has the pulse vouch for a rest with another server, until that server's process is silent for a time.</summary>
+    /// <summary>
+    /// Registers a quiescent link to a peer with the coalesced heartbeat actor. The link ends when that peer's process has
+    /// been silent for the timeout.
+    /// </summary>
     public void BeginRest(ulong token, Server other, TimeSpan patience) => Tell(
         Pulse!,
         new BeginRest(token, Resolve(other).Path.Address, state.HeaderTo(other.Id), state.Settings.HeartbeatInterval, patience));
 
-    /// <summary>Ends all rests of the node.</summary>
+    /// <summary>Unregisters all of the node's quiescent links.</summary>
     public void EndRests() => Tell(Pulse!, Resting.EndRests.Instance);
 
-    /// <summary>Answers the message that is being handled.</summary>
+    /// <summary>Responds to the sender of the current message.</summary>
     public void Reply(object answer) => Tell(Sender, answer);
 
-    /// <summary>Whether something about a server is worth a line in the log now: each reason once in a while.</summary>
+    /// <summary>
+    /// Returns whether to log a message about a server now. Each combination of server and reason is rate-limited.
+    /// </summary>
     public bool ShouldLog(ServerId server, string reason) => _lines.ShouldLog(server, reason, state.Now);
 }

@@ -4,18 +4,17 @@ using Raft.Actors.Node.State;
 namespace Raft.Actors.Node.Effects;
 
 /// <summary>
-/// The address for the answers to one kind of question. Any sender that reaches the port can send what looks like another
-/// server's answer, and a vote that nobody gave would elect a second leader. So each question names an actor that waits for its
-/// answers, whose name nobody can guess: only a server that was asked, or a listener on the wire, can answer. Servers answer the
-/// sender of a question, whoever it is.
+/// An unguessable reply address for one kind of peer request. Anyone who can reach the port could forge a response, and a
+/// forged vote could elect a second leader. Each request is therefore sent from a child actor with a random name, so only its
+/// recipient or an eavesdropper can respond. Servers always respond to the sender of a request.
 /// </summary>
 internal sealed class QuestionBox(NodeState state, Outbox outbox)
 {
     private IActorRef _box = ActorRefs.Nobody;
 
-    /// <summary>Opens a box for the answers to one question, unless one is open.</summary>
-    /// <param name="question">The question, in the name of the box.</param>
-    /// <returns>The box: the sender of the question.</returns>
+    /// <summary>Starts the actor that receives the responses, unless it is already running.</summary>
+    /// <param name="question">The kind of request, used as the prefix of the actor's name.</param>
+    /// <returns>The actor to use as the sender of the request.</returns>
     public IActorRef Open(string question)
     {
         if (_box.IsNobody())
@@ -26,7 +25,7 @@ internal sealed class QuestionBox(NodeState state, Outbox outbox)
         return _box;
     }
 
-    /// <summary>From now on answers come too late.</summary>
+    /// <summary>Stops the actor. Responses that arrive later are dropped.</summary>
     public void Close()
     {
         if (!_box.IsNobody())

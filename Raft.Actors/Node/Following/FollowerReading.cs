@@ -6,24 +6,24 @@ using Raft.Actors.Replication;
 namespace Raft.Actors.Node.Following;
 
 /// <summary>
-/// Reads on a server that does not lead (dissertation 6.4). A read waits for the leader's read index, and then until this
-/// server has committed that much. A read of bounded staleness is answered at once where this server knows that it is fresh
+/// Serves reads on a server that is not the leader (dissertation 6.4). A read waits for the leader's read index, and then for
+/// the local commit index to reach it. A bounded-staleness read is served immediately if the local state is known to be fresh
 /// enough.
 /// </summary>
 internal sealed class FollowerReading(NodeState state, Outbox outbox, MachineState machine, Serving serving, long firstSequence)
 {
-    // The numbers begin at random: a sender that does not know a question's number cannot answer it.
+    // Sequence numbers start at a random value, so that a read index response cannot be forged.
     private readonly FollowerReads<PendingRead> _reads = new(firstSequence);
 
-    /// <summary>How many reads wait.</summary>
+    /// <summary>The number of waiting reads.</summary>
     public int Count => _reads.Count;
 
     private TimeSpan? Staleness => _reads.FreshAsOf is { } fresh ? state.Now - fresh : null;
 
     private bool HasLeader => state.Configuration.Contains(state.Leader.Id);
 
-    /// <summary>Handles the leader's answer, and the time to ask again.</summary>
-    /// <returns>False where the message is about something else.</returns>
+    /// <summary>Handles read index responses and the retry timer.</summary>
+    /// <returns>False for any other message.</returns>
     public bool Handle(object message)
     {
         switch (message)
@@ -39,12 +39,12 @@ internal sealed class FollowerReading(NodeState state, Outbox outbox, MachineSta
         }
     }
 
-    /// <summary>A read that this server answers though it may not lead.</summary>
+    /// <summary>Handles a read whose consistency level does not require the leader to serve it.</summary>
     public void OnRead(Read read)
     {
         if (serving.WhyNot is { } reason)
         {
-            // At once: how long it takes to get the state nobody knows, and another server can answer.
+            // Reject immediately: recovering the state has no time bound, and another server can serve the read.
             outbox.Reply(new Unavailable(reason));
             return;
         }
@@ -64,9 +64,9 @@ internal sealed class FollowerReading(NodeState state, Outbox outbox, MachineSta
     }
 
     /// <summary>
-    /// Somebody watches what changes from now on, and is told from which index on, as a read would be. The entries that this
-    /// server has applied, or knows to be committed, may be far behind, as right after a start. Old changes would then be told as
-    /// new, or be forgotten by the snapshot that comes.
+    /// Resolves the start index for a watcher that wants only future changes, using the read index. The local applied and
+    /// commit indexes may be far behind, for example just after startup. Starting from them would deliver old changes as new,
+    /// or fail when an incoming snapshot compacts them.
     /// </summary>
     public void OnWatchFromNow(PendingRead read)
     {
@@ -89,7 +89,7 @@ internal sealed class FollowerReading(NodeState state, Outbox outbox, MachineSta
         {
             if (Staleness > bound / 2)
             {
-                // The next ones need not wait then.
+                // Refresh the read index early, so that later reads do not have to wait.
                 _reads.Want();
             }
         }
@@ -131,8 +131,7 @@ internal sealed class FollowerReading(NodeState state, Outbox outbox, MachineSta
     }
 
     /// <summary>
-    /// Asks the leader, once for all reads that wait; again when it takes so long that the question or its answer must be thought
-    /// lost.
+    /// Sends one read index request for all waiting reads, and resends it if the request or its response appears to be lost.
     /// </summary>
     private void Ask()
     {
@@ -144,12 +143,12 @@ internal sealed class FollowerReading(NodeState state, Outbox outbox, MachineSta
         }
     }
 
-    /// <summary>Another server leads, or none: what was asked will not be answered.</summary>
+    /// <summary>Abandons the outstanding read index request, because the previous leader will not respond to it.</summary>
     public void OnLeaderChanged() => _reads.Lose();
 
     /// <summary>
-    /// Answers the reads whose index is committed here and handed out, and asks the leader for the others. Without its state a
-    /// server lets no read wait.
+    /// Serves the reads whose read index is committed and dispatched to the state machine, and requests a read index for the
+    /// others. A server without a state rejects all waiting reads.
     /// </summary>
     public void AnswerOrAsk()
     {
@@ -172,7 +171,9 @@ internal sealed class FollowerReading(NodeState state, Outbox outbox, MachineSta
         Ask();
     }
 
-    /// <summary>A read may have waited too long, or the leader is to be asked again.</summary>
+    /// <summary>
+    /// Fails the reads whose deadline has passed. The tick also causes <c>Settle</c> to retry the read index request.
+    /// </summary>
     private void OnTick()
     {
         var now = state.Now;
@@ -187,10 +188,10 @@ internal sealed class FollowerReading(NodeState state, Outbox outbox, MachineSta
         }
     }
 
-    /// <summary>Takes all reads that wait: this server leads now, and confirms them itself.</summary>
+    /// <summary>Removes and returns all waiting reads. A new leader confirms them itself.</summary>
     public IReadOnlyList<PendingRead> TakeAll() => _reads.TakeWhere(static _ => true);
 
-    /// <summary>Refuses all reads that wait.</summary>
+    /// <summary>Rejects all waiting reads.</summary>
     public void Refuse(RaftFailure reason)
     {
         foreach (var read in TakeAll())

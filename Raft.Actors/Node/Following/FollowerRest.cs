@@ -7,17 +7,20 @@ using Raft.Actors.Resting;
 namespace Raft.Actors.Node.Following;
 
 /// <summary>
-/// A follower's side of a quiet group. It expects no heartbeats while the leader's process vouches for the rest. It tells the
-/// leader nothing when it wakes: its process stops vouching, and that wakes the leader.
+/// The follower's side of quiescence. The follower expects no heartbeats while the coalesced heartbeats of the leader's
+/// process cover the group. It sends nothing when it wakes: its process drops the group from its own coalesced heartbeats,
+/// which wakes the leader.
 /// </summary>
 internal sealed class FollowerRest(NodeState state, Outbox outbox, Serving serving, LocalSnapshots snapshots)
 {
     private ulong? _token;
 
-    /// <summary>Whether this server needs nothing of its leader that only an answer would ask for.</summary>
+    /// <summary>
+    /// Whether this server can quiesce: it needs nothing from the leader that it could request only in a response.
+    /// </summary>
     public bool IsPossible => outbox.Pulse is not null && serving.WhyNot is null && !snapshots.NeedsLeaders;
 
-    /// <summary>The leader that this server follows begins a rest.</summary>
+    /// <summary>Enters quiescence at the request of the current leader.</summary>
     public void Begin(ulong token)
     {
         if (!IsPossible || state.KnownLeader is not { } leader)
@@ -34,10 +37,10 @@ internal sealed class FollowerRest(NodeState state, Outbox outbox, Serving servi
         outbox.BeginRest(token, leader, patience: state.Settings.HeartbeatTimeout);
     }
 
-    /// <summary>This server expects heartbeats again. The leader counts as heard until now.</summary>
+    /// <summary>Leaves quiescence and expects heartbeats again. The last leader contact is set to now.</summary>
     public void Wake() => WakeAsOf(state.Now);
 
-    /// <summary>The leader's process has stopped vouching for a rest.</summary>
+    /// <summary>Wakes the follower when the coalesced heartbeats of the leader's process no longer cover the group.</summary>
     public void OnEnded(RestEnded ended)
     {
         if (ended.Token == _token)
@@ -46,7 +49,9 @@ internal sealed class FollowerRest(NodeState state, Outbox outbox, Serving servi
         }
     }
 
-    /// <summary>Ends a rest that is over: this server woke, needs its leader, or has another one. True if it ends one.</summary>
+    /// <summary>
+    /// Ends quiescence if this server has woken, needs its leader, or has a new leader. Returns whether it did.
+    /// </summary>
     public bool TryEnd()
     {
         if (_token is null || (state.Leader.IsResting && IsPossible))

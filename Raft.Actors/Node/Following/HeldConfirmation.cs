@@ -1,19 +1,18 @@
 namespace Raft.Actors.Node.Following;
 
 /// <summary>
-/// A follower's answer to its leader, held until a write is durable. Later messages of the same leader that wait for the same
-/// write join it: their answer says all that the answers to those before would have said, for a success stands for every
-/// message before it.
+/// A successful AppendEntries response that is held until a journal write is durable. Later requests from the same leader
+/// that wait for the same write are merged into it, because acknowledgements are cumulative.
 /// </summary>
 /// <remarks>
-/// The highest match index stands, whichever message brought it: within a term a leader's log only grows, so that what
-/// matched once matches for as long as the leader is followed.
+/// The highest match index wins, whichever request produced it: a leader's log only grows within its term, so a match stays
+/// valid while this server follows that leader.
 /// </remarks>
-/// <param name="write">The number of the write that it waits for.</param>
-/// <param name="leader">The receiver: one replicator of the leader's.</param>
-/// <param name="append">The message.</param>
-/// <param name="matchIndex">Up to here the logs match.</param>
-/// <param name="commitIndex">Up to here the log is then committed.</param>
+/// <param name="write">The number of the journal write to wait for.</param>
+/// <param name="leader">The leader's replicator, which receives the response.</param>
+/// <param name="append">The request being acknowledged.</param>
+/// <param name="matchIndex">The index up to which the logs match.</param>
+/// <param name="commitIndex">The commit index to adopt once the write is durable.</param>
 internal sealed class HeldConfirmation(long write, IActorRef leader, AppendEntries append, long matchIndex, long commitIndex)
 {
     public IActorRef Leader { get; } = leader;
@@ -27,7 +26,8 @@ internal sealed class HeldConfirmation(long write, IActorRef leader, AppendEntri
     public long CommitIndex { get; private set; } = commitIndex;
 
     /// <summary>
-    /// Lets a message be answered together with this one. False where it waits for another write, or is another leader's.
+    /// Merges a later request into this acknowledgement. Returns false if it waits for a different write or comes from a
+    /// different leader.
     /// </summary>
     public bool TryJoin(long awaitedWrite, IActorRef sender, AppendEntries later, long matches, long committed)
     {

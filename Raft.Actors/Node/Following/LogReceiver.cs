@@ -8,8 +8,8 @@ using Raft.Actors.Node.State;
 namespace Raft.Actors.Node.Following;
 
 /// <summary>
-/// The receiver of AppendEntries (figure 3.1) and of heartbeats. An answer leaves once all that it asserts is durable. Messages
-/// that wait for the same write share one answer: a disk that hangs would otherwise pile answers up.
+/// The receiver side of AppendEntries (figure 3.1) and of heartbeats. A response is sent only once everything that it asserts
+/// is durable. Requests that wait for the same write share one response, so a stalled disk does not accumulate responses.
 /// </summary>
 internal sealed class LogReceiver(
     NodeState state, Outbox outbox, MachineState machine, Serving serving, KeptSnapshots kept, LocalSnapshots snapshots,
@@ -18,11 +18,11 @@ internal sealed class LogReceiver(
     private HeldConfirmation? _latest;
     private (IActorRef Leader, Heartbeat Heartbeat)? _heldHeartbeat;
 
-    /// <summary>Entries of the leader that this server follows.</summary>
-    /// <exception cref="SafetyBrokenException">They contradict a committed entry. Nothing has changed.</exception>
+    /// <summary>Handles an AppendEntries request from the current leader.</summary>
+    /// <exception cref="SafetyBrokenException">The request contradicts a committed entry. The state is unchanged.</exception>
     public void OnAppendEntries(AppendEntries append)
     {
-        // Rule 2: the log must have the entry before them.
+        // Rule 2: the log must contain an entry that matches PrevLogIndex and PrevLogTerm.
         state.CheckAgainstCommitted(append.PrevLogIndex, append.PrevLogTerm, append.Header.From);
         var match = LogMatching.Check(state.Log.View, append.PrevLogIndex, append.PrevLogTerm, append.Entries);
         if (!match.IsMatch)
@@ -38,14 +38,14 @@ internal sealed class LogReceiver(
             return;
         }
 
-        // Rules 3 and 4: conflicting entries go, new ones come.
+        // Rules 3 and 4: truncate conflicting entries and append the new ones.
         Append(append, match.KnownEntries);
         if (match.MatchIndex >= state.CommitIndex)
         {
             state.Safety.Trust();
         }
 
-        // Rule 5: the commit index follows the leader's.
+        // Rule 5: advance the commit index to the leader's.
         Confirm(append, match);
     }
 
@@ -71,14 +71,14 @@ internal sealed class LogReceiver(
     }
 
     /// <summary>
-    /// Whether the log is full of what a snapshot will let go of. Where nothing in it is known to be committed, as
-    /// after a restart of the whole group, no snapshot can, and only the entries to come tell what is: they are taken,
-    /// no more than the leader has, which is bounded itself.
+    /// Returns whether to reject new entries because the log is full and a snapshot will compact it. If no entry is known to
+    /// be committed, as after a restart of the whole group, no snapshot is possible and only new entries can advance the
+    /// commit index. They are then accepted; the leader's own log limit bounds them.
     /// </summary>
     /// <remarks>
-    /// A server whose state machine has stopped takes twice as much: the skip that helps it comes after what a leader
-    /// took in before it stopped too. Entries that no client made it takes in any case: elections may have brought many
-    /// before the skip (seed 760004540).
+    /// A server whose state machine has stopped accepts twice the limit, because the skip entry that it needs follows
+    /// whatever the leader accepted before it stopped too. Such a server always accepts entries that do not come from
+    /// clients, since elections may have added many before the skip (seed 760004540).
     /// </remarks>
     private bool MustRefuse(ReadOnlySpan<LogEntry> entries) => machine.StoppedAt is null
         ? state.IsLogFull && (snapshots.NeedsLeaders || state.CommitIndex > kept.NewestIndex)
@@ -98,8 +98,8 @@ internal sealed class LogReceiver(
     }
 
     /// <summary>
-    /// There is no room for new entries. The leader takes them as lost and tries again at growing intervals; meanwhile
-    /// this server commits what it has. A server that only a snapshot of the leader can help says so.
+    /// Drops new entries because the log is full. The leader treats them as lost and retries with backoff, while this server
+    /// commits what it already has. A server that needs the leader's snapshot responds to say so.
     /// </summary>
     private void RefuseEntries(AppendEntries append, int known)
     {
@@ -121,9 +121,7 @@ internal sealed class LogReceiver(
         }
     }
 
-    /// <summary>
-    /// The log matches the leader's. It is confirmed, and what is committed of it counts, once all of it is durable.
-    /// </summary>
+    /// <summary>Acknowledges matching entries and advances the commit index, once the entries are durable.</summary>
     private void Confirm(AppendEntries append, LogMatch match)
     {
         if (append.TraceParent is { } cause)
@@ -153,7 +151,7 @@ internal sealed class LogReceiver(
         });
     }
 
-    /// <summary>The log does not match the leader's. That holds at once.</summary>
+    /// <summary>Rejects an AppendEntries request. A rejection does not have to wait for the journal.</summary>
     public void Deny(AppendEntries append, LogMatch match) => outbox.Reply(
         NewAnswer(append, append.Sequence, success: false, matchIndex: 0, match.ConflictTerm, match.ConflictIndex));
 
@@ -162,8 +160,8 @@ internal sealed class LogReceiver(
         state.HeaderTo(append.Header.From), sequence, success, matchIndex, conflictTerm, conflictIndex, snapshots.NeedsLeaders);
 
     /// <summary>
-    /// The leader is heard. A heartbeat waits for no entries; only for its term, once, where that is new and not yet durable. The
-    /// latest stands for those before it.
+    /// Responds to a heartbeat. The response never waits for entries, only for a new term to become durable. While it waits,
+    /// only the latest heartbeat is kept.
     /// </summary>
     public void OnHeartbeat(Heartbeat heartbeat)
     {
@@ -194,8 +192,8 @@ internal sealed class LogReceiver(
     }
 
     /// <summary>
-    /// Says with the answer what this server reads, in full where the leader asks for it and does not know it; and why it serves
-    /// nobody, if it does not.
+    /// Sends a heartbeat response. It carries this server's capabilities, in full if the leader asks for them and has an
+    /// outdated digest, and the reason if the server is not serving clients.
     /// </summary>
     private void Answer(IActorRef leader, Heartbeat heartbeat)
     {

@@ -7,16 +7,16 @@ using Raft.Actors.Settings;
 namespace Raft.Actors.Node.Following;
 
 /// <summary>
-/// The requests that this server has passed on to the leader and that are not answered. The answers come through here, because
-/// this server hears that the leader is gone and the client does not. A repeatable request is then passed on to the next
-/// leader. Of the rest nobody knows whether it was done, and its client is told so at once.
+/// Forwards requests to the leader and tracks them until they have a response. Responses are routed back through this server
+/// because it, unlike the client, notices when the leader is gone. An idempotent request is then forwarded to the next
+/// leader. Any other request fails promptly with an unknown outcome.
 /// </summary>
 internal sealed class PassedOnRequests(NodeState state, Outbox outbox)
 {
-    // So many election timeouts a request waits for a next leader.
+    // The number of election timeouts that a request waits for a new leader.
     private const int AwaitedElections = 5;
 
-    // By then nobody waits any more: the request or its answer was lost on its way.
+    // After this long no client is still waiting: the request or its response was lost.
     private static readonly TimeSpan Longest = TimeSpan.FromMinutes(10);
     private static readonly TimeSpan LookEvery = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan RetryAfter = TimeSpan.FromMilliseconds(50);
@@ -31,11 +31,11 @@ internal sealed class PassedOnRequests(NodeState state, Outbox outbox)
     private bool _looksSoon;
     private bool _isStopping;
 
-    /// <summary>How many are not answered.</summary>
+    /// <summary>The number of forwarded requests without a response.</summary>
     public int Count => _open.Count;
 
-    /// <summary>Handles the leader's answers, and the time to look who waits in vain.</summary>
-    /// <returns>False where the message is about something else.</returns>
+    /// <summary>Handles the leader's responses and the expiry timer.</summary>
+    /// <returns>False for any other message.</returns>
     public bool Handle(object message)
     {
         switch (message)
@@ -51,7 +51,9 @@ internal sealed class PassedOnRequests(NodeState state, Outbox outbox)
         }
     }
 
-    /// <summary>Passes a request on for its sender, if that is what this server does (<c>raft.apply-on-follower</c>).</summary>
+    /// <summary>
+    /// Forwards a request to the leader if <c>raft.apply-on-follower</c> allows it. Returns whether the request was handled.
+    /// </summary>
     public bool TryPassOn(IRaftRequest request)
     {
         if (state.Settings.ApplyOnFollower != ApplyOnFollower.Forward || state.KnownLeader is not { } leader)
@@ -78,7 +80,7 @@ internal sealed class PassedOnRequests(NodeState state, Outbox outbox)
         var limits = state.Settings.Intake;
         if (_open.Count >= limits.MaxCommandsInFlight || (_open.Count > 0 && _bytes + size > limits.MaxBytesInFlight))
         {
-            // The leader has no room for more either.
+            // The leader would be at its in-flight limit too.
             outbox.Reply(new Overloaded(_open.Count, RetryAfter));
             return;
         }
@@ -97,7 +99,8 @@ internal sealed class PassedOnRequests(NodeState state, Outbox outbox)
 
     private void OnAnswered(PassedOn passed, object answer)
     {
-        // An earlier copy may be in the log all the same. A client that sent one copy takes SessionExpired for "not done".
+        // An earlier attempt may still be in the log. A client that sent the request only once would take SessionExpired to
+        // mean "not applied".
         var isOpen = answer is RaftFailure { Outcome: Outcome.NotDone } or SessionExpired && passed.Copies > 1
             && passed.Rules.Effect != Effect.None;
         if (isOpen)
@@ -106,12 +109,12 @@ internal sealed class PassedOnRequests(NodeState state, Outbox outbox)
         }
         else if (Forget(passed))
         {
-            // In the leader's name: a client sees by it whom to ask next.
+            // Keep the leader as the sender, so that the client learns where to send its next request.
             passed.Client.Tell(answer, outbox.Sender);
         }
     }
 
-    /// <summary>To be called after each message: another server may lead now, or none.</summary>
+    /// <summary>Resends idempotent requests if the leader has changed. Called after each message.</summary>
     public void FollowLeader()
     {
         if (_open.Count == 0 || _seen == (state.Term, !state.Leader.Id.IsNone))
@@ -134,7 +137,7 @@ internal sealed class PassedOnRequests(NodeState state, Outbox outbox)
         LookSoon();
     }
 
-    // A leader that has handed over answers yet what it had committed.
+    // Allow a short grace period: a leader that has transferred leadership still responds to the commands it committed.
     private void LookSoon()
     {
         if (!_looksSoon && _open.Count > 0)
@@ -144,7 +147,7 @@ internal sealed class PassedOnRequests(NodeState state, Outbox outbox)
         }
     }
 
-    /// <summary>This server stops. Answers that come soon are still handed on.</summary>
+    /// <summary>Begins shutdown. Responses that arrive within a short grace period are still relayed.</summary>
     public void Stop()
     {
         _isStopping = true;
@@ -161,7 +164,7 @@ internal sealed class PassedOnRequests(NodeState state, Outbox outbox)
 
         _looksSoon = false;
 
-        // No next leader speaks to a server that was removed, and that server may never learn why (seed 26122621075).
+        // A new leader never contacts a removed server, which may never learn of its removal (seed 26122621075).
         var patience = state.Leader.Id.IsNone
             ? _ledUntil + (AwaitedElections * state.Settings.ElectionTimeout) - state.Now
             : LookEvery;
@@ -181,7 +184,9 @@ internal sealed class PassedOnRequests(NodeState state, Outbox outbox)
         }
     }
 
-    /// <summary>This server does not hear the answers any more.</summary>
+    /// <summary>
+    /// Fails all pending requests with an unknown outcome, because this server can no longer receive their responses.
+    /// </summary>
     public void EndAll()
     {
         foreach (var passed in _open.Values.ToArray())
@@ -228,7 +233,7 @@ internal sealed class PassedOnRequests(NodeState state, Outbox outbox)
     }
 }
 
-/// <summary>A request that was passed on.</summary>
+/// <summary>A forwarded request that is waiting for its response.</summary>
 internal sealed class PassedOn(long number, IRaftRequest request, IActorRef client, TimeSpan since)
 {
     public long Number => number;
@@ -241,7 +246,7 @@ internal sealed class PassedOn(long number, IRaftRequest request, IActorRef clie
 
     public TimeSpan Since => since;
 
-    /// <summary>The leader that has it.</summary>
+    /// <summary>The leader to which the request was last sent.</summary>
     public ServerId Leader { get; set; }
 
     /// <summary>The term of that leader.</summary>
@@ -249,6 +254,6 @@ internal sealed class PassedOn(long number, IRaftRequest request, IActorRef clie
 
     public int Copies { get; set; }
 
-    /// <summary>Where the answer to the last copy comes in.</summary>
+    /// <summary>The reference that receives the response to the latest attempt.</summary>
     public AnswerRef? Answers { get; set; }
 }

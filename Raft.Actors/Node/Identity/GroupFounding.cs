@@ -7,10 +7,10 @@ using Raft.Actors.Serialization;
 namespace Raft.Actors.Node.Identity;
 
 /// <summary>
-/// Beginning a group (docs/architecture.md, Identity). An empty server cannot know whether a group stands already, whose
-/// disks were lost. So the first voter of the first configuration, by its id, asks each of the others whether it is empty
-/// too. Each pledges itself to this founder, durably, by its vote in term 1: nobody leads term 1, so that the vote is free
-/// for this. With all pledges the founder makes the group's identity and writes the first entry.
+/// Bootstraps a group (docs/architecture.md, Identity). An empty server cannot tell a new group from an existing one in which
+/// it has lost its disk. The coordinator, which is the initial voter with the lowest id, therefore asks every other voter to
+/// confirm that it is empty too. Each does so with a durable bootstrap vote in term 1, which never has a leader. Once it has
+/// all votes, the coordinator derives the group's identity and writes the first entry.
 /// </summary>
 internal sealed class GroupFounding(NodeState state, Outbox outbox)
 {
@@ -27,10 +27,10 @@ internal sealed class GroupFounding(NodeState state, Outbox outbox)
     private string? _refusal;
     private bool _hasEnded;
 
-    /// <summary>Whether this server has never had a part in a group, but for a pledge to let one begin.</summary>
+    /// <summary>Whether this server has never been part of a group, apart from casting a bootstrap vote.</summary>
     public bool IsEmpty => state.Log.LastIndex == 0 && state.Term <= FoundingTerm;
 
-    /// <summary>An operator wants the group to begin.</summary>
+    /// <summary>Handles an operator's bootstrap request.</summary>
     public void OnBootstrap(Bootstrap request)
     {
         if (WhyNoBootstrap(request.Configuration) is { } reason)
@@ -48,7 +48,7 @@ internal sealed class GroupFounding(NodeState state, Outbox outbox)
         Begin(request.Configuration);
     }
 
-    /// <summary>Answers the operator who wants the group to begin, if one waits.</summary>
+    /// <summary>Responds to the operator's pending bootstrap request, if there is one.</summary>
     public void AnswerClient(IRaftReply answer)
     {
         if (_client is { } client)
@@ -59,7 +59,7 @@ internal sealed class GroupFounding(NodeState state, Outbox outbox)
         _client = null;
     }
 
-    /// <summary>Why this server cannot have a part in a first configuration; null where it can.</summary>
+    /// <summary>Returns the reason why this server cannot bootstrap with a configuration, or null if it can.</summary>
     private string? WhyNoBootstrap(Configuration configuration) =>
         !IsEmpty ? StateInWords()
         : !configuration.IsVoter(state.Self) ? $"server {state.Self} would not vote in it ({configuration})"
@@ -73,16 +73,19 @@ internal sealed class GroupFounding(NodeState state, Outbox outbox)
         $"server {state.Self} has state already "
         + $"(term {state.Term}, last entry {state.Log.LastIndex}, group {state.Identity.Group})";
 
-    /// <summary>The founder: the first voter by its id, so that all who know the configuration agree on it.</summary>
+    /// <summary>
+    /// Returns the bootstrap coordinator: the voter with the lowest id, so that all servers with this configuration agree on
+    /// it.
+    /// </summary>
     private static ServerId FounderOf(Configuration configuration) =>
         configuration.Voters.MinBy(static voter => voter.Value, StringComparer.Ordinal);
 
-    /// <summary>Addresses may be written in different ways.</summary>
+    /// <summary>Compares ids and suffrage only, because the same address can be spelled in different ways.</summary>
     private static bool HasSameServers(Configuration one, Configuration other) =>
         one.Servers.Length == other.Servers.Length
         && one.Servers.All(server => other.Find(server.Id)?.Suffrage == server.Suffrage);
 
-    /// <summary>Goes about beginning the group, until it has begun.</summary>
+    /// <summary>Starts bootstrapping with a configuration, and retries until the group exists.</summary>
     public void Begin(Configuration configuration)
     {
         if (_planned.IsEmpty)
@@ -95,8 +98,8 @@ internal sealed class GroupFounding(NodeState state, Outbox outbox)
         OnTick();
     }
 
-    /// <summary>Handles what other servers say of a beginning.</summary>
-    /// <returns>False where the message is about something else.</returns>
+    /// <summary>Handles the bootstrap messages of other servers, and the retry timer.</summary>
+    /// <returns>False for any other message.</returns>
     public bool Handle(object message)
     {
         switch (message)
@@ -121,7 +124,7 @@ internal sealed class GroupFounding(NodeState state, Outbox outbox)
         }
     }
 
-    /// <summary>Asks again those that have not answered.</summary>
+    /// <summary>Resends the bootstrap requests that are still outstanding.</summary>
     private void OnTick()
     {
         if (!IsEmpty || _planned.IsEmpty)
@@ -135,12 +138,12 @@ internal sealed class GroupFounding(NodeState state, Outbox outbox)
         }
         else if (_client is not null && _planned.Find(FounderOf(_planned)) is { } founder)
         {
-            // An operator told this server; the founder need not know it yet.
+            // An operator sent the request to this server, so the coordinator may not know of it yet.
             outbox.Tell(founder, new RequestFounding(state.HeaderTo(founder.Id, FoundingTerm), _planned));
         }
     }
 
-    /// <summary>The reason why the group has not begun; null where this server is not about to begin one.</summary>
+    /// <summary>The reason why the group has not bootstrapped yet; null if this server is not bootstrapping one.</summary>
     public string? InWords =>
         !IsEmpty || _planned.IsEmpty ? null
         : FounderOf(_planned) is var founder && founder != state.Self
@@ -148,7 +151,7 @@ internal sealed class GroupFounding(NodeState state, Outbox outbox)
         : _refusal ?? $"{string.Join(", ", _planned.Voters.Where(voter => !_pledges.ContainsKey(voter)))} has not answered. "
             + "A group begins when each of its first voters is up and empty";
 
-    /// <summary>Another server was told to begin a group whose founder this one is.</summary>
+    /// <summary>Handles a bootstrap request that another server has relayed to this server as the coordinator.</summary>
     private void OnRequestFounding(RequestFounding request)
     {
         if (WhyNoPledge(state.Self, request.Configuration) is null && _planned.IsEmpty)
@@ -174,7 +177,7 @@ internal sealed class GroupFounding(NodeState state, Outbox outbox)
         }
     }
 
-    /// <summary>The vote of term 1, which is given once.</summary>
+    /// <summary>Casts this server's only vote in term 1.</summary>
     private void Pledge(ServerId founder)
     {
         if (state.VotedFor.IsNone)
@@ -184,7 +187,8 @@ internal sealed class GroupFounding(NodeState state, Outbox outbox)
 
         if (founder == state.Self && !_pledges.ContainsKey(state.Self))
         {
-            // The founder's own counts when it is durable, so that whatever happens it makes the same first entry again.
+            // The coordinator's own vote counts only once it is durable, so that it produces the same first entry after a
+            // crash.
             state.Journal.WhenDurable(
                 () =>
                 {
@@ -201,7 +205,9 @@ internal sealed class GroupFounding(NodeState state, Outbox outbox)
             ? $"server {FounderOf(configuration)} is to begin with {configuration}, and not {founder}"
             : null);
 
-    /// <summary>A founder asks whether this server is empty too.</summary>
+    /// <summary>
+    /// Handles a coordinator's request for a bootstrap vote, which is granted only if this server is empty.
+    /// </summary>
     private void OnRequestPledge(RequestPledge request)
     {
         var founder = request.Header.From;
@@ -223,7 +229,7 @@ internal sealed class GroupFounding(NodeState state, Outbox outbox)
             () => outbox.Tell(sender, new PledgeResponse(header, Refusal: null)), key: (nameof(RequestPledge), sender));
     }
 
-    /// <summary>A server has answered this founder.</summary>
+    /// <summary>Records a server's response to this coordinator's vote request.</summary>
     private void OnPledgeResponse(PledgeResponse response)
     {
         var server = response.Header.From;
@@ -245,7 +251,8 @@ internal sealed class GroupFounding(NodeState state, Outbox outbox)
     }
 
     /// <summary>
-    /// The client is told that it was not done, and so it must not be done later. A beginning by the settings goes on.
+    /// Fails the operator's request and cancels the bootstrap, which must not happen after it was reported as not done. A
+    /// bootstrap from the settings continues.
     /// </summary>
     private void GiveUpBootstrap(string refusal)
     {
@@ -264,7 +271,9 @@ internal sealed class GroupFounding(NodeState state, Outbox outbox)
         }
     }
 
-    /// <summary>Each vote belongs to the journal that pledged. The group's identity follows from these.</summary>
+    /// <summary>
+    /// Binds each voter to the journal that cast its bootstrap vote, and derives the group's identity from the result.
+    /// </summary>
     private Configuration WithIdentities(Configuration configuration)
     {
         var identified = configuration.Servers.Select(server => server with { Journal = _pledges.GetValueOrDefault(server.Id) });
@@ -272,7 +281,7 @@ internal sealed class GroupFounding(NodeState state, Outbox outbox)
         return new Configuration(first.Servers, GroupIdentity.Of(first));
     }
 
-    /// <summary>The founder's part: the first entry, and when it is durable the same for all who pledged themselves.</summary>
+    /// <summary>Writes the first entry on the coordinator and, once it is durable, sends it to the other voters.</summary>
     private void WriteAndTell(Configuration configuration)
     {
         WriteFirstEntry(configuration);
@@ -286,7 +295,7 @@ internal sealed class GroupFounding(NodeState state, Outbox outbox)
         });
     }
 
-    /// <summary>The founder has begun the group.</summary>
+    /// <summary>Writes the first entry that the coordinator has announced.</summary>
     private void OnBeginGroup(BeginGroup begin)
     {
         if (IsEmpty && state.VotedFor == begin.Header.From && !begin.Configuration.Identity.IsNone
@@ -304,10 +313,13 @@ internal sealed class GroupFounding(NodeState state, Outbox outbox)
         state.Append(new LogEntry(FirstEntry, FoundingTerm, EntryKind.Configuration, encoded, default, 0));
     }
 
-    /// <summary>The node takes no part any more.</summary>
+    /// <summary>Stops receiving vote responses, because the node no longer participates in the group.</summary>
     public void Stop() => _box.Close();
 
-    /// <summary>Ends once the log has begun: by the founder's entry, or by a leader's entries or snapshot.</summary>
+    /// <summary>
+    /// Completes the bootstrap once the log is not empty, whether from the coordinator's entry or from a leader's entries or
+    /// snapshot.
+    /// </summary>
     public void EndIfBegun()
     {
         if (!_hasEnded && state.Log.LastIndex > 0)
@@ -323,14 +335,17 @@ internal sealed class GroupFounding(NodeState state, Outbox outbox)
         _box.Close();
         var (index, configuration) = state.Configurations.At(Math.Max(FirstEntry, state.Log.BaseIndex));
 
-        // An empty server has a vote only where it has pledged itself: then the group began as planned, and has changed since.
+        // An empty server can be a voter only if it cast a bootstrap vote. In that case the group bootstrapped as planned and
+        // has changed since.
         IRaftReply answer = HasSameServers(configuration, _planned) || state.IsVoter
             ? new ConfigurationChanged(index, configuration)
             : new ConfigurationRefused($"a group stands already, with {configuration}");
         state.Journal.WhenDurable(() => AnswerClient(answer));
     }
 
-    /// <summary>A discovery asks, in a founder's place; see <see cref="OnRequestPledge"/>.</summary>
+    /// <summary>
+    /// Handles a bootstrap vote request from discovery, which acts for the coordinator; see <see cref="OnRequestPledge"/>.
+    /// </summary>
     public void OnPledgeBootstrap(PledgeBootstrap request)
     {
         if (WhyNoPledge(request.Coordinator, request.Configuration) is { } reason)

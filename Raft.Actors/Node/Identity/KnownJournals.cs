@@ -4,10 +4,15 @@ using Raft.Actors.Node.State;
 
 namespace Raft.Actors.Node.Identity;
 
-/// <summary>A vote belongs to a journal (docs/architecture.md, Identity).</summary>
+/// <summary>
+/// Enforces that a server's votes and acknowledgements count only with the journal recorded in the configuration
+/// (docs/architecture.md, Identity).
+/// </summary>
 internal static class KnownJournals
 {
-    /// <summary>Whether what a server says counts for the group. Says so in the log where it does not.</summary>
+    /// <summary>
+    /// Returns whether a peer's message counts toward a quorum, and logs a warning if the peer's journal has changed.
+    /// </summary>
     public static bool Counts(NodeState state, Outbox outbox, PeerHeader header)
     {
         var configuration = state.Configuration;
@@ -16,7 +21,7 @@ internal static class KnownJournals
             return true;
         }
 
-        // A server that was just removed still answers, and has lost nothing.
+        // A server that was just removed may still respond. It has lost nothing, so there is no warning.
         if (configuration.Contains(header.From) && outbox.ShouldLog(header.From, "journal"))
         {
             outbox.Logger.Warning(

@@ -6,22 +6,25 @@ using Raft.Actors.Node.State;
 namespace Raft.Actors.Node.Identity;
 
 /// <summary>
-/// Whether this server is a member of its group, and what it warns of when its settings and the group do not fit.
+/// Tracks whether this server is a member of its group, and warns when its settings no longer match the group's
+/// configuration.
 /// </summary>
 internal sealed class OwnMembership(NodeState state, Outbox outbox)
 {
     private bool _wasMember;
     private bool _hasWarnedOfOldList;
 
-    /// <summary>Whether this server was a member in this life, knows that it was removed, and is set to stop then.</summary>
+    /// <summary>
+    /// Whether this incarnation was a member, its removal is committed, and <c>raft.shutdown-on-remove</c> is on.
+    /// </summary>
     public bool MustLeave =>
         state.Settings.ShutdownOnRemove && _wasMember && state.Configurations.IsLatestCommitted
         && !state.Configuration.Contains(state.Self);
 
-    /// <summary>A snapshot is this server's state: its configuration is committed.</summary>
+    /// <summary>Records whether a committed configuration, such as a snapshot's, includes this server.</summary>
     public void Learn(Configuration committed) => _wasMember |= committed.Contains(state.Self);
 
-    /// <summary>A configuration is committed.</summary>
+    /// <summary>Handles a newly committed configuration.</summary>
     public void OnCommitted(long index, Configuration configuration)
     {
         outbox.Logger.Info("{0} knows the configuration of entry {1} to be committed: {2}", state.Name, index, configuration);
@@ -35,8 +38,9 @@ internal sealed class OwnMembership(NodeState state, Outbox outbox)
     }
 
     /// <summary>
-    /// Warns where this server would begin a group all alone if it lost its disk, though it has company: its settings
-    /// were changed since the group grew. Only this server can tell, and only while it has its journal.
+    /// Warns if the group has other members, but the settings would make this server bootstrap a group by itself after losing
+    /// its disk. This happens when the settings were changed after the group grew. Only this server can detect it, and only
+    /// while it has its journal.
     /// </summary>
     public void WarnOfBeginningAlone()
     {
@@ -51,8 +55,8 @@ internal sealed class OwnMembership(NodeState state, Outbox outbox)
     }
 
     /// <summary>
-    /// Servers that lost their disks begin a group by this list, and no server that it names would tell them that one
-    /// stands.
+    /// Warns if <c>raft.servers</c> lists none of the current voters. If the listed servers lost their disks, they would
+    /// bootstrap a second group, and none of them would know that one exists.
     /// </summary>
     private void WarnOfOldList(Configuration configuration)
     {

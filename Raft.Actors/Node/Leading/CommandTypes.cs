@@ -6,21 +6,21 @@ using Raft.Actors.Serialization;
 namespace Raft.Actors.Node.Leading;
 
 /// <summary>
-/// Upgrades (docs/run.md): servers announce which types they read, and a leader takes no command with a type
-/// that a voter is known not to read. So a group that is half upgraded commits nothing at which some of its servers
-/// must stop.
+/// Protects rolling upgrades (docs/run.md). Servers announce the types that they can deserialize, and the leader rejects a
+/// command with a type that a voter is known not to support. A partly upgraded group therefore commits nothing that would
+/// stop some of its servers.
 /// </summary>
 internal sealed class CommandTypes(NodeState state, MachineState machine, Followers followers)
 {
-    // A log may have a gigabyte. Comparing this much of it keeps the leader for some hundredths of a second.
+    // A log can hold a gigabyte. Scanning this much of it blocks the leader for some tens of milliseconds.
     private const long ComparedAtOnce = 16 * 1024 * 1024;
 
-    // After so much the leader turns to its mailbox for a while.
+    // After each full slice the scan pauses, so that the leader can process its mailbox.
     private TimeSpan _pausesUntil;
 
     /// <summary>
-    /// Names a voter that is known not to read a command, with all the objects in it; null where no voter is. One that has not
-    /// answered in this term has announced nothing: it holds nobody up.
+    /// Returns a rejection reason if the leader or a voter is known not to support a type in the command, or null. A voter
+    /// that has not responded in this term has announced nothing, and does not block the command.
     /// </summary>
     public string? WhyNotRead(Proposal proposal)
     {
@@ -49,8 +49,8 @@ internal sealed class CommandTypes(NodeState state, MachineState machine, Follow
     }
 
     /// <summary>
-    /// Why a server is not known to read every type in the log; null where it is. Each call goes on where the one
-    /// before stopped, and a long log takes several.
+    /// Returns the reason why a server is not yet known to support every type in the log, or null if it is. The scan is
+    /// incremental, so a long log takes several calls.
     /// </summary>
     public string? WhyNotAllRead(Abilities abilities, PendingChange change)
     {

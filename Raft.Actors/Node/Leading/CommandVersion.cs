@@ -6,14 +6,14 @@ using Raft.Actors.Node.State;
 namespace Raft.Actors.Node.Leading;
 
 /// <summary>
-/// The version of the group's commands (docs/architecture.md, The version of the commands), as a leader raises it: once
-/// every member supports the next one. Nonvoters too, because they apply the same commands.
+/// Raises the group's command version once every member supports a higher one (docs/architecture.md, The version of the
+/// commands). Nonvoters are included, because they apply the same commands.
 /// </summary>
 internal sealed class CommandVersion(NodeState state, Outbox outbox, MachineState machine, Followers followers)
 {
     /// <summary>
-    /// The configuration with the highest version that every member has just said it supports; null where that is no
-    /// higher.
+    /// Returns a configuration with the highest version that every member has recently announced, or null if that is not
+    /// above the current version.
     /// </summary>
     public Configuration? Next()
     {
@@ -31,7 +31,7 @@ internal sealed class CommandVersion(NodeState state, Outbox outbox, MachineStat
         return configuration.WithStateMachineVersion(next);
     }
 
-    /// <summary>Why a command that needs a version of the group is not taken; null where it is.</summary>
+    /// <summary>Returns a rejection reason if a command needs a higher version than the group's, or null.</summary>
     public string? WhyNot(int needed)
     {
         var configuration = state.Configuration;
@@ -54,7 +54,9 @@ internal sealed class CommandVersion(NodeState state, Outbox outbox, MachineStat
                 : $"{string.Join(", ", behind)}; upgrade it, or remove it from the group");
     }
 
-    /// <summary>The version that a member's state machine supports; null where it has not said so of late.</summary>
+    /// <summary>
+    /// Returns the version that a member's state machine supports, or null if it has not announced one recently.
+    /// </summary>
     private int? SupportedBy(ServerId server) =>
         server == state.Self ? machine.Version.Abilities.StateMachineVersion
         : followers.IsHeard(server) ? followers.Find(server)?.Abilities?.StateMachineVersion

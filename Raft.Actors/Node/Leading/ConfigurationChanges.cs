@@ -10,8 +10,8 @@ using Raft.Actors.Serialization;
 namespace Raft.Actors.Node.Leading;
 
 /// <summary>
-/// Changes of the configuration, one server at a time (dissertation, chapter 4). A configuration counts from when it is appended;
-/// the arithmetic is in <see cref="ConfigurationRules"/>, <see cref="QuorumHealth"/> and <see cref="CatchUp"/>.
+/// Performs single-server membership changes (dissertation, chapter 4). A configuration takes effect as soon as it is
+/// appended. The rules are in <see cref="ConfigurationRules"/>, <see cref="QuorumHealth"/> and <see cref="CatchUp"/>.
 /// </summary>
 internal sealed class ConfigurationChanges(
     NodeState state, Outbox outbox, Leadership leadership, Followers followers, HandOver handOver, Intake intake,
@@ -19,13 +19,14 @@ internal sealed class ConfigurationChanges(
 {
     private PendingChange? _change;
 
-    /// <summary>
-    /// Why no change may begin; null where one may. One change at a time, and none before the leader has committed an
-    /// entry of its own term: without the second rule two leaders in turn could each commit by a majority that does not
-    /// overlap the other's (raft-dev, "bug in single-server membership changes", 2015). Nor by a leader that hears no
-    /// quorum: one that wakes from a pause knows nothing of the disks that were lost meanwhile, and would leave a
-    /// majority that needs one of them (seeds 731001130, 731005064).
-    /// </summary>
+    /// <summary>The reason why no membership change may start now; null if one may.</summary>
+    /// <remarks>
+    /// Only one change runs at a time, and none starts before the leader has committed an entry of its own term. Without the
+    /// second rule, two successive leaders could commit with disjoint majorities (raft-dev, "bug in single-server membership
+    /// changes", 2015).
+    /// <para>The leader also needs recent contact with a quorum. After a pause it would not know which disks were lost in the
+    /// meantime, and could leave a majority that depends on one of them (seeds 731001130, 731005064).</para>
+    /// </remarks>
     public string? WhyNotNow =>
         leadership.QuorumSilence > state.Settings.LeaderLeaseTimeout
             ? $"no quorum has answered the leader for {state.Settings.LeaderLeaseTimeout.TotalSeconds:0.###} s; "
@@ -37,12 +38,12 @@ internal sealed class ConfigurationChanges(
         : null;
 
     /// <summary>
-    /// The obstacle that keeps a server from becoming a voter though it has caught up; null where nothing does, or no such change
-    /// is under way.
+    /// Returns the reason why a server that has caught up is not promoted yet, or null if there is none or the server is not
+    /// being promoted.
     /// </summary>
     public string? WhyWaits(ServerId server) => _change is { } change && change.Request.Server == server ? change.Waits : null;
 
-    /// <summary>An operator asks for a change.</summary>
+    /// <summary>Handles an operator's membership change request.</summary>
     public void OnRequest(MembershipRequest request)
     {
         if (handOver.IsUnderWay)
@@ -61,7 +62,7 @@ internal sealed class ConfigurationChanges(
         Begin(request, outbox.Sender, hasAnswered: false);
     }
 
-    /// <summary>Appends another configuration, which counts at once.</summary>
+    /// <summary>Appends a configuration entry, which takes effect immediately.</summary>
     public void Append(Configuration next)
     {
         outbox.Logger.Info("{0} changes the configuration in entry {1} to {2}", state.Name, state.Log.LastIndex + 1, next);
@@ -75,7 +76,7 @@ internal sealed class ConfigurationChanges(
     }
 
     /// <summary>
-    /// A configuration is committed: the change that brought it is done, unless its server must still catch up.
+    /// Completes the pending change when its configuration is committed, unless its server still has to catch up.
     /// </summary>
     public void OnCommitted(long index, Configuration configuration)
     {
@@ -89,11 +90,12 @@ internal sealed class ConfigurationChanges(
         }
     }
 
-    /// <summary>Makes a nonvoter a voter once it has caught up.</summary>
+    /// <summary>Starts the catch-up phase of a nonvoter, which is promoted to voter when it has caught up.</summary>
     public void BeginCatchUp(MembershipRequest request, IActorRef client) => BeginCatchUp(new PendingChange(request, client));
 
     /// <summary>
-    /// A new voter votes once it is close to the log and answers heartbeats; one that takes too long stays a nonvoter.
+    /// Promotes the pending voter once it has nearly caught up and responds to heartbeats. If the catch-up times out, it
+    /// stays a nonvoter.
     /// </summary>
     public void PromoteIfClose()
     {
@@ -133,7 +135,10 @@ internal sealed class ConfigurationChanges(
             && now - contact <= state.Settings.LeaderLeaseTimeout;
     }
 
-    /// <summary>The server that is to be added or to move has answered, or has not in time.</summary>
+    /// <summary>
+    /// Continues or rejects the pending change, depending on whether the server being added or moved responded to the probe
+    /// in time.
+    /// </summary>
     public void OnServerProbed(ServerProbed probed)
     {
         if (_change is not { Probe: { } probe } change || !probe.Equals(outbox.Sender))
@@ -167,8 +172,8 @@ internal sealed class ConfigurationChanges(
     }
 
     /// <summary>
-    /// The leadership ends: a change that has begun has an open outcome; one that still waited for its server was not
-    /// done.
+    /// Fails the pending change when leadership is lost. A change that has started has an unknown outcome; one that was still
+    /// probing its server was not applied.
     /// </summary>
     public void LoseLeadership()
     {
@@ -180,7 +185,7 @@ internal sealed class ConfigurationChanges(
         End(new LeadershipLost(Math.Max(_change?.Index ?? 0, state.Configurations.LatestIndex), leadership.Term));
     }
 
-    /// <summary>The node ends: says so.</summary>
+    /// <summary>Fails the pending change with an unknown outcome, because the node is stopping.</summary>
     public void Fail(Func<long, RaftFailure> openOutcome)
     {
         if (_change is { } change)
@@ -194,10 +199,10 @@ internal sealed class ConfigurationChanges(
             + (change.Waits is { } reason ? $"become fit to vote first: {reason}" : "catch up first")
         : $"the leader waits for an answer of {change.Request.Server}, which is to be added or to move";
 
-    /// <summary>Ends what a new request takes the place of.</summary>
+    /// <summary>Cancels the pending change if a new request supersedes it.</summary>
     private void MakeWayFor(MembershipRequest request)
     {
-        // Its server is given up, so that what it waits for is no reason to let it stay.
+        // The server is being removed, so its unfinished catch-up must not block the removal.
         if (request is RemoveServer && _change is { CatchUp: not null } abandoned && abandoned.Request.Server == request.Server
             && state.Configurations.IsLatestCommitted)
         {
@@ -211,12 +216,12 @@ internal sealed class ConfigurationChanges(
 
         if (_change is { CatchUp: not null } own && own.Client.IsNobody() && state.Configurations.IsLatestCommitted)
         {
-            // A lost journal's server, which the leader makes a voter again by itself, goes on afterwards.
+            // The leader started this promotion itself, for a server that lost its journal, and resumes it later.
             _change = null;
         }
     }
 
-    /// <summary>Begins a change, or asks its server first whether it is there.</summary>
+    /// <summary>Starts a change, first probing its server if necessary.</summary>
     private void Begin(MembershipRequest request, IActorRef client, bool hasAnswered)
     {
         var (configuration, latestIndex) = (state.Configuration, state.Configurations.LatestIndex);
@@ -259,7 +264,10 @@ internal sealed class ConfigurationChanges(
         _change = change;
     }
 
-    /// <summary>Why this server must not get company yet (<see cref="LoneBeginning"/>); null where it may.</summary>
+    /// <summary>
+    /// Returns the reason against adding a second server while this one could bootstrap a group by itself
+    /// (<see cref="LoneBeginning"/>), or null.
+    /// </summary>
     private string? WhyNoCompany(MembershipRequest request) =>
         request is AddVoter or AddNonvoter
         && !state.Configuration.Contains(request.Server)
@@ -279,11 +287,16 @@ internal sealed class ConfigurationChanges(
         : machine.RemovalCheck is { } check && machine.LastApplied >= leadership.Commitment.StartIndex ? check(request.Server)
         : "the leader has not applied the current partition map yet; try again in a moment";
 
-    /// <summary>Why the change would leave no majority that follows; null where it would not, or is forced.</summary>
+    /// <summary>
+    /// Returns a rejection reason if the change would leave no healthy majority, or null if it would not or is forced.
+    /// </summary>
     private string? WhyNoMajority(MembershipRequest request, Configuration next) =>
         request.Force ? null : QuorumHealth.WhyNot(state.Configuration, next, IsHealthy);
 
-    /// <summary>Whether a voter answers heartbeats with the journal that its vote belongs to. The leader hears itself.</summary>
+    /// <summary>
+    /// Returns whether a voter responds to heartbeats with the journal recorded in the configuration. The leader always
+    /// counts as responsive.
+    /// </summary>
     private bool IsHealthy(ServerId voter) =>
         voter == state.Self
             ? state.Configuration.Counts(state.Self, state.Identity.Journal)
@@ -293,12 +306,13 @@ internal sealed class ConfigurationChanges(
                     voter, hasConfirmed: followers.MatchOf(follower) > 0, state.Now, state.Settings.LeaderLeaseTimeout);
 
     /// <summary>
-    /// Whether the server has to answer before the configuration says where it is. A leader need not ask itself.
+    /// Returns whether the server must respond to a probe before its address enters the configuration. The leader does not
+    /// probe itself.
     /// </summary>
     private bool MustAnswerFirst(MembershipRequest request) =>
         !request.Force && request is AddVoter or AddNonvoter && request.Server != state.Self;
 
-    /// <summary>Asks the server whether it is there. No other change is begun meanwhile.</summary>
+    /// <summary>Probes whether the server is reachable. No other change starts in the meantime.</summary>
     private void Probe(MembershipRequest request, IActorRef client, Server server)
     {
         var (link, settings) = (followers.LinkTo(server), state.Settings);
@@ -317,9 +331,9 @@ internal sealed class ConfigurationChanges(
     }
 
     /// <summary>
-    /// Why a server that has caught up does not vote yet; null where it may. Its vote would belong to a journal that is
-    /// lost, would count towards a majority that cannot apply what it commits, or would have the leader refuse commands that
-    /// the group uses.
+    /// Returns the reason why a server that has caught up cannot be promoted yet, or null if it can. Promotion must not bind
+    /// a vote to a lost journal, create a majority that cannot apply what it commits, or force the leader to reject commands
+    /// that the group uses.
     /// </summary>
     private string? WhyNotPromoted(ServerId server, PendingChange change) =>
         followers.Find(server) is not { } follower || !(follower.AnsweredSentAt >= (change.CloseSince ??= state.Now))

@@ -9,9 +9,9 @@ using Raft.Actors.Serialization;
 namespace Raft.Actors.Node.Leading;
 
 /// <summary>
-/// The leader's part of a consistency check (docs/integrity.md). One entry makes all replicas hash their states at its index.
-/// Their hashes arrive with heartbeat responses, and a second entry commits the result. Only a committed result isolates a
-/// replica, so two replicas never give up their states on each other's word.
+/// The leader's side of a consistency check (docs/integrity.md). One entry makes all replicas hash their states at its index.
+/// The hashes arrive with heartbeat responses, and a second entry commits the result. Only a committed result isolates a
+/// replica, so two replicas can never each discard their state in favour of the other's.
 /// </summary>
 internal sealed class ConsistencyChecks(
     NodeState state, Outbox outbox, MachineState machine, Leadership leadership, Followers followers, HandOver handOver,
@@ -93,7 +93,7 @@ internal sealed class ConsistencyChecks(
         _dueAt = null;
         if (_isProbing || IsRunning || !IsReady)
         {
-            // The leader is awake then, and schedules the check again.
+            // In these cases the leader is not quiescent, so a later tick reschedules the check.
             return;
         }
 
@@ -213,7 +213,10 @@ internal sealed class ConsistencyChecks(
         outbox.Timers.Cancel(NodeTick.Check);
     }
 
-    /// <summary>A source that needs a snapshot would get none from the replicas that it outvotes.</summary>
+    /// <summary>
+    /// Returns whether a source can catch up from the log. If it needed a snapshot, the replicas that it outvotes could not
+    /// send one.
+    /// </summary>
     private bool CanLeadRepair(ServerId source) =>
         source == state.Self || followers.Find(source)?.Progress?.MatchIndex >= state.Log.BaseIndex;
 
@@ -232,7 +235,7 @@ internal sealed class ConsistencyChecks(
 
     private CheckedMember MemberOf(ServerId server, JournalIdentity journal, ReplicaReport? report, long index)
     {
-        // The last result also remembers a copy whose server could not store its mark.
+        // The last result also records that a state is a copy, in case its server failed to store the marker.
         var before = _own.LastCheck?.Replicas.FirstOrDefault(replica => replica.ServerId == server);
         var hasReported = HasReported(report, index);
         var check = new ReplicaCheck(

@@ -7,16 +7,16 @@ using Raft.Actors.Telemetry;
 
 namespace Raft.Actors.Node.Leading;
 
-/// <summary>Reports on a leader's followers, for observers and operators. Nothing here decides anything.</summary>
+/// <summary>
+/// Reports the status of a leader's followers to observers, metrics and operators. It does not affect the protocol.
+/// </summary>
 internal sealed class FollowerReports(
     NodeState state, MachineState machine, Leadership leadership, Followers followers, Observing observing)
 {
     private readonly FollowerSilence _silence = new();
     private readonly TimeSpan _since = state.Now;
 
-    /// <summary>
-    /// Tells observers which followers have fallen silent, which answer again, and how far snapshots have come.
-    /// </summary>
+    /// <summary>Publishes failed and resumed heartbeats, and the progress of snapshot transfers, to observers.</summary>
     public void OnTick()
     {
         var (group, self, now) = (state.Settings.Group, state.Self, state.Now);
@@ -48,13 +48,16 @@ internal sealed class FollowerReports(
         }
     }
 
-    /// <summary>Gives the gauges how far the followers are.</summary>
+    /// <summary>Updates the gauges for follower lag and last contact.</summary>
     public void ShowInMetrics() => state.Metrics.Show(leadership.Term, [.. followers.Present.Select(SeenOf)]);
 
-    /// <summary>How far each follower is.</summary>
+    /// <summary>Returns the replication status of each follower.</summary>
     public IEnumerable<FollowerStatus> Statuses() => followers.Present.Select(StatusOf);
 
-    /// <summary>A rest counts as contact here. It never does for the lease.</summary>
+    /// <summary>
+    /// Returns the time of the last contact with a follower. Quiescence counts as contact here, but never for the leader
+    /// lease.
+    /// </summary>
     private TimeSpan? ContactWith(FollowerActors follower) =>
         leadership.Lease.LastContact(follower.Server.Id) is var contact && follower.RestedUntil > contact
             ? follower.RestedUntil

@@ -6,35 +6,30 @@ using Raft.Actors.Replication;
 
 namespace Raft.Actors.Node.Leading;
 
-/// <summary>
-/// A leader's followers: an actor that replicates and one that sends heartbeats for each, from the term's start to its
-/// end.
-/// </summary>
+/// <summary>Manages a leader's followers for one term. Each follower has a replicator actor and a heartbeat actor.</summary>
 internal sealed class Followers(NodeState state, Outbox outbox, Leadership leadership, bool isTrusted)
 {
-    // The actors of servers that were removed and must still learn of it.
+    // Removed servers that have not yet learned of their removal.
     private readonly List<FollowerActors> _leaving = [];
     private LogAdvanced? _published;
     private long _round;
 
-    /// <summary>The members' actors.</summary>
+    /// <summary>The followers in the current configuration.</summary>
     public ImmutableArray<FollowerActors> Present { get; private set; } = [];
 
-    /// <summary>Whether a server that was removed must still learn of it.</summary>
+    /// <summary>Whether a removed server has yet to learn of its removal.</summary>
     public bool AreSomeLeaving => _leaving.Count > 0;
 
-    /// <summary>Whether the log or the commit index has changed since the replicators were shown them.</summary>
+    /// <summary>Whether the log or the commit index has changed since they were last published to the replicators.</summary>
     public bool HasNews => _published?.CommitIndex != state.CommitIndex || !ReferenceEquals(_published.Log, state.Log.View);
 
-    /// <summary>The actors of a member; null where the server is no member, or is this one.</summary>
+    /// <summary>Returns a member's follower state, or null if the server is not a member or is this server.</summary>
     public FollowerActors? Find(ServerId follower) => Present.FirstOrDefault(known => known.Server.Id == follower);
 
-    /// <summary>
-    /// A name for a follower's actor that no other has had and nobody can guess (<see cref="AnswerBox"/>).
-    /// </summary>
+    /// <summary>Generates a unique, unguessable name for a follower's actor (see <see cref="AnswerBox"/>).</summary>
     public string NewName(ServerId follower) => $"{follower}-{outbox.NewSecret()}-{leadership.Term}";
 
-    /// <summary>The connection to a server in this term.</summary>
+    /// <summary>Creates the link to a server for this term.</summary>
     public FollowerLink LinkTo(Server server) =>
         new(state.Settings.Group, state.Self, server.Id, leadership.Term, outbox.Resolve(server))
         {
@@ -42,20 +37,17 @@ internal sealed class Followers(NodeState state, Outbox outbox, Leadership leade
             CatchUpBytesPerSecond = server.Suffrage == Suffrage.Voter ? 0 : state.Settings.Membership.CatchUpBytesPerSecond,
         };
 
-    /// <summary>
-    /// Up to where a follower's journal is known to equal this log; 0 where it is not the journal that the
-    /// configuration knows.
-    /// </summary>
+    /// <summary>Returns a follower's match index, or 0 if its journal is not the one recorded in the configuration.</summary>
     public long MatchOf(FollowerActors follower) =>
         follower.Progress is { } progress && state.Configuration.Counts(follower.Server.Id, progress.Journal)
             ? progress.MatchIndex
             : 0;
 
-    /// <summary>Whether a server has answered a heartbeat of late, with whatever journal.</summary>
+    /// <summary>Returns whether a server has responded to a heartbeat recently, regardless of its journal identity.</summary>
     public bool IsHeard(ServerId server) =>
         Find(server)?.HeardAt is { } heardAt && state.Now - heardAt <= state.Settings.LeaderLeaseTimeout;
 
-    /// <summary>Starts the actors of members that have none yet.</summary>
+    /// <summary>Starts the actors for members that do not have any yet.</summary>
     public void Start()
     {
         foreach (var server in state.Configuration.Servers)
@@ -71,7 +63,7 @@ internal sealed class Followers(NodeState state, Outbox outbox, Leadership leade
     {
         var link = LinkTo(server);
 
-        // Akka.NET compiles whatever is computed inside of the expression, each time.
+        // Copy to locals first: Akka.NET compiles any computation inside the Props expression on every call.
         var (settings, random) = (state.Settings, new Random(state.Random.Next()));
         var log = new LogAdvanced(state.Log.View, state.CommitIndex, state.Log.Skips.All);
         var (last, interval, timeout) = (log.Log.LastIndex, settings.HeartbeatInterval, settings.HeartbeatTimeout);
@@ -85,14 +77,14 @@ internal sealed class Followers(NodeState state, Outbox outbox, Leadership leade
             outbox.Spawn(heartbeat.On(settings.Dispatcher), $"heartbeat-{name}"));
         if (_round > 0)
         {
-            // Those who read now wait for this server too, if it votes.
+            // If this server is a voter, the reads in the current round may need its acknowledgement too.
             outbox.Tell(follower.Heartbeat, new BeginRound(_round));
         }
 
         return follower;
     }
 
-    /// <summary>Stops all, at the end of the term.</summary>
+    /// <summary>Stops the actors of all followers at the end of the leadership.</summary>
     public void StopAll()
     {
         foreach (var follower in Present.Concat(_leaving))
@@ -102,8 +94,8 @@ internal sealed class Followers(NodeState state, Outbox outbox, Leadership leade
     }
 
     /// <summary>
-    /// Takes up another configuration: new members get their actors, those that moved get new ones, and those that were removed
-    /// keep theirs until they know it. Its voters count from here on.
+    /// Applies a new configuration, whose voters count immediately. Starts actors for new members, and replaces those of
+    /// members whose address changed. Removed members keep their actors until they have learned of their removal.
     /// </summary>
     public void OnConfigurationChanged()
     {
@@ -136,12 +128,12 @@ internal sealed class Followers(NodeState state, Outbox outbox, Leadership leade
         leadership.Commitment.SetVoters(state.Configuration.Voters);
         foreach (var follower in Present)
         {
-            // A new voter has confirmed entries before it counted.
+            // A newly promoted voter has already acknowledged entries as a nonvoter.
             leadership.Commitment.Match(follower.Server.Id, MatchOf(follower));
         }
     }
 
-    /// <summary>Lets go of servers whose removal is committed and that had their time to learn of it.</summary>
+    /// <summary>Stops replicating to removed servers one election timeout after their removal was committed.</summary>
     public void LetGoOfRemoved()
     {
         foreach (var leaving in _leaving.ToArray())
@@ -157,7 +149,7 @@ internal sealed class Followers(NodeState state, Outbox outbox, Leadership leade
         }
     }
 
-    /// <summary>A removed server knows of its removal.</summary>
+    /// <summary>Stops the actors of a removed server.</summary>
     public void LetGo(ServerId removed)
     {
         if (_leaving.Find(leaving => leaving.Server.Id == removed) is { } leaving)
@@ -168,8 +160,8 @@ internal sealed class Followers(NodeState state, Outbox outbox, Leadership leade
     }
 
     /// <summary>
-    /// Shows the replicators what is new: entries as soon as they are in the log, beside the leader's own write
-    /// (10.2.1).
+    /// Publishes the log and the commit index to the replicators. Entries are replicated in parallel with the leader's own
+    /// journal write (dissertation 10.2.1).
     /// </summary>
     public void Publish()
     {
@@ -190,7 +182,7 @@ internal sealed class Followers(NodeState state, Outbox outbox, Leadership leade
         }
     }
 
-    /// <summary>Has every follower asked whether this server still leads, by a heartbeat at once.</summary>
+    /// <summary>Sends an immediate heartbeat to every follower to confirm that this server is still the leader.</summary>
     public void BeginRound(long round)
     {
         _round = round;
@@ -201,7 +193,7 @@ internal sealed class Followers(NodeState state, Outbox outbox, Leadership leade
         }
     }
 
-    /// <summary>A follower that was silent answers again: what waits for it need not wait any longer.</summary>
+    /// <summary>Notifies the actors of a follower that it responds again, so that they stop backing off.</summary>
     public void OnReturned(FollowerReturned returned)
     {
         outbox.Logger.Info("{0} hears from {1} again after {2}", state.Name, returned.Follower, returned.SilentFor);
@@ -215,7 +207,7 @@ internal sealed class Followers(NodeState state, Outbox outbox, Leadership leade
         }
     }
 
-    /// <summary>Makes the heartbeats say whether this leader's state can repair others.</summary>
+    /// <summary>Announces in the heartbeats whether this leader's state can be used to repair other replicas.</summary>
     public void AnnounceTrust(bool trusted)
     {
         if (trusted != isTrusted)
@@ -228,7 +220,7 @@ internal sealed class Followers(NodeState state, Outbox outbox, Leadership leade
         }
     }
 
-    /// <summary>Heartbeats go on at another pace.</summary>
+    /// <summary>Applies the configured heartbeat interval to all followers.</summary>
     public void SetPace()
     {
         foreach (var follower in Present.Concat(_leaving))
@@ -237,7 +229,7 @@ internal sealed class Followers(NodeState state, Outbox outbox, Leadership leade
         }
     }
 
-    /// <summary>One follower's heartbeats go on at another interval.</summary>
+    /// <summary>Sets the heartbeat interval of one follower.</summary>
     public void SetPace(FollowerActors follower, TimeSpan interval) =>
         outbox.Tell(follower.Heartbeat, new HeartbeatPace(interval, state.Settings.HeartbeatTimeout));
 

@@ -5,45 +5,47 @@ using Raft.Actors.Node.State;
 namespace Raft.Actors.Node.Leading;
 
 /// <summary>
-/// A hand-over of leadership to another server (dissertation 3.10), from its start until the client knows how it ended.
-/// It outlives the leadership: the next leader is known only afterwards.
+/// Tracks a leadership transfer (dissertation 3.10) from its start until the client has the result. It outlives the leader
+/// role, because the next leader is known only after this server has stepped down.
 /// </summary>
 internal sealed class HandOver(NodeState state, Outbox outbox)
 {
     private LeadershipTransfer? _current;
 
-    /// <summary>Whether this leader takes nothing new because another is about to lead.</summary>
+    /// <summary>Whether this server is the leader and rejects new work because it is transferring leadership.</summary>
     public bool IsUnderWay => state.Role == RaftRole.Leader && _current?.Term == state.Term;
 
-    /// <summary>Whether the node stops once another server leads.</summary>
+    /// <summary>Whether the node shuts down when the transfer ends.</summary>
     public bool ShutsDownNext { get; private set; }
 
-    /// <summary>The server that is about to lead.</summary>
+    /// <summary>The target of the transfer.</summary>
     public ServerId Successor => _current?.To ?? default;
 
-    /// <summary>Whether a hand-over has begun whose end no client knows yet.</summary>
+    /// <summary>Whether a transfer has started and its result has not been reported yet.</summary>
     public bool IsOpen => _current is not null;
 
-    /// <summary>The answer to clients that bring new work meanwhile.</summary>
+    /// <summary>Returns the failure for requests that arrive during the transfer.</summary>
     public RaftFailure RefusalOfNewWork() =>
         ShutsDownNext ? new ShuttingDown(Outcome.NotDone) : new LeadershipTransferInProgress();
 
-    /// <summary>The node is about to stop. False where it was told so before.</summary>
+    /// <summary>Records that the node is shutting down. Returns false if a shutdown was already requested.</summary>
     public bool TryBeginShutdown() => !ShutsDownNext && (ShutsDownNext = true);
 
-    /// <summary>Leadership of this term is about to go to another server.</summary>
+    /// <summary>Starts tracking a transfer of this term's leadership, and starts its timeout.</summary>
     public void Begin(ServerId to, IActorRef? client)
     {
-        // One of an earlier term is still open where this server was elected again.
+        // If this server was re-elected, a transfer from an earlier term may still be pending.
         OnTimeout();
         _current = new LeadershipTransfer(to, client, state.Term);
         outbox.Timers.StartSingleTimer(NodeTick.Transfer, NodeTick.Transfer, state.Settings.ElectionTimeout);
     }
 
-    /// <summary>The successor is told to call for an election: it may come to lead at any time from now on.</summary>
+    /// <summary>
+    /// Records that <see cref="TimeoutNow"/> was sent. From now on the target may become the leader at any time.
+    /// </summary>
     public void OnSuccessorTold() => _current!.IsTold = true;
 
-    /// <summary>Tells the client as soon as another leader is known.</summary>
+    /// <summary>Completes the transfer as soon as the leader of a later term is known.</summary>
     public void EndIfSucceeded()
     {
         if (_current is { } current && state.Role != RaftRole.Leader && !state.Leader.Id.IsNone && state.Term > current.Term)
@@ -52,7 +54,7 @@ internal sealed class HandOver(NodeState state, Outbox outbox)
         }
     }
 
-    /// <summary>It takes too long.</summary>
+    /// <summary>Fails the pending transfer because it has timed out.</summary>
     public void OnTimeout()
     {
         if (_current is { } current)
@@ -64,7 +66,7 @@ internal sealed class HandOver(NodeState state, Outbox outbox)
         }
     }
 
-    /// <summary>Tells the client how it ended.</summary>
+    /// <summary>Ends the transfer and sends the result to the client.</summary>
     public void End(object answer)
     {
         if (_current?.Client is { } client)

@@ -7,18 +7,20 @@ using Raft.Actors.Telemetry;
 
 namespace Raft.Actors.Node.Leading;
 
-/// <summary>The leader's intake: each request becomes an entry, waits for room, or is refused.</summary>
+/// <summary>
+/// The leader's admission control: each proposal is appended to the log, queued until there is capacity, or rejected.
+/// </summary>
 internal sealed class Intake(
     NodeState state, Outbox outbox, MachineState machine, Leadership leadership, ProposalQueue proposals, CommandTypes types,
     CommandVersion version)
 {
-    // Longer waits are cut to this: a client's number must not overflow the clock.
+    // Cap the timeout, so that a client-supplied value cannot overflow the clock.
     private static readonly TimeSpan MaxEnqueueTimeout = TimeSpan.FromDays(1);
 
     private TimeSpan _deadline;
     private bool _waitsForReaders;
 
-    /// <summary>A command.</summary>
+    /// <summary>Validates, serializes and proposes a command.</summary>
     public void Propose(Apply apply)
     {
         EncodedPayload data;
@@ -57,11 +59,14 @@ internal sealed class Intake(
         }
     }
 
-    /// <summary>A barrier: answered once everything before it is applied.</summary>
+    /// <summary>Proposes a barrier, which completes once all earlier entries are applied.</summary>
     public void Propose(ApplyBarrier barrier) =>
         Propose(new Proposal(EntryKind.Barrier, EncodedPayload.None, default, outbox.Sender), barrier.EnqueueTimeout);
 
-    /// <summary>A client's session begins, goes on or ends. How long it lives is decided where the log is applied.</summary>
+    /// <summary>
+    /// Proposes an entry that registers, keeps alive or closes a client session. Session expiry is decided when the log is
+    /// applied.
+    /// </summary>
     public void ProposeSession(IRaftRequest request)
     {
         switch (request)
@@ -83,9 +88,9 @@ internal sealed class Intake(
         }
     }
 
-    /// <summary>Takes a proposal in, lets it wait for room, or refuses it.</summary>
+    /// <summary>Accepts a proposal, queues it until there is capacity, or rejects it.</summary>
     /// <param name="proposal">The proposal.</param>
-    /// <param name="enqueueTimeout">How long it may wait; null: as long as the settings say.</param>
+    /// <param name="enqueueTimeout">How long it may wait for admission; null uses the configured timeout.</param>
     public void Propose(Proposal proposal, TimeSpan? enqueueTimeout)
     {
         var timeout = enqueueTimeout ?? state.Settings.Intake.EnqueueTimeout;
@@ -111,7 +116,10 @@ internal sealed class Intake(
         }
     }
 
-    /// <summary>Appends a proposal to the log, whether there is room or not.</summary>
+    /// <summary>
+    /// Appends a proposal to the log regardless of the in-flight limits, unless the group does not support its version or
+    /// types.
+    /// </summary>
     public void Accept(Proposal proposal)
     {
         if ((version.WhyNot(proposal.MinimumVersion) ?? types.WhyNotRead(proposal)) is { } reason)
@@ -133,12 +141,12 @@ internal sealed class Intake(
         state.Journal.WhenDurable(() => state.Metrics.Trace("raft.journal", cause, since));
     }
 
-    /// <summary>The next entry of the log.</summary>
+    /// <summary>Creates the next log entry without appending it.</summary>
     public LogEntry NewEntry(
         EntryKind kind, EncodedPayload data, ReadOnlyMemory<byte> extensions = default, CommandSession? session = null) =>
         new(state.Log.LastIndex + 1, state.Term, kind, data, extensions, leadership.Stamp) { Session = session };
 
-    /// <summary>Proposals that wait come in, in their order, as far as there is room.</summary>
+    /// <summary>Admits waiting proposals in order, as far as capacity allows.</summary>
     public void AcceptWaiting()
     {
         while (proposals.MayHaveTurn && !state.IsLogFull && (!_waitsForReaders || leadership.HasHeardQuorum)
@@ -148,7 +156,7 @@ internal sealed class Intake(
         }
     }
 
-    /// <summary>Proposals may have waited too long.</summary>
+    /// <summary>Rejects the proposals whose enqueue timeout has expired.</summary>
     public void OnDeadline()
     {
         foreach (var (client, waited) in proposals.TakeExpired(state.Now))
@@ -162,7 +170,7 @@ internal sealed class Intake(
         }
     }
 
-    /// <summary>Tells a client that its request becomes no entry.</summary>
+    /// <summary>Rejects a request without appending it, and counts the rejection.</summary>
     public void Refuse(IActorRef client, RaftFailure reason)
     {
         state.Metrics.Refused(reason);
@@ -174,7 +182,7 @@ internal sealed class Intake(
 
     private bool KnowsReaders(Proposal proposal) => !proposal.Data.IsObject || leadership.HasHeardQuorum;
 
-    /// <summary>Sets the timer for the earliest deadline of the proposals that wait.</summary>
+    /// <summary>Sets the timer for the earliest deadline of the waiting proposals.</summary>
     private void WatchDeadline(TimeSpan deadline)
     {
         if (!outbox.Timers.IsTimerActive(NodeTick.EnqueueDeadline) || deadline < _deadline)

@@ -6,27 +6,27 @@ using Raft.Actors.Replication;
 namespace Raft.Actors.Node.Leading;
 
 /// <summary>
-/// Reads that the leader answers (dissertation 6.4): by read index, by its lease, and of bounded staleness. None writes anything.
-/// The state machine is sent everything up to the commit index before a query, and so answers after it.
+/// Serves reads on the leader (dissertation 6.4): by read index, by leader lease, or with bounded staleness. Reads never
+/// write to the log. The state machine receives all entries up to the commit index before a query, so the query sees them.
 /// </summary>
 internal sealed class LeaderReads(
     NodeState state, Outbox outbox, Leadership leadership, Followers followers, HandOver handOver, MachineState machine)
 {
     private readonly ReadIndexQueue<PendingRead> _waiting = new(state.Self);
 
-    /// <summary>The reads that wait for this leader to be confirmed.</summary>
+    /// <summary>The number of reads waiting for leadership to be confirmed.</summary>
     public int Count => _waiting.Count;
 
-    /// <summary>Whether some of them wait for a round that has not begun.</summary>
+    /// <summary>Whether some reads are waiting for a heartbeat round that has not started yet.</summary>
     public bool AreGathering => _waiting is { Count: > 0, NeedsRound: true };
 
-    /// <summary>Rises with each read that comes, whether it waits or not.</summary>
+    /// <summary>A counter that increases with every read, whether or not the read has to wait.</summary>
     public long Asked { get; private set; }
 
     /// <summary>
-    /// Whether no other server can have been elected: a quorum was heard so shortly ago that none of it gives its vote
-    /// yet, and no server was told to ask for votes all the same. It counts from when the heartbeats were sent: the
-    /// leader cannot know when they were answered.
+    /// Whether the leader lease is valid, so that no other server can have been elected: a quorum responded so recently that
+    /// none of its members would grant a vote, and no <see cref="TimeoutNow"/> was sent. The lease runs from when the
+    /// heartbeats were sent, because the leader cannot know when they were processed.
     /// </summary>
     private bool HasLease =>
         state.Settings.Reads.Lease
@@ -37,21 +37,23 @@ internal sealed class LeaderReads(
         && state.Now - confirmed < state.Settings.ReadLease;
 
     /// <summary>
-    /// How old this leader's knowledge of the log may be: it was certainly the leader that long ago. Null where it does
-    /// not know.
+    /// The time since this server was last certain to be the leader, which bounds the staleness of its state; null if
+    /// unknown.
     /// </summary>
     private TimeSpan? Staleness =>
         leadership.Commitment.HasCommittedInTerm && leadership.ConfirmedAt is { } confirmed ? state.Now - confirmed : null;
 
     /// <summary>
-    /// Whether reads wait for a round, and the one before is over. One round is under way at a time; reads that come
-    /// meanwhile share the next. Before its term's first commit a leader does not know what is committed, and no round
-    /// would tell.
+    /// Whether to start a heartbeat round: reads are waiting and the previous round is complete. Only one round is in flight,
+    /// and reads that arrive during it share the next. No round starts before the first commit of the term, because until
+    /// then the leader does not know the commit index.
     /// </summary>
     public bool IsRoundDue =>
         leadership.Commitment.HasCommittedInTerm && _waiting.NeedsRound && _waiting.IsConfirmed(state.Configuration.Voters);
 
-    /// <summary>A client reads.</summary>
+    /// <summary>
+    /// Serves a client's read immediately if its consistency level allows, and otherwise queues it for confirmation.
+    /// </summary>
     public void Answer(Read read, PendingRead pending)
     {
         Asked++;
@@ -66,8 +68,8 @@ internal sealed class LeaderReads(
     }
 
     /// <summary>
-    /// Another server asks up to where it must have applied the log. Where too much waits it gets no answer, and asks
-    /// again.
+    /// Handles a follower's read index request. If too many reads are waiting, the request is dropped and the follower
+    /// retries.
     /// </summary>
     public void OnRequestReadIndex(RequestReadIndex asked)
     {
@@ -77,7 +79,7 @@ internal sealed class LeaderReads(
         }
     }
 
-    /// <summary>Answers a read once a quorum has confirmed that this server still leads.</summary>
+    /// <summary>Queues a read until a quorum has confirmed that this server is still the leader.</summary>
     public void Confirm(PendingRead read)
     {
         Asked++;
@@ -90,7 +92,7 @@ internal sealed class LeaderReads(
         _waiting.Add(read);
     }
 
-    /// <summary>Reads that this server took in before it led.</summary>
+    /// <summary>Queues the reads that this server accepted before it became the leader.</summary>
     public void TakeOver(IReadOnlyList<PendingRead> reads)
     {
         foreach (var read in reads)
@@ -99,10 +101,10 @@ internal sealed class LeaderReads(
         }
     }
 
-    /// <summary>A server has answered a round.</summary>
+    /// <summary>Records a server's acknowledgement of a heartbeat round.</summary>
     public void OnRoundAnswered(ServerId server, long round) => _waiting.Answer(server, round);
 
-    /// <summary>Begins a round where one is due.</summary>
+    /// <summary>Starts a heartbeat round if one is due.</summary>
     public void BeginRoundIfDue()
     {
         if (IsRoundDue)
@@ -111,7 +113,7 @@ internal sealed class LeaderReads(
         }
     }
 
-    /// <summary>Answers the reads whose round a quorum has confirmed.</summary>
+    /// <summary>Serves the reads whose round a quorum has acknowledged.</summary>
     public void AnswerConfirmed()
     {
         var confirmed = _waiting.TakeConfirmed(state.Configuration.Voters);
@@ -121,7 +123,7 @@ internal sealed class LeaderReads(
         }
     }
 
-    /// <summary>Gives up the reads that have waited too long.</summary>
+    /// <summary>Fails the reads whose deadline has passed.</summary>
     public void GiveUpLate()
     {
         var now = state.Now;
@@ -131,7 +133,7 @@ internal sealed class LeaderReads(
         }
     }
 
-    /// <summary>Tells the clients of all reads that wait that they fail.</summary>
+    /// <summary>Fails all waiting reads.</summary>
     public void RefuseAll(RaftFailure reason)
     {
         foreach (var read in _waiting.TakeAll())
@@ -140,7 +142,9 @@ internal sealed class LeaderReads(
         }
     }
 
-    /// <summary>Tells a client that its read fails. Another server asks again by itself.</summary>
+    /// <summary>
+    /// Fails a client's read. A follower's read index request gets no response, because the follower retries it.
+    /// </summary>
     private void Refuse(PendingRead read, RaftFailure reason)
     {
         if (read.Asked is null)

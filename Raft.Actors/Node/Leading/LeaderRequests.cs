@@ -5,14 +5,16 @@ using Raft.Actors.Replication;
 
 namespace Raft.Actors.Node.Leading;
 
-/// <summary>The requests that a leader answers otherwise than a follower: each goes to its part, or is refused at once.</summary>
+/// <summary>
+/// Routes the requests that a leader handles differently from a follower to the responsible component, or rejects them.
+/// </summary>
 internal sealed class LeaderRequests(
     NodeState state, Outbox outbox, MachineState machine, Leadership leadership, HandOver handOver, Intake intake,
     LeaderReads reads, RestoreRequests restores, SkipRequests skips, ConfigurationChanges changes, Succession succession,
     ConsistencyChecks checks)
 {
     /// <summary>Handles a request.</summary>
-    /// <returns>False where every role answers it alike.</returns>
+    /// <returns>False if the request is handled the same way in every role.</returns>
     public bool Handle(IRaftRequest request)
     {
         var answerer = RequestRules.Of(request).Answerer;

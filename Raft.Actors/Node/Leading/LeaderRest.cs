@@ -7,14 +7,15 @@ using Raft.Actors.Resting;
 namespace Raft.Actors.Node.Leading;
 
 /// <summary>
-/// A leader's side of a quiet group (docs/architecture.md, Quiet groups). It stops its heartbeats and its timer while there is
-/// nothing to do and its followers' processes vouch for the rest. A rest gives no lease, and confirms no read.
+/// The leader's side of quiescence (docs/architecture.md, Quiet groups). The leader stops its heartbeats and its timer while
+/// the group is idle and the coalesced heartbeats of its followers' processes cover the group. Quiescence never extends the
+/// leader lease or confirms a read.
 /// </summary>
 internal sealed class LeaderRest(
     NodeState state, Outbox outbox, MachineState machine, Leadership leadership, Followers followers, HandOver handOver,
     ConfigurationChanges changes, LeaderReads reads, FollowerReports reports, ConsistencyChecks checks)
 {
-    // Further requests are answered by what the leader knows, as a rule with "try again in a moment".
+    // Further requests are handled with what the leader knows now, which usually means "try again in a moment".
     private const int MostHeld = 16;
 
     private readonly List<(IRaftRequest Request, IActorRef Client)> _held = [];
@@ -23,17 +24,17 @@ internal sealed class LeaderRest(
     private TimeSpan? _wokeAt;
     private bool _hasRested;
 
-    /// <summary>Whether the leader rests.</summary>
+    /// <summary>Whether the leader is quiescent.</summary>
     public bool IsResting { get; private set; }
 
-    /// <summary>Whether it has just woken, and some followers have neither answered yet nor had their time for it.</summary>
+    /// <summary>Whether the leader has just woken and is still waiting for some followers to respond.</summary>
     public bool IsWaking => _wokeAt is not null;
 
     private (long LastIndex, long Reads) Work => (state.Log.LastIndex, reads.Asked);
 
     /// <summary>
-    /// Whether nothing has happened since the election. Such a group rests at once: where a thousand start, the heartbeats of the
-    /// first would starve the elections of the others.
+    /// Whether the group has been idle since the election. Such a group quiesces immediately: when a thousand groups start
+    /// together, the heartbeats of the first would starve the elections of the others.
     /// </summary>
     private bool IsUnused => !_hasRested && Work == (leadership.Commitment.StartIndex, 0);
 
@@ -41,7 +42,7 @@ internal sealed class LeaderRest(
         Work == _work && machine.LastApplied == state.Log.LastIndex && machine.HasState && state.Journal.IsEmpty
         && reads.Count == 0 && !handOver.IsOpen && machine.Integrity.IsTrusted && !checks.IsRunning;
 
-    /// <summary>Begins to rest if the group has been quiet for long enough. The leader asks at each tick.</summary>
+    /// <summary>Quiesces if the group has been idle for long enough. Called on each leader tick.</summary>
     public void BeginIfQuiet()
     {
         if (outbox.Pulse is null || IsResting)
@@ -63,8 +64,8 @@ internal sealed class LeaderRest(
     }
 
     /// <summary>
-    /// Wakes if there is work, or a silent follower has answered. Afterwards it lets the held requests go, once it knows again
-    /// which followers live.
+    /// Wakes if there is work or an unresponsive follower has responded. After waking, releases the held requests once it is
+    /// known which followers are alive.
     /// </summary>
     public void WakeIfNeeded()
     {
@@ -81,8 +82,8 @@ internal sealed class LeaderRest(
     }
 
     /// <summary>
-    /// Wakes for a request that depends on which followers live, and holds it until they have answered. Commands and reads need
-    /// not wait: they count answers themselves.
+    /// Wakes for a request that depends on which followers are alive, and holds it until they have responded. Commands and
+    /// reads are not held, because they wait for a quorum anyway.
     /// </summary>
     /// <returns>Whether the request is held.</returns>
     public bool TryHold(IRaftRequest request)
@@ -102,8 +103,8 @@ internal sealed class LeaderRest(
         return true;
     }
 
-    /// <summary>A follower's process has stopped vouching for a rest.</summary>
-    /// <returns>False where the rest is none of this leader's.</returns>
+    /// <summary>Wakes the leader when the coalesced heartbeats of a follower's process no longer cover the group.</summary>
+    /// <returns>False if the notification does not concern this leader's current quiescence.</returns>
     public bool OnEnded(RestEnded ended)
     {
         if (followers.Present.FirstOrDefault(follower => follower.RestToken == ended.Token) is not { } silent)
@@ -116,7 +117,7 @@ internal sealed class LeaderRest(
         return true;
     }
 
-    /// <summary>Sends heartbeats again, if it rests.</summary>
+    /// <summary>Leaves quiescence and resumes heartbeats. Does nothing if the leader is awake.</summary>
     public void Wake()
     {
         if (!IsResting)
@@ -142,7 +143,7 @@ internal sealed class LeaderRest(
         leadership.StartTimer(outbox.Timers);
     }
 
-    /// <summary>The leadership ends. The node's next role answers the held requests.</summary>
+    /// <summary>Ends quiescence when leadership ends. The node's next role handles the held requests.</summary>
     public void End()
     {
         if (IsResting)
@@ -153,7 +154,7 @@ internal sealed class LeaderRest(
         Release();
     }
 
-    /// <summary>Refuses the held requests but a shutdown, which is answered by the node's end.</summary>
+    /// <summary>Rejects the held requests, except for a shutdown, which completes when the node stops.</summary>
     public void RefuseHeld(RaftFailure reason)
     {
         foreach (var (_, client) in _held.Where(static held => held.Request is not Shutdown))
@@ -166,14 +167,16 @@ internal sealed class LeaderRest(
 
     private void Begin()
     {
-        // A follower campaigns after the whole timeout. The leader must be awake before, if the follower missed the rest.
+        // A follower starts an election after the full timeout. If it missed the Quiesce message, the leader must wake before
+        // then.
         var half = state.Settings.HeartbeatTimeout / 2;
         outbox.Timers.Cancel(NodeTick.Leadership);
         foreach (var follower in followers.Present)
         {
             if (IsSilent(follower))
             {
-                // A server that is down must not keep a thousand groups awake. It is still called, because it may not ask.
+                // A server that is down must not keep a thousand groups awake. It still gets heartbeats, because it may not
+                // contact the leader when it returns.
                 followers.SetPace(follower, half);
                 continue;
             }
@@ -189,7 +192,7 @@ internal sealed class LeaderRest(
         reports.ShowInMetrics();
     }
 
-    /// <summary>Whether a follower has been silent for so long that observers know of it.</summary>
+    /// <summary>Returns whether a follower has been unresponsive for long enough to be reported to observers.</summary>
     private bool IsSilent(FollowerActors follower) =>
         state.Now - (follower.HeardAt ?? _quietSince) > state.Settings.HeartbeatTimeout
         && !(state.Now - follower.RestedUntil <= state.Settings.HeartbeatTimeout);

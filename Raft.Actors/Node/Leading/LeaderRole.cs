@@ -12,8 +12,9 @@ using Raft.Actors.Snapshots;
 namespace Raft.Actors.Node.Leading;
 
 /// <summary>
-/// Leader: appends what clients ask for, has a replicator and a heartbeat for each follower, commits what a majority holds
-/// (figure 3.1, leaders), and steps down when a quorum or its own disk no longer follows. It lives for one term.
+/// The leader role for one term (figure 3.1, leaders). It appends client commands, runs a replicator and a heartbeat actor
+/// for each follower, and commits the entries stored by a majority. It steps down when it loses contact with a quorum or its
+/// own journal stalls.
 /// </summary>
 internal sealed class LeaderRole
 {
@@ -29,7 +30,7 @@ internal sealed class LeaderRole
     private TimeSpan _lastTick;
     private bool _hasExcusedTick;
 
-    /// <summary>A server was elected: its next entry is the first of its term.</summary>
+    /// <summary>Creates the role for a newly elected leader. The next entry is the first of its term.</summary>
     public LeaderRole(
         NodeState state, Outbox outbox, ProposalQueue proposals, HandOver handOver, RestoreRequests restores,
         MachineState machine, KeptSnapshots kept, LocalSnapshots snapshots, Compaction compaction, Observing observing,
@@ -56,46 +57,49 @@ internal sealed class LeaderRole
         Rest = new LeaderRest(state, outbox, machine, _leadership, Followers, handOver, Changes, Reads, Reports, Checks);
     }
 
-    /// <summary>Its followers.</summary>
+    /// <summary>The followers and their replication state.</summary>
     public Followers Followers { get; }
 
-    /// <summary>Its intake.</summary>
+    /// <summary>Admission control for proposals.</summary>
     public Intake Intake { get; }
 
-    /// <summary>Its choice of the next leader.</summary>
+    /// <summary>Selects the target of a leadership transfer and drives the transfer.</summary>
     public Succession Succession { get; }
 
-    /// <summary>The snapshots that it sends.</summary>
+    /// <summary>The snapshot transfers to followers.</summary>
     public SnapshotTransfers Transfers { get; }
 
-    /// <summary>The reads that wait for it to be confirmed.</summary>
+    /// <summary>The reads served by the leader.</summary>
     public LeaderReads Reads { get; }
 
-    /// <summary>Its changes of the configuration.</summary>
+    /// <summary>The membership changes.</summary>
     public ConfigurationChanges Changes { get; }
 
-    /// <summary>Its comparison of the replicas.</summary>
+    /// <summary>The consistency checks between replicas.</summary>
     public ConsistencyChecks Checks { get; }
 
-    /// <summary>Its reports on the followers.</summary>
+    /// <summary>Reports the followers' status to observers and metrics.</summary>
     public FollowerReports Reports { get; }
 
-    /// <summary>Its rest while the group is quiet.</summary>
+    /// <summary>Quiesces the group while it is idle.</summary>
     public LeaderRest Rest { get; }
 
-    /// <summary>The term in which this server is to be a follower after this message; null while it goes on leading.</summary>
+    /// <summary>
+    /// The term in which this server must step down after the current message; null while it remains the leader.
+    /// </summary>
     public long? ResignsInto { get; private set; }
 
-    /// <summary>Whether the followers are to get entries, a commit index or a round of heartbeats.</summary>
+    /// <summary>Whether there are entries, a new commit index or a heartbeat round to send to the followers.</summary>
     public bool HasNews => Followers.HasNews || Reads.IsRoundDue;
 
-    /// <summary>Begins to lead.</summary>
-    /// <param name="readsTakenBefore">Reads that this server took in as a follower.</param>
+    /// <summary>Appends the term's no-op entry and starts replication.</summary>
+    /// <param name="readsTakenBefore">The reads that this server accepted as a follower.</param>
     public void Begin(IReadOnlyList<PendingRead> readsTakenBefore)
     {
         _outbox.Logger.Info("{0} leads term {1} from entry {2} on", _state.Name, _state.Term, _leadership.Commitment.StartIndex);
 
-        // Only an entry of its own term tells the leader what is committed (6.4); clients may be slow to bring one.
+        // The leader learns the commit index only by committing an entry of its own term (dissertation 6.4), and cannot wait
+        // for a client to send one.
         _state.Append(Intake.NewEntry(EntryKind.Noop, EncodedPayload.None));
         WaitForOwnLog(_state.Journal.DurableIndex);
         Followers.Start();
@@ -103,8 +107,8 @@ internal sealed class LeaderRole
         _leadership.StartTimer(_outbox.Timers);
     }
 
-    /// <summary>The leader's behaviour.</summary>
-    /// <returns>False where every role answers the message alike.</returns>
+    /// <summary>Handles a message in the leader role.</summary>
+    /// <returns>False if the message is handled the same way in every role.</returns>
     public bool Handle(object message)
     {
         switch (message)
@@ -142,17 +146,20 @@ internal sealed class LeaderRole
         }
     }
 
-    /// <summary>Sends the followers all that has gathered while the mailbox was emptied.</summary>
+    /// <summary>Sends the followers the changes that accumulated while the mailbox was drained.</summary>
     public void SendNews()
     {
         Followers.Publish();
         Reads.BeginRoundIfDue();
     }
 
-    /// <summary>Commits the entries that a majority holds (figure 3.1, leaders, last rule).</summary>
+    /// <summary>Commits the entries stored by a majority (figure 3.1, leaders, last rule).</summary>
     public void CommitIfDue() => _state.CommitUpTo(_leadership.Commitment.CommitIndex);
 
-    /// <summary>A leader without a vote leads until that is committed, without counting itself, and no longer (4.2.2).</summary>
+    /// <summary>
+    /// Steps down once this leader's own removal or demotion is committed. Until then it leads without counting itself
+    /// (dissertation 4.2.2).
+    /// </summary>
     public void ResignIfRemoved()
     {
         if (_state.Configurations.IsLatestCommitted && !_state.IsVoter)
@@ -163,14 +170,16 @@ internal sealed class LeaderRole
         }
     }
 
-    /// <summary>The leader counts its own log only as far as it is durable.</summary>
+    /// <summary>
+    /// Advances the leader's own match index. Its log counts toward a majority only as far as it is durable.
+    /// </summary>
     public void OnLogDurable(long durableIndex)
     {
         WaitForOwnLog(durableIndex);
         _leadership.Commitment.Match(_state.Self, durableIndex);
     }
 
-    /// <summary>The pace of heartbeats has changed.</summary>
+    /// <summary>Applies reloaded settings, which may change the heartbeat interval.</summary>
     public void OnSettingsChanged()
     {
         Rest.Wake();
@@ -179,8 +188,8 @@ internal sealed class LeaderRole
     }
 
     /// <summary>
-    /// The end of leadership. An uncommitted command has an open outcome; one that waits to be accepted, and every read, was
-    /// certainly not done. The state machine answers committed commands all the same.
+    /// Ends the leadership and fails the pending requests. Uncommitted commands have an unknown outcome; queued commands and
+    /// reads were definitely not applied. The state machine still responds to committed commands.
     /// </summary>
     public void End()
     {
@@ -205,7 +214,8 @@ internal sealed class LeaderRole
     }
 
     /// <summary>
-    /// A state on disk stays within its server's durable log. Otherwise a group could not be recovered from its last leader.
+    /// Keeps the commit index within the leader's durable log if the state machine is on disk. If that state ran ahead of the
+    /// log, the group could not be recovered from its last leader.
     /// </summary>
     private void WaitForOwnLog(long durableIndex)
     {
@@ -215,7 +225,7 @@ internal sealed class LeaderRole
         }
     }
 
-    /// <summary>A report of the leader's own actors.</summary>
+    /// <summary>Handles a report from one of the leader's child actors.</summary>
     private void OnReport(IFollowerReport report)
     {
         switch (report)
@@ -242,7 +252,8 @@ internal sealed class LeaderRole
                 Transfers.OnEnded(ended);
                 break;
             case SendState send when Checks.WasOutvoted(send.Link.Follower):
-                // It may have missed the result, and a difference would leave its diverged rows in place.
+                // The follower may have missed the check result, and an incremental transfer would leave its diverged rows in
+                // place.
                 _machine.Tell(send with { Wanted = send.Wanted with { Mark = default } });
                 break;
             case SendState:
@@ -279,7 +290,7 @@ internal sealed class LeaderRole
 
     private void OnLaterTermSeen(LaterTermSeen seen)
     {
-        // A server that was removed deposes no leader any more, whatever term it has come to.
+        // A removed server cannot depose the leader, whatever its term.
         if (seen.Term > _state.Term && Followers.Find(seen.Follower) is not null)
         {
             _outbox.Logger.Info("{0} steps down: {1} is in term {2}", _state.Name, seen.Follower, seen.Term);
@@ -291,8 +302,8 @@ internal sealed class LeaderRole
     {
         var now = _state.Now;
 
-        // The answers may lie in the mailbox when the look itself is late, as after a pause: the next one finds them. Only one in
-        // a row is excused, or a leader on a machine that is always late would never step down.
+        // If the tick itself is late, as after a pause, responses may still be in the mailbox, so leave the quorum check to
+        // the next tick. Never skip it twice in a row, or a leader on an overloaded machine would never step down.
         _hasExcusedTick = !_hasExcusedTick && now - _lastTick > 2 * _state.Settings.HeartbeatInterval;
         _lastTick = now;
         if (_state.IsJournalStalled)

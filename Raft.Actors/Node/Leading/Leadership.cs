@@ -6,7 +6,8 @@ using Raft.Actors.Replication;
 namespace Raft.Actors.Node.Leading;
 
 /// <summary>
-/// The state that all parts of a leader share: the volatile state on leaders of figure 3.1, and what its lease rests on.
+/// The state shared by the leader's components: the volatile leader state of figure 3.1, and the contact times behind the
+/// leader lease.
 /// </summary>
 internal sealed class Leadership
 {
@@ -14,7 +15,7 @@ internal sealed class Leadership
     private readonly LogClock _clock;
     private bool _hasHeardQuorum;
 
-    /// <summary>Begins a term: the next entry is the first of it.</summary>
+    /// <summary>Initializes the state for a new term. The next entry is the first of that term.</summary>
     public Leadership(NodeState state, DateTimeOffset wallClock)
     {
         _state = state;
@@ -26,43 +27,45 @@ internal sealed class Leadership
         Lease = new LeaderLease(state.Self, state.Now);
     }
 
-    /// <summary>The term that it leads.</summary>
+    /// <summary>The term of this leadership.</summary>
     public long Term { get; }
 
-    /// <summary>When the term's leadership began.</summary>
+    /// <summary>When this server became the leader.</summary>
     public TimeSpan BeganAt { get; }
 
-    /// <summary>Counts where each voter's log is durable.</summary>
+    /// <summary>Tracks each voter's match index and computes the commit index.</summary>
     public Commitment Commitment { get; }
 
-    /// <summary>When each server last answered.</summary>
+    /// <summary>Tracks the last contact with each server.</summary>
     public LeaderLease Lease { get; }
 
     /// <summary>
-    /// Whether another server was told to call for an election. Voters then vote although they hear this leader, and
-    /// messages may be late: no lease holds any more in this term.
+    /// Whether <see cref="TimeoutNow"/> was sent in this term. Voters then grant votes despite a live leader, and messages
+    /// can be delayed, so the leader lease is invalid for the remainder of the term.
     /// </summary>
     public bool HasToldSuccessor { get; private set; }
 
     /// <summary>
-    /// Whether a majority has answered in this term, and so has said which types it reads: that majority can apply whatever is
-    /// committed from now on. Until then typed commands wait, as if there were no room.
+    /// Whether a majority has responded in this term, and so has announced the types that it supports. That majority can
+    /// apply everything committed from now on. Until then, typed commands wait for admission.
     /// </summary>
     public bool HasHeardQuorum => _hasHeardQuorum |= ConfirmedAt is not null;
 
-    /// <summary>When a majority certainly followed this leader; null where that is not known.</summary>
+    /// <summary>The latest time at which a majority is known to have followed this leader; null if there is none.</summary>
     public TimeSpan? ConfirmedAt => Lease.ConfirmedAt(_state.Configuration.Voters, _state.Now);
 
-    /// <summary>The time since a majority was heard.</summary>
+    /// <summary>The time since the last contact with a majority.</summary>
     public TimeSpan QuorumSilence => _state.Now - Lease.QuorumContact(_state.Configuration.Voters, _state.Now);
 
-    /// <summary>The stamp of an entry that is appended now.</summary>
+    /// <summary>The timestamp for an entry that is appended now.</summary>
     public long Stamp => _clock.Stamp(_state.Now);
 
-    /// <summary>Has the leader look at its lease, its disk and its members at the pace of its heartbeats.</summary>
+    /// <summary>
+    /// Starts the leader's periodic check of its quorum contact, journal and members, which runs at the heartbeat interval.
+    /// </summary>
     public void StartTimer(ITimerScheduler timers) =>
         timers.StartPeriodicTimer(NodeTick.Leadership, NodeTick.Leadership, _state.Settings.HeartbeatInterval);
 
-    /// <summary>Another server is told to call for an election.</summary>
+    /// <summary>Records that <see cref="TimeoutNow"/> was sent, which invalidates the leader lease.</summary>
     public void TellSuccessor() => HasToldSuccessor = true;
 }

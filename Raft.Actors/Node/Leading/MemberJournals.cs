@@ -6,12 +6,12 @@ using Raft.Actors.Node.State;
 namespace Raft.Actors.Node.Leading;
 
 /// <summary>
-/// The leader's care for the members' journals (docs/architecture.md, Identity), one change at a time: it takes the vote of a
-/// server that has lost its journal, and gives it back when the server has caught up.
+/// Demotes a voter that has lost its journal, and promotes it again once it has caught up (docs/architecture.md, Identity).
+/// It makes one configuration change at a time.
 /// </summary>
 internal sealed class MemberJournals(NodeState state, Outbox outbox, Followers followers, ConfigurationChanges changes)
 {
-    /// <summary>Looks whether something is to be done.</summary>
+    /// <summary>Starts the next demotion or promotion, if one is needed.</summary>
     public void OnTick()
     {
         var servers = state.Configuration.Servers;
@@ -32,8 +32,8 @@ internal sealed class MemberJournals(NodeState state, Outbox outbox, Followers f
         && (!state.Configuration.Counts(server.Id, journal) || follower.HasLostEntries);
 
     /// <summary>
-    /// A server that forgot what it confirmed is as one that lost all of its journal, though the journal says that it
-    /// is the same.
+    /// Demotes a voter that has lost its journal. Losing acknowledged entries counts as losing the whole journal, even if the
+    /// journal identity is unchanged.
     /// </summary>
     private void TakeVote(Server lost)
     {

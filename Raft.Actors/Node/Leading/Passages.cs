@@ -1,6 +1,6 @@
 namespace Raft.Actors.Node.Leading;
 
-/// <summary>How long the latest commands took from the leader's log until they were applied.</summary>
+/// <summary>Records the latency of recent commands, from being appended to the leader's log until being applied.</summary>
 internal sealed class Passages
 {
     private const int Kept = 100;
@@ -8,10 +8,10 @@ internal sealed class Passages
     private readonly List<TimeSpan> _latest = new(Kept);
     private int _next;
 
-    /// <summary>That of the last one; zero before the first.</summary>
+    /// <summary>The latency of the most recent command; zero before the first.</summary>
     public TimeSpan Last { get; private set; }
 
-    /// <summary>Those of the latest hundred; null before the first.</summary>
+    /// <summary>The median and maximum latency of the last 100 commands; null before the first.</summary>
     public CommandTimes? Times
     {
         get
@@ -21,7 +21,7 @@ internal sealed class Passages
         }
     }
 
-    /// <summary>One more is applied.</summary>
+    /// <summary>Records the latency of an applied command.</summary>
     public void Add(TimeSpan passage)
     {
         Last = passage;

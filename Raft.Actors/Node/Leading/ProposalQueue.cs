@@ -4,32 +4,32 @@ using Raft.Actors.Telemetry;
 
 namespace Raft.Actors.Node.Leading;
 
-/// <summary>A request for an entry, as it came from a client.</summary>
+/// <summary>A client's request to append a log entry.</summary>
 internal sealed record Proposal(EntryKind Kind, EncodedPayload Data, ReadOnlyMemory<byte> Extensions, IActorRef Client)
 {
-    /// <summary>The client session that the entry belongs to, or is about.</summary>
+    /// <summary>The client session that the entry belongs to or operates on.</summary>
     public CommandSession? Session { get; init; }
 
-    /// <summary>The version of the group below which the command is not taken.</summary>
+    /// <summary>The lowest command version of the group at which the command is accepted.</summary>
     public int MinimumVersion { get; init; }
 
-    /// <summary>The trace that caused it; null: it is not traced.</summary>
+    /// <summary>The W3C trace parent of the request; null if it is not traced.</summary>
     public string? TraceParent { get; init; }
 
     public int Size => Data.Length + Extensions.Length + LogEntry.Overhead;
 }
 
 /// <summary>
-/// The leader's intake: what was accepted and is not applied yet, and what waits for room. Both are bounded, in number
-/// and in bytes, so that no flood of commands and no slow disk or state machine makes a leader's memory grow.
+/// Tracks the leader's in-flight proposals (accepted but not yet applied) and those waiting for admission. Both are limited
+/// in count and bytes, so neither a flood of commands nor a slow disk or state machine can exhaust the leader's memory.
 /// </summary>
 /// <remarks>
-/// It is fair to senders. One may use at most <see cref="ShareOfFree"/> times what is free (the dynamic thresholds of
-/// Choudhury and Hahne, "Dynamic queue length thresholds for shared-memory packet switches", 1998): alone it gets eight
-/// ninths, of n each gets the same, and some room is always left for whoever comes next. Those who wait come in in
-/// turns of equal bytes (Shreedhar and Varghese, "Efficient fair queuing using deficit round robin", 1995), so that
-/// large commands take no more than small ones; and whoever's turn it is holds the room that it waits for, so that
-/// small ones do not keep a large one out.
+/// Capacity is shared fairly. A sender may use at most <see cref="ShareOfFree"/> times the free capacity (Choudhury and
+/// Hahne, "Dynamic queue length thresholds for shared-memory packet switches", 1998): a single sender gets eight ninths,
+/// several get equal shares, and some capacity always remains for a new sender.
+/// <para>Waiting proposals are admitted by deficit round robin (Shreedhar and Varghese, "Efficient fair queuing using deficit
+/// round robin", 1995), so senders get equal bytes whatever their command size. The sender at the head reserves the capacity
+/// that it waits for, so small commands cannot starve a large one.</para>
 /// </remarks>
 internal sealed class ProposalQueue(IntakeSettings settings, ServerMetrics? metrics = null)
 {
@@ -44,44 +44,49 @@ internal sealed class ProposalQueue(IntakeSettings settings, ServerMetrics? metr
     private readonly IntakeUse _inFlight = new();
     private readonly IntakeUse _inWaiting = new();
 
-    // Only asked for single senders, never walked through.
+    // Used only for lookups, never enumerated.
     private readonly Dictionary<ActorPath, ProposalSender> _senders = [];
 
-    /// <summary>The senders of which something waits; whose turn it is comes first.</summary>
+    /// <summary>The senders with waiting proposals, in round-robin order.</summary>
     private readonly LinkedList<ProposalSender> _turns = new();
 
-    /// <summary>Whether a command waits only because the intake is full: what becomes free is for it.</summary>
+    /// <summary>
+    /// Whether freed capacity is reserved for a command that is waiting only because the in-flight limit is reached.
+    /// </summary>
     private bool _isReserved;
 
-    /// <summary>How long commands take.</summary>
+    /// <summary>The latencies of recent commands.</summary>
     public Passages Passages { get; } = new();
 
-    /// <summary>Commands accepted and not yet applied.</summary>
+    /// <summary>The number of commands that are accepted but not yet applied.</summary>
     public int InFlight => _uncommitted.Count + _applying.Count;
 
-    /// <summary>Commands that wait to be accepted.</summary>
+    /// <summary>The number of commands waiting for admission.</summary>
     public int WaitingCount => _inWaiting.Count;
 
     /// <summary>
-    /// Whether anything has changed for those who wait since <see cref="TryTakeWaiting"/> found nobody. That search may walk
-    /// through thousands of senders.
+    /// Whether a waiting command may have become admissible since <see cref="TryTakeWaiting"/> last found none. This avoids
+    /// repeating a search through possibly thousands of senders.
     /// </summary>
     public bool MayHaveTurn { get; private set; }
 
-    /// <summary>The earliest time at which a waiting command gives up; null while none waits.</summary>
+    /// <summary>The earliest deadline of a waiting command; null if none is waiting.</summary>
     public TimeSpan? NextDeadline => _turns.Count == 0
         ? null
         : _turns.Min(static sender => sender.Waiting.Min(static waiting => waiting.Deadline));
 
-    /// <summary>Whether there is room for a command of its sender now, and none waits before it.</summary>
+    /// <summary>
+    /// Returns whether a proposal can be admitted now: it fits its sender's share and the limits, and no waiting proposal has
+    /// priority.
+    /// </summary>
     public bool HasRoomFor(Proposal proposal)
     {
-        // While nobody waits and all together are within one share, the sender need not be looked up.
+        // Skip the sender lookup while nothing is waiting and the total usage is within a single share.
         var sender = _turns.Count == 0 && IsWithinShare(_inFlight) ? null : Find(proposal.Client);
         return !_isReserved && sender is not { Waiting.Count: > 0 } && IsWithinShare(sender?.InFlight) && Fits(proposal);
     }
 
-    /// <summary>A command was appended to the log.</summary>
+    /// <summary>Records that a proposal was appended to the log.</summary>
     public void Accept(long index, Proposal proposal, TimeSpan now = default)
     {
         var sender = FindOrAdd(proposal.Client);
@@ -92,7 +97,7 @@ internal sealed class ProposalQueue(IntakeSettings settings, ServerMetrics? metr
     }
 
     /// <summary>
-    /// Lets a command wait for room until a deadline. False where too many wait already, or too many of its sender.
+    /// Queues a proposal for admission until its timeout. Returns false if the queue or its sender's share of it is full.
     /// </summary>
     public bool TryWait(Proposal proposal, TimeSpan now, TimeSpan timeout)
     {
@@ -118,7 +123,7 @@ internal sealed class ProposalQueue(IntakeSettings settings, ServerMetrics? metr
         return true;
     }
 
-    /// <summary>Takes the waiting command whose turn it is, if there is room for it now.</summary>
+    /// <summary>Dequeues the next waiting proposal in round-robin order, if there is capacity for it.</summary>
     public bool TryTakeWaiting(out Proposal proposal)
     {
         _isReserved = false;
@@ -156,7 +161,7 @@ internal sealed class ProposalQueue(IntakeSettings settings, ServerMetrics? metr
         return false;
     }
 
-    /// <summary>Takes the commands whose deadline has passed, with the time that each has waited.</summary>
+    /// <summary>Removes and returns the commands whose deadline has passed, with the time that each has waited.</summary>
     public IReadOnlyList<(IActorRef Client, TimeSpan Waited)> TakeExpired(TimeSpan now)
     {
         var expired = new List<(IActorRef, TimeSpan)>();
@@ -178,7 +183,9 @@ internal sealed class ProposalQueue(IntakeSettings settings, ServerMetrics? metr
         return expired;
     }
 
-    /// <summary>Takes all commands that wait to be accepted: none of them is in the log.</summary>
+    /// <summary>
+    /// Removes all commands that are waiting for admission, and returns their clients. None of them is in the log.
+    /// </summary>
     public IReadOnlyList<IActorRef> TakeWaiting()
     {
         var clients = new List<IActorRef>();
@@ -193,7 +200,9 @@ internal sealed class ProposalQueue(IntakeSettings settings, ServerMetrics? metr
         return clients;
     }
 
-    /// <summary>The log is committed up to an index: returns who is to be told by the state machine.</summary>
+    /// <summary>
+    /// Marks the proposals up to an index as committed, and returns the clients that the state machine must respond to.
+    /// </summary>
     public ImmutableArray<PendingReply> Commit(long commitIndex)
     {
         if (!_uncommitted.TryPeek(out var first) || first.Index > commitIndex)
@@ -213,10 +222,12 @@ internal sealed class ProposalQueue(IntakeSettings settings, ServerMetrics? metr
         return replies.DrainToImmutable();
     }
 
-    /// <summary>Whether a committed command up to an index still takes room.</summary>
+    /// <summary>Returns whether a committed command at or below an index still counts as in flight.</summary>
     public bool HoldsUpTo(long index) => _applying.TryPeek(out var first) && first.Index <= index;
 
-    /// <summary>The state machine has applied (and answered) everything up to an index: makes room.</summary>
+    /// <summary>
+    /// Releases the capacity of the commands up to an index, which the state machine has applied and responded to.
+    /// </summary>
     public void Applied(long index, TimeSpan now = default)
     {
         while (_applying.TryPeek(out var accepted) && accepted.Index <= index)
@@ -229,7 +240,9 @@ internal sealed class ProposalQueue(IntakeSettings settings, ServerMetrics? metr
         ShowPending();
     }
 
-    /// <summary>Takes the commands that are in the log and not known to be committed: their outcome is open.</summary>
+    /// <summary>
+    /// Removes and returns the commands that are in the log but not known to be committed. Their outcome is unknown.
+    /// </summary>
     public IReadOnlyList<PendingReply> TakeUncommitted()
     {
         PendingReply[] taken = [.. _uncommitted.Select(static accepted => new PendingReply(accepted.Index, accepted.Client))];
@@ -244,8 +257,8 @@ internal sealed class ProposalQueue(IntakeSettings settings, ServerMetrics? metr
     }
 
     /// <summary>
-    /// When one that is refused should try again: what is in flight will have been applied by then, if it goes on as it
-    /// went of late. It grows while nothing goes on at all.
+    /// Estimates when a rejected client should retry: the time that the in-flight commands need at the recent latency. The
+    /// estimate grows while no progress is made.
     /// </summary>
     public TimeSpan RetryAfter(TimeSpan now)
     {

@@ -6,29 +6,30 @@ using Raft.Actors.Serialization;
 namespace Raft.Actors.Node.Leading;
 
 /// <summary>
-/// One sender's share of a leader's intake. A sender is a top-level actor with all below it (<c>/user/name</c>), or
-/// all that ask from one actor system (<c>/temp</c>): a client that makes an actor for each request is one sender all
-/// the same. An actor that asks for many names the temporary actors <c>{name}~{client}</c>: each client is then a sender.
+/// One sender's share of the leader's admission capacity. A sender is a top-level actor with all of its descendants
+/// (<c>/user/name</c>), or all temporary actors of one actor system (<c>/temp</c>), so a client that creates an actor per
+/// request still counts as one sender. An actor that acts for many clients names its temporary actors <c>{name}~{client}</c>,
+/// which makes each client a separate sender.
 /// </summary>
 internal sealed class ProposalSender(ActorPath path)
 {
     public ActorPath Path => path;
 
-    /// <summary>Its commands that were accepted and are not applied yet.</summary>
+    /// <summary>The usage of the sender's commands that are accepted but not yet applied.</summary>
     public IntakeUse InFlight { get; } = new();
 
-    /// <summary>Its commands that wait to be accepted.</summary>
+    /// <summary>The usage of the sender's commands that are waiting for admission.</summary>
     public IntakeUse InWaiting { get; } = new();
 
-    /// <summary>Its commands that wait, in their order.</summary>
+    /// <summary>The sender's waiting commands, in arrival order.</summary>
     public LinkedList<WaitingProposal> Waiting { get; } = new();
 
-    /// <summary>How many bytes it may have accepted before it is another's turn.</summary>
+    /// <summary>The deficit counter: how many bytes the sender may have admitted before its turn ends.</summary>
     public long Credit { get; set; }
 
     public bool IsIdle => InFlight.Count == 0 && Waiting.Count == 0;
 
-    /// <summary>To which sender a client belongs.</summary>
+    /// <summary>Returns the path that identifies a client's sender.</summary>
     public static ActorPath Of(IActorRef client)
     {
         if (client is AnswerRef answers)
@@ -50,7 +51,9 @@ internal sealed class ProposalSender(ActorPath path)
         return path;
     }
 
-    /// <summary>A name for a client's sender, by which another server tells it from others when this one asks for it.</summary>
+    /// <summary>
+    /// Returns a name for a client's sender, by which the leader distinguishes it from others in forwarded requests.
+    /// </summary>
     public static string NameOf(IActorRef client)
     {
         var path = Of(client);
@@ -60,7 +63,7 @@ internal sealed class ProposalSender(ActorPath path)
     }
 }
 
-/// <summary>How much of a bounded room is in use.</summary>
+/// <summary>The count and total size of the proposals charged against a limit.</summary>
 internal sealed class IntakeUse
 {
     public int Count { get; private set; }
@@ -80,5 +83,5 @@ internal sealed class IntakeUse
     }
 }
 
-/// <summary>A command that waits to be accepted.</summary>
+/// <summary>A proposal that is waiting for admission.</summary>
 internal sealed record WaitingProposal(Proposal Proposal, TimeSpan Since, TimeSpan Deadline);

@@ -7,15 +7,18 @@ using Raft.Actors.Snapshots;
 namespace Raft.Actors.Node.Leading;
 
 /// <summary>
-/// Restores by hand, as a leader takes their steps in. Their outcome is decided where the log is applied
+/// Validates and proposes the steps of a manual restore on the leader. The outcome is decided when the log is applied
 /// (<see cref="StateReplacement"/>).
 /// </summary>
-/// <remarks>It outlives the leadership: the state machine's check of a content may end after it.</remarks>
+/// <remarks>
+/// It outlives the leader role, because the state machine may finish validating the content after this server has stepped
+/// down.
+/// </remarks>
 internal sealed class RestoreRequests(NodeState state, Outbox outbox, MachineState machine, HandOver handOver)
 {
     private readonly List<(long RestoreId, IActorRef Client)> _awaitingCheck = [];
 
-    /// <summary>A step of a restore, at a leader.</summary>
+    /// <summary>Validates and proposes one step of a restore.</summary>
     public void Propose(RestoreRequest request, Intake intake, bool hasCommittedInTerm)
     {
         var (sender, settings) = (outbox.Sender, state.Settings);
@@ -46,8 +49,8 @@ internal sealed class RestoreRequests(NodeState state, Outbox outbox, MachineSta
                 outbox.Tell(sender, new Overloaded(_awaitingCheck.Count, Replication.PendingRead.RetryAfter));
                 break;
             case CompleteRestore complete:
-                // Where nobody can read the content it must not be completed: that would stop every state machine.
-                // The check takes a while, and copies of the request wait for the same one.
+                // Completing a restore with unreadable content would stop every state machine, so validate it first.
+                // Validation is slow, and duplicate requests share one run.
                 if (!_awaitingCheck.Exists(waiting => waiting.RestoreId == complete.RestoreId))
                 {
                     machine.Tell(new CheckReplacement(complete.RestoreId));
@@ -58,9 +61,9 @@ internal sealed class RestoreRequests(NodeState state, Outbox outbox, MachineSta
         }
     }
 
-    /// <summary>The state machine has looked at the content of a restore.</summary>
-    /// <param name="result">Its finding.</param>
-    /// <param name="intake">The leader's intake; null where this server does not lead any more.</param>
+    /// <summary>Completes or rejects a restore after the state machine has validated its content.</summary>
+    /// <param name="result">The result of the validation.</param>
+    /// <param name="intake">The leader's admission control; null if this server is no longer the leader.</param>
     public void OnReplacementChecked(ReplacementChecked result, Intake? intake)
     {
         var waiting = _awaitingCheck.FindAll(waiting => waiting.RestoreId == result.RestoreId);
@@ -83,7 +86,7 @@ internal sealed class RestoreRequests(NodeState state, Outbox outbox, MachineSta
         }
     }
 
-    /// <summary>Tells all that wait for a check that it does not come.</summary>
+    /// <summary>Rejects all requests that are waiting for validation.</summary>
     public void RefuseAll(RaftFailure reason)
     {
         foreach (var (_, client) in _awaitingCheck)

@@ -7,13 +7,13 @@ using Raft.Actors.Node.State;
 namespace Raft.Actors.Node.Leading;
 
 /// <summary>
-/// An operator has the group skip a command at which every state machine throws, by an entry that says so. The leader takes that
-/// only where no answer that a client got can become untrue.
+/// Handles an operator's request to skip a command at which every state machine throws, by appending a skip entry. The leader
+/// accepts it only if it cannot invalidate a response that a client has received.
 /// </summary>
 internal sealed class SkipRequests(
     NodeState state, Outbox outbox, MachineState machine, Leadership leadership, Followers followers, Intake intake)
 {
-    /// <summary>The request to skip an entry.</summary>
+    /// <summary>Validates a skip request and appends the skip entry.</summary>
     public void On(SkipEntry request)
     {
         if (state.Log.Skips.Find(request.Index, request.Term) is { } known && known.At <= state.CommitIndex)
@@ -38,10 +38,10 @@ internal sealed class SkipRequests(
     }
 
     /// <summary>
-    /// An entry is skipped only where no server of the group has applied it, so that no answer that a client got
-    /// becomes untrue; and only where every server has announced in this term that it can read the skip. A voter that
-    /// has not come to the entry may be about to apply it, unless it serves nobody: one that waits for a snapshot may
-    /// wait for the skip (seed 740002303).
+    /// Returns the reason why the entry cannot be skipped, or null. No server may have applied it, so that no response to a
+    /// client is invalidated, and every server must have announced in this term that it supports skip entries. A voter that
+    /// has not reached the entry may be about to apply it, unless it is not serving: a voter that waits for a snapshot may
+    /// depend on the skip (seed 740002303).
     /// </summary>
     private string? WhyNot(SkipEntry request)
     {

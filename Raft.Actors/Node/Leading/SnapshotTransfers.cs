@@ -10,14 +10,14 @@ using Raft.Actors.Snapshots;
 namespace Raft.Actors.Node.Leading;
 
 /// <summary>
-/// The leader's side of InstallSnapshot (dissertation, figure 5.3): followers that need what the log has no longer get
-/// a snapshot.
+/// The leader's side of InstallSnapshot (dissertation, figure 5.3): sends a snapshot to followers that need compacted
+/// entries.
 /// </summary>
 internal sealed class SnapshotTransfers(
     NodeState state, Outbox outbox, MachineState machine, Leadership leadership, Followers followers, KeptSnapshots kept,
     LocalSnapshots snapshots, Compaction compaction, Observing observing)
 {
-    /// <summary>A follower wants a snapshot.</summary>
+    /// <summary>Starts sending a snapshot to a follower that needs one, if a suitable snapshot exists.</summary>
     public void OnNeeded(SnapshotNeeded needed)
     {
         if (followers.Find(needed.Follower) is not { Transfer: null } follower)
@@ -44,7 +44,7 @@ internal sealed class SnapshotTransfers(
         Begin(follower, kept.Newest!);
     }
 
-    /// <summary>Ends all transfers, because this leader's state is not trusted any more.</summary>
+    /// <summary>Aborts all transfers, because this leader's state is no longer trusted.</summary>
     public void AbortAll()
     {
         foreach (var follower in followers.Present)
@@ -59,8 +59,8 @@ internal sealed class SnapshotTransfers(
     }
 
     /// <summary>
-    /// A transfer of which the follower has nothing goes on with the newest snapshot. The older one would only delay
-    /// it, and would be kept on disk for as long as the follower is away.
+    /// Restarts a transfer with the newest snapshot if the follower has received nothing yet. The older snapshot would only
+    /// delay the follower, and would stay on disk for as long as the follower is unreachable.
     /// </summary>
     public void RenewIfOutdated()
     {
@@ -78,7 +78,7 @@ internal sealed class SnapshotTransfers(
         }
     }
 
-    /// <summary>A follower has confirmed more of a snapshot, or has begun anew.</summary>
+    /// <summary>Records a transfer's progress, which goes back if the follower has restarted the transfer.</summary>
     public void OnProgress(TransferProgress progress)
     {
         if (followers.Find(progress.Follower) is { Transfer: { } transfer } follower
@@ -88,7 +88,7 @@ internal sealed class SnapshotTransfers(
         }
     }
 
-    /// <summary>A follower has a snapshot, or does not get it.</summary>
+    /// <summary>Handles the completion or failure of a transfer.</summary>
     public void OnEnded(TransferEnded ended)
     {
         if (followers.Find(ended.Follower) is not { Transfer: { } transfer } follower || transfer.Snapshot != ended.Snapshot)
@@ -108,8 +108,8 @@ internal sealed class SnapshotTransfers(
     }
 
     /// <summary>
-    /// A follower has its snapshot and goes on by entries. The log keeps those that it would otherwise let go of until
-    /// the follower has them, and no longer.
+    /// Releases the entries retained for a follower that has installed a snapshot and is catching up from the log. They are
+    /// protected from compaction only until the follower has them.
     /// </summary>
     public void LetGoOfWhatWasHeldFor(FollowerActors follower)
     {
@@ -132,8 +132,8 @@ internal sealed class SnapshotTransfers(
     }
 
     /// <summary>
-    /// Whether a follower has confirmed nothing of a snapshot, or has been silent for so long that it has given up what
-    /// it had.
+    /// Returns whether a follower has acknowledged none of a snapshot, or has been unreachable for so long that it has
+    /// discarded what it received.
     /// </summary>
     private bool HasNothingOf(Transfer transfer, FollowerActors follower) =>
         transfer.Progress.BytesSent == 0
@@ -162,7 +162,7 @@ internal sealed class SnapshotTransfers(
         observing.TellSnapshot(
             SnapshotActivity.Failed, ended.Follower, snapshot.Index, transfer.Progress.BytesSent, snapshot.Content.Bytes);
 
-        // A newer one may be what the follower needs.
+        // The follower may need a newer snapshot.
         follower.NoTransferBefore = state.Now + state.Settings.Replication.MaxBackoff;
         snapshots.TakeIfPossible();
         outbox.Tell(follower.Replicator, SnapshotNotInstalled.Instance);

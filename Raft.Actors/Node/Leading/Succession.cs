@@ -8,20 +8,21 @@ using Raft.Actors.Replication;
 namespace Raft.Actors.Node.Leading;
 
 /// <summary>
-/// The choice of the next leader (dissertation 3.10): when an operator asks for it, when the leader shuts down in good order,
-/// when it has taken its own vote away, and when it has no state and another has.
+/// Selects the target of a leadership transfer, and sends it <see cref="TimeoutNow"/> (dissertation 3.10). A transfer happens
+/// at an operator's request, on graceful shutdown, after the leader has demoted or removed itself, and when the leader has no
+/// usable state but another voter does.
 /// </summary>
 internal sealed class Succession(
     NodeState state, Outbox outbox, MachineState machine, Leadership leadership, Followers followers, HandOver handOver,
     ProposalQueue proposals)
 {
-    // A leader that still serves waits so many election timeouts between two attempts, because a transfer blocks commands.
+    // A leader that is still serving waits this many election timeouts between attempts, because a transfer blocks commands.
     private const int TimeoutsBetweenAttempts = 10;
 
     private bool _hasToldSinceTick;
     private TimeSpan _nextAttemptAt;
 
-    /// <summary>An operator asks for another leader.</summary>
+    /// <summary>Handles an operator's request to transfer leadership.</summary>
     public void OnTransferRequest(TransferLeadership request)
     {
         if (handOver.IsUnderWay)
@@ -47,7 +48,10 @@ internal sealed class Succession(
         HandOverTo(to, outbox.Sender);
     }
 
-    /// <summary>The voter that has most of the log and was heard of late; none where no other was.</summary>
+    /// <summary>
+    /// Returns the responsive voter with the highest match index, preferring undamaged ones; none if no other voter is
+    /// responsive.
+    /// </summary>
     public ServerId Best() => BestOf(followers.Present.Where(IsUndamaged)) is { IsNone: false } undamaged
         ? undamaged
         : BestOf(followers.Present);
@@ -68,7 +72,9 @@ internal sealed class Succession(
                     follower.Id, hasConfirmed: follower.MatchIndex > 0, now, state.Settings.LeaderLeaseTimeout))));
     }
 
-    /// <summary>Takes nothing new, brings a server up to date and has it call for an election.</summary>
+    /// <summary>
+    /// Starts a transfer: stops accepting proposals, so that the target can catch up and start an election.
+    /// </summary>
     public void HandOverTo(ServerId to, IActorRef? client)
     {
         outbox.Logger.Info("{0} hands leadership of term {1} to {2}", state.Name, state.Term, to);
@@ -82,8 +88,8 @@ internal sealed class Succession(
     }
 
     /// <summary>
-    /// Tells the successor once it has all of the log; again at each tick, because the message may be lost, and a second one does
-    /// nothing. Not before all is committed, so that every client whose command was taken gets its answer.
+    /// Sends <see cref="TimeoutNow"/> once the target has the whole log and every entry is committed, so that all accepted
+    /// commands get responses. It is resent on each tick, because it may be lost and is idempotent.
     /// </summary>
     public void TellSuccessorIfReady()
     {
@@ -97,7 +103,9 @@ internal sealed class Succession(
         }
     }
 
-    /// <summary>A leader without a vote tells the best of those that vote, on its way out.</summary>
+    /// <summary>
+    /// Sends <see cref="TimeoutNow"/> to the best voter when a leader that is no longer a voter steps down.
+    /// </summary>
     public void TellBest()
     {
         if (state.Configuration.Find(Best()) is { } successor)
@@ -107,8 +115,9 @@ internal sealed class Succession(
     }
 
     /// <summary>
-    /// A successor may be told again. A leader without a state makes way for a voter that has come further, and one with a
-    /// damaged or outvoted state for any voter that serves.
+    /// Allows <see cref="TimeoutNow"/> to be resent, and starts automatic transfers. A leader whose state machine has stopped
+    /// transfers to a voter that has applied more; a leader with a damaged or outvoted state transfers to any voter that is
+    /// serving.
     /// </summary>
     public void OnTick()
     {
@@ -134,8 +143,8 @@ internal sealed class Succession(
     }
 
     /// <summary>
-    /// Chooses among the voters that need no snapshot, which this leader could not send. While it still serves, it makes way only
-    /// for an undamaged one.
+    /// Selects a target among the voters that need no snapshot, which this leader could not send. A leader that is still
+    /// serving transfers only to an undamaged voter.
     /// </summary>
     private ServerId ReplacementOfUntrusted()
     {

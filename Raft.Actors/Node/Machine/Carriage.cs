@@ -4,12 +4,12 @@ using Raft.Actors.Serialization;
 namespace Raft.Actors.Node.Machine;
 
 /// <summary>
-/// Whether what a request carries can go to another server. A request over the wire has shown that already; one from this process
-/// must not be taken here and refused elsewhere.
+/// Checks that a request's payload can be serialized for other servers. A remote request has already proved this; a local
+/// request must not be accepted here if it would be rejected elsewhere.
 /// </summary>
 internal static class Carriage
 {
-    /// <summary>Why a request's command or query cannot be sent; null where it can.</summary>
+    /// <summary>Returns a failure if the request's command or query cannot be serialized, or null.</summary>
     public static RaftFailure? WhyNot(NodeState state, PayloadCodec codec, IRaftRequest request)
     {
         try
@@ -32,7 +32,7 @@ internal static class Carriage
         }
     }
 
-    /// <summary>The answer to a client whose payload cannot be sent.</summary>
+    /// <summary>Converts a serialization error to the failure for the client.</summary>
     public static RaftFailure RefusalOf(NodeState state, PayloadException unfit) => unfit.Size is { } encoded
         ? new TooLarge(encoded, state.Settings.Intake.MaxCommandBytes)
         : new InvalidRequest(unfit.Message);

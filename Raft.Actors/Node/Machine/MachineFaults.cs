@@ -7,21 +7,24 @@ using Raft.Actors.Node.State;
 namespace Raft.Actors.Node.Machine;
 
 /// <summary>
-/// The node's handling of a state machine that throws (docs/architecture.md, When a state machine throws). The first time it
-/// starts again with a fresh state machine. Where that one throws at the same entry, the node stays up without a state: it votes,
-/// replicates and commits, so that the group can decide to skip the entry. Once a skip is committed, each server whose state was
-/// made with the entry, or stopped at it, builds its state anew without it (<see cref="Log.SkippedEntries"/>).
+/// Handles exceptions from the state machine (docs/architecture.md, When a state machine throws). After the first, the node
+/// restarts with a new state machine. If that throws at the same entry, the node stays up without a state: it still votes,
+/// replicates and commits, so the group can skip the entry. Once a skip is committed, each server that applied the entry or
+/// stopped at it rebuilds its state without it (<see cref="Log.SkippedEntries"/>).
 /// </summary>
 internal sealed class MachineFaults(
     NodeState state, Outbox outbox, MachineState machine, LastWords lastWords, FailedEntries? failedBefore)
 {
-    // Whether an election was left to servers that have a state since a leader was heard last.
+    // Whether the last election timeout was skipped in favour of servers that have a state. Reset on leader contact.
     private bool _hasWaitedLonger;
     private bool _rebuilds;
 
     private bool IsAlone => state.Configuration.Voters is [_];
 
-    /// <summary>The state machine has thrown. A node that is stopping anyway does not stay.</summary>
+    /// <summary>
+    /// Restarts the node after a first fault, and keeps it up without a state after a repeated one, unless it is already
+    /// stopping.
+    /// </summary>
     public void OnFault(StateMachineFault fault)
     {
         var failed = fault.Entries with { Times = failedBefore?.Holds(fault) == true ? failedBefore.Times + 1 : 1 };
@@ -41,7 +44,7 @@ internal sealed class MachineFaults(
             new Unavailable(fault.InWords));
     }
 
-    /// <summary>Another life would end in the same way.</summary>
+    /// <summary>Keeps the node running without a state, because another restart would fail in the same way.</summary>
     private void StayWithoutState(StateMachineFault fault, int times)
     {
         machine.StopAt(fault);
@@ -53,8 +56,9 @@ internal sealed class MachineFaults(
     private void StartRetryTimer(TimeSpan pause) => outbox.Timers.StartSingleTimer(NodeTick.Retry, NodeTick.Retry, pause);
 
     /// <summary>
-    /// The cause may be gone, as a full disk may. It is tried again at growing pauses, of a minute and more. A leader leaves that
-    /// to its followers, and makes way when one of them has come further.
+    /// Retries the failed entry, because the cause may be transient, such as a full disk. Retries back off exponentially,
+    /// from about a minute. A leader leaves retrying to its followers, and transfers leadership when one of them gets
+    /// further.
     /// </summary>
     public void OnRetry()
     {
@@ -72,9 +76,7 @@ internal sealed class MachineFaults(
         RestartAtOnce($"it tries again to apply {fault.Place}");
     }
 
-    /// <summary>
-    /// Ends this life of the node in good order. The next one builds its state anew, with a fresh state machine.
-    /// </summary>
+    /// <summary>Restarts the node deliberately. The next incarnation rebuilds its state with a new state machine.</summary>
     public void RestartAtOnce(string reason)
     {
         var failed = machine.StoppedAt?.Entries;
@@ -88,10 +90,13 @@ internal sealed class MachineFaults(
             new Unavailable(reason));
     }
 
-    /// <summary>A leader is heard.</summary>
+    /// <summary>Records contact with a leader.</summary>
     public void HearLeader() => _hasWaitedLonger = false;
 
-    /// <summary>Whether a server without a state leaves an election to those that have one, this once.</summary>
+    /// <summary>
+    /// Returns whether to skip this election timeout in favour of servers that have a trusted state. It never skips two in a
+    /// row.
+    /// </summary>
     public bool LeavesElectionToOthers()
     {
         _hasWaitedLonger = (machine.StoppedAt is not null || !machine.Integrity.IsTrusted) && !_hasWaitedLonger;
@@ -99,12 +104,12 @@ internal sealed class MachineFaults(
     }
 
     /// <summary>
-    /// Skips are committed. Those who asked are told here, as the state machine of a leader that skips answers nobody. Where the
-    /// state was made with an entry that is skipped, this life of the node is over, and nobody is answered from that state.
+    /// Handles newly committed skip entries. It responds to their clients directly, because the leader's state machine has
+    /// stopped. If the local state includes a skipped entry, the node restarts, and no client gets a result from that state.
     /// </summary>
-    /// <param name="before">Up to where the log was committed before.</param>
-    /// <param name="replies">The clients that wait, each with its entry; those who asked for a skip are taken out.</param>
-    /// <returns>Whether the state stands.</returns>
+    /// <param name="before">The previous commit index.</param>
+    /// <param name="replies">The waiting clients and their entries. Clients that requested a skip are removed.</param>
+    /// <returns>Whether the local state is still valid.</returns>
     public bool OnSkipsCommitted(long before, ref ImmutableArray<PendingReply> replies)
     {
         var isWrong = false;
@@ -141,8 +146,8 @@ internal sealed class MachineFaults(
     }
 
     /// <summary>
-    /// Builds the state anew where the entry that stopped it is skipped. A leader goes on until another server has a state, so
-    /// that the others learn from it that the skip is committed.
+    /// Rebuilds the state if the entry at which it stopped has been skipped. A leader waits until another server has a state,
+    /// so that the followers first learn from it that the skip is committed.
     /// </summary>
     public void RebuildIfSkipped()
     {

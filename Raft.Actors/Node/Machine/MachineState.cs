@@ -11,8 +11,8 @@ using Raft.Actors.Snapshots;
 namespace Raft.Actors.Node.Machine;
 
 /// <summary>
-/// The state that this server's state machine has: up to where it was given the log, how far it has come, and the snapshot that
-/// it reads a state from. A server without a state has its log and its votes, but can serve nobody.
+/// The node's proxy for the state machine actor. It sends entries, queries and snapshots to the actor, and tracks what has
+/// been dispatched, applied and loaded. A server without a state keeps its log and its vote, but cannot serve clients.
 /// </summary>
 internal sealed class MachineState(
     NodeState state, Outbox outbox, VersionSupport version, ReplicaIntegrity integrity, PayloadCodec codec)
@@ -20,43 +20,45 @@ internal sealed class MachineState(
     private IActorRef _actor = ActorRefs.Nobody;
     private bool _hasAskedVersion;
 
-    // The snapshot whose state the state machine does not support.
+    // A snapshot that is not loaded yet, because the state machine does not support its version.
     private (StoredSnapshot Snapshot, bool LibraryOnly)? _withheld;
 
-    /// <summary>The version of the commands that it supports.</summary>
+    /// <summary>The command version that the state machine supports.</summary>
     public VersionSupport Version => version;
 
-    /// <summary>How far its state is trusted.</summary>
+    /// <summary>The integrity of the replica's state.</summary>
     public ReplicaIntegrity Integrity => integrity;
 
-    /// <summary>Reads and writes its commands and queries.</summary>
+    /// <summary>Serializes commands and queries.</summary>
     public PayloadCodec Codec => codec;
 
-    /// <summary>Whether the state machine has said that it keeps its state on disk.</summary>
+    /// <summary>Whether the state machine has reported that it keeps its state on disk.</summary>
     public bool IsDurable { get; private set; }
 
-    /// <summary>False while the state machine is to have the state of a snapshot and does not have it yet.</summary>
+    /// <summary>False while the state machine is waiting for its state from a snapshot.</summary>
     public bool HasState { get; private set; } = true;
 
-    /// <summary>The snapshot that the state machine is reading; null where it reads none.</summary>
+    /// <summary>The snapshot that the state machine is loading; null if there is none.</summary>
     public StoredSnapshot? Loading { get; private set; }
 
-    /// <summary>The last entry that the state machine has applied.</summary>
+    /// <summary>The index of the last entry that the state machine has applied.</summary>
     public long LastApplied { get; private set; }
 
-    /// <summary>The restore by hand that is under way where the state machine is; null where none is.</summary>
+    /// <summary>The manual restore in progress as of <see cref="LastApplied"/>; null if there is none.</summary>
     public RestoreStatus? RestoreByHand { get; private set; }
 
     /// <summary>Gives the reason against removing a server, as of <see cref="LastApplied"/>; null if there is no check.</summary>
     public Func<ServerId, string?>? RemovalCheck { get; private set; }
 
-    /// <summary>Up to where the state machine was given the log, whether it has come so far or not.</summary>
+    /// <summary>The index of the last entry sent to the state machine, which may not have applied it yet.</summary>
     public long HandedOut { get; private set; }
 
-    /// <summary>The entry at which the state machine threw in two lives in a row; null while it has not.</summary>
+    /// <summary>The fault at which the state machine threw in two consecutive incarnations; null if there is none.</summary>
     public StateMachineFault? StoppedAt { get; private set; }
 
-    /// <summary>Why this server does without a state. The same words in every life.</summary>
+    /// <summary>
+    /// The reason why the state machine has stopped, with the remedy. The text is the same in every incarnation.
+    /// </summary>
     public string? StoppedInWords => StoppedAt is { } fault
         ? fault.InWords + (fault.IsUnreadable
             ? ". Start this server with the release before, or with one that reads it (docs/state-machines.md, The next release)"
@@ -64,19 +66,24 @@ internal sealed class MachineState(
                 + "(docs/repair.md, A command that no state machine can apply)")
         : null;
 
-    /// <summary>Why a leader takes no commands and no reads; null if it does.</summary>
+    /// <summary>The reason why a leader must reject commands and reads; null if it can accept them.</summary>
     public string? WhyStopped => StoppedInWords ?? integrity.WhyIsolated;
 
-    /// <summary>Up to where clients are answered. A state machine that has stopped tells them so, and applies nothing.</summary>
+    /// <summary>
+    /// The index up to which clients have received responses. A stopped or isolated state machine fails committed commands
+    /// instead of applying them.
+    /// </summary>
     public long Answered => StoppedAt is null && integrity.Isolation is null ? LastApplied : state.CommitIndex;
 
-    /// <summary>Whether committed entries are not applied, because it is not known yet whether one of them is skipped.</summary>
+    /// <summary>
+    /// Whether committed entries are withheld from the state machine because a skip of one of them is still undecided.
+    /// </summary>
     public bool IsHeldBack => state.Log.Skips.Limit(state.CommitIndex) < state.CommitIndex;
 
-    /// <summary>Whether the state will be as far as the log without a snapshot of the leader.</summary>
+    /// <summary>Whether the state can catch up with the log without a snapshot from the leader.</summary>
     public bool IsOnItsWay => HasState || Loading is not null || version.IsExceeded;
 
-    /// <summary>Why the state is missing or stands still, for nobody knows how long; null where it follows the log.</summary>
+    /// <summary>The reason why the state is missing or stalled indefinitely; null if it follows the log.</summary>
     public string? WhyNoState =>
         version.IsExceeded ? version.ExceededInWords
         : WhyStopped is { } stopped ? stopped
@@ -85,28 +92,28 @@ internal sealed class MachineState(
         : IsDurable ? "its state on disk does not fit its log; it waits for the leader's state"
         : "it has no state, for its snapshot cannot be read or holds what the group skips; it waits for a snapshot of the leader";
 
-    /// <summary>The node has started its state machine's actor.</summary>
+    /// <summary>Attaches the state machine actor that the node has started.</summary>
     public void Start(IActorRef actor) => _actor = actor;
 
-    /// <summary>The state machine has opened its state on disk.</summary>
+    /// <summary>Records that the state machine has opened its on-disk state.</summary>
     public void OnOpened(StateOpened opened)
     {
         IsDurable = true;
         outbox.Logger.Info("{0} has opened its state on disk, at entry {1}", state.Name, opened.Index);
     }
 
-    /// <summary>Whether an actor is the state machine's.</summary>
+    /// <summary>Returns whether an actor is the state machine actor.</summary>
     public bool Is(IActorRef actor) => actor.Equals(_actor);
 
-    /// <summary>Tells the state machine something.</summary>
+    /// <summary>Sends a message to the state machine actor.</summary>
     public void Tell(object message) => outbox.Tell(_actor, message);
 
-    /// <summary>Has a query answered, once all that was handed out is applied.</summary>
+    /// <summary>Runs a query after all dispatched entries have been applied.</summary>
     public void Answer(object query, IActorRef client) => Tell(RunQueries.One(query, client));
 
     /// <summary>
-    /// Has a read of bounded staleness answered. False, and nothing happens, where this server is too far behind or does not
-    /// know.
+    /// Runs a bounded-staleness read. Returns false, and does nothing, if this server's staleness is unknown or exceeds the
+    /// bound.
     /// </summary>
     public bool TryAnswerBounded(PendingRead read, TimeSpan? staleness)
     {
@@ -120,11 +127,11 @@ internal sealed class MachineState(
     }
 
     /// <summary>
-    /// Answers reads that the group's leader has confirmed, and whose entries were handed out: the queries among them by one
-    /// message to the state machine.
+    /// Serves reads that the leader has confirmed and whose entries have been dispatched. Their queries are sent to the state
+    /// machine in one batch.
     /// </summary>
-    /// <param name="confirmed">The reads.</param>
-    /// <param name="staleness">How old this server's knowledge of the log may be; null where it does not know.</param>
+    /// <param name="confirmed">The confirmed reads.</param>
+    /// <param name="staleness">An upper bound on this server's staleness; null if unknown.</param>
     public void Answer(IReadOnlyList<PendingRead> confirmed, TimeSpan? staleness)
     {
         var queries = ImmutableArray.CreateBuilder<ClientQuery>(confirmed.Count);
@@ -161,7 +168,7 @@ internal sealed class MachineState(
         }
     }
 
-    /// <summary>The state machine has come further.</summary>
+    /// <summary>Records the state machine's progress.</summary>
     public void Advance(AppliedUpTo applied)
     {
         (LastApplied, RestoreByHand, RemovalCheck) = (applied.Index, applied.Restore, applied.RemovalCheck);
@@ -170,9 +177,9 @@ internal sealed class MachineState(
     }
 
     /// <summary>
-    /// Hands the state machine what is committed, as far as it is known what of it is to be applied, and supported.
+    /// Sends committed entries to the state machine, stopping before an undecided skip or an unsupported command version.
     /// </summary>
-    /// <param name="replies">The clients that wait, each with its entry.</param>
+    /// <param name="replies">The waiting clients and their entries.</param>
     public void HandOut(ImmutableArray<PendingReply> replies)
     {
         if (HasState || Loading is not null)
@@ -196,10 +203,10 @@ internal sealed class MachineState(
         }
     }
 
-    /// <summary>The state machine gets the state of a snapshot.</summary>
-    /// <param name="snapshot">The snapshot.</param>
+    /// <summary>Restores the state machine from a snapshot.</summary>
+    /// <param name="snapshot">The snapshot to load.</param>
     /// <param name="libraryOnly">
-    /// Whether only the library's own part of it is read, as the state machine keeps its state itself.
+    /// Whether to load only the library's part, because the state machine persists its own state.
     /// </param>
     public void Load(StoredSnapshot snapshot, bool libraryOnly)
     {
@@ -215,7 +222,9 @@ internal sealed class MachineState(
         }
     }
 
-    /// <summary>The state machine has the state of a snapshot. Only the one that it was told to read last counts.</summary>
+    /// <summary>
+    /// Records that the state machine has loaded a snapshot. Only the most recently requested snapshot counts.
+    /// </summary>
     public void OnLoaded(StoredSnapshot snapshot)
     {
         if (Loading != snapshot)
@@ -233,7 +242,8 @@ internal sealed class MachineState(
         (Loading, HasState, HandedOut) = (null, true, Math.Max(HandedOut, snapshot.Index));
         Advance(new AppliedUpTo(Math.Max(LastApplied, snapshot.Index), RestoreByHand));
 
-        // Entries were committed meanwhile. Where the leader's snapshot is taking the log's place, they come with that.
+        // Dispatch the entries committed during the load, unless a snapshot from the leader is replacing the log and will
+        // cover them.
         if (snapshot.Index >= state.Log.BaseIndex)
         {
             HandOut([]);
@@ -241,7 +251,7 @@ internal sealed class MachineState(
     }
 
     /// <summary>
-    /// The state machine could not read a snapshot. False where that is not the one that it was told to read last.
+    /// Records that a snapshot failed to load. Returns false if it is not the most recently requested snapshot.
     /// </summary>
     public bool TryFailLoad(StoredSnapshot snapshot)
     {
@@ -254,10 +264,10 @@ internal sealed class MachineState(
         return true;
     }
 
-    /// <summary>The state machine applies nothing more in this life.</summary>
+    /// <summary>Records that the state machine applies no more entries in this incarnation.</summary>
     public void StopAt(StateMachineFault fault) => StoppedAt = fault;
 
-    /// <summary>Marks the state as a copy of the leader's. The mark is stored before that state is taken over.</summary>
+    /// <summary>Marks the state as a copy of the leader's. The marker is stored before that state is installed.</summary>
     public void MarkAsCopy()
     {
         var wasCopy = integrity.History.IsCopy;
@@ -265,7 +275,7 @@ internal sealed class MachineState(
         StoreCopyMark(wasCopy);
     }
 
-    /// <summary>The state machine has reached the result of a check, which may confirm a copy.</summary>
+    /// <summary>Records the applied result of a consistency check, which may confirm a copied state.</summary>
     public void OnCheckConcluded(ConsistencyCheck check)
     {
         var wasCopy = integrity.History.IsCopy;
@@ -273,17 +283,17 @@ internal sealed class MachineState(
         StoreCopyMark(wasCopy);
     }
 
-    /// <summary>The state machine has given up its state.</summary>
+    /// <summary>Records that the state machine has isolated its state.</summary>
     public void Isolate(StateIsolated isolation)
     {
         integrity.OnIsolated(isolation);
         HasState = false;
     }
 
-    /// <summary>There is nothing to make a state from.</summary>
+    /// <summary>Records that there is no state, and nothing local to rebuild it from.</summary>
     public void Lack() => HasState = false;
 
-    /// <summary>Asks the state machine once, where it is not known to support the version in force.</summary>
+    /// <summary>Queries the state machine's version once, if it is not known to support the group's version.</summary>
     public void AskVersionIfExceeded()
     {
         if (version.IsExceeded && !_hasAskedVersion)
@@ -294,7 +304,10 @@ internal sealed class MachineState(
         _hasAskedVersion = version.IsExceeded;
     }
 
-    /// <summary>The state machine says which version it supports. It was made later than the journal was read.</summary>
+    /// <summary>
+    /// Records the version that the state machine supports, and resumes if it is sufficient. The report can arrive after
+    /// recovery, because the state machine is created asynchronously.
+    /// </summary>
     public void LearnVersion(int supported)
     {
         var wasExceeded = version.IsExceeded;

@@ -4,12 +4,14 @@ using Raft.Actors.Node.State;
 
 namespace Raft.Actors.Node.Machine;
 
-/// <summary>Records how far this replica's state is trusted, and its part in consistency checks (docs/integrity.md).</summary>
+/// <summary>
+/// Tracks whether this replica's state is trusted, and its participation in consistency checks (docs/integrity.md).
+/// </summary>
 internal sealed class ReplicaIntegrity(NodeState state, Outbox outbox, IntegrityHistory history)
 {
     private static readonly TimeSpan RepairWindow = TimeSpan.FromHours(1);
 
-    // Drawn when a leader first asks for a report.
+    // Generated when a leader first asks for a report.
     private ulong? _incarnation;
     private ulong _revisions;
     private ReplicaReport? _report;
@@ -21,7 +23,9 @@ internal sealed class ReplicaIntegrity(NodeState state, Outbox outbox, Integrity
     /// <summary>The reason why the state machine has stopped; null while it applies the log.</summary>
     public StateIsolated? Isolation { get; private set; }
 
-    /// <summary>Damage that a read has found; null if there is none. The replica serves until another one leads.</summary>
+    /// <summary>
+    /// Damage that a read has detected; null if there is none. The replica keeps serving until another server is the leader.
+    /// </summary>
     public string? Damage { get; private set; }
 
     /// <summary>Damage in a snapshot or a journal segment, which the server repairs from its own state; null if none.</summary>
@@ -38,18 +42,23 @@ internal sealed class ReplicaIntegrity(NodeState state, Outbox outbox, Integrity
     /// <summary>When the result of <see cref="LastCheck"/> was applied.</summary>
     public TimeSpan? LastCheckAt { get; private set; }
 
-    /// <summary>The term whose leader has said in its latest heartbeat that it can repair others; 0 if it has not.</summary>
+    /// <summary>
+    /// The term whose leader announced in its latest heartbeat that it can repair other replicas; 0 if it did not.
+    /// </summary>
     public long TrustedLeaderTerm { get; set; }
 
     public bool IsIsolated => Isolation is not null || History.Suspension is not null;
 
-    /// <summary>Whether nothing speaks against this replica as the leader.</summary>
+    /// <summary>Whether the state is neither isolated nor damaged, so that this replica is fit to lead.</summary>
     public bool IsTrusted => !IsIsolated && Damage is null;
 
-    /// <summary>A suspended replica needs a state only to compact its log, so that it can take further entries.</summary>
+    /// <summary>
+    /// Whether to postpone repair. A suspended replica needs a state only to compact its log, so that it can accept more
+    /// entries.
+    /// </summary>
     public bool DefersRepair => History.Suspension is not null && state.Log.Bytes < state.Settings.Snapshots.LogBound / 2;
 
-    /// <summary>Why the replica serves no client; null if it is not isolated.</summary>
+    /// <summary>The reason why the replica serves no clients; null if it is not isolated.</summary>
     public string? WhyIsolated =>
         History.Suspension is { } suspension
             ? $"it stays out of service after {state.Settings.Integrity.MaxRepairs} repairs within an hour: {suspension}. "
@@ -119,7 +128,7 @@ internal sealed class ReplicaIntegrity(NodeState state, Outbox outbox, Integrity
 
     public void OnIsolated(StateIsolated isolation)
     {
-        // A repair that fails on new damage counts too, or a bad disk would be filled for ever.
+        // A repair that fails on new damage counts too; otherwise repairs would be written to a bad disk forever.
         if (History.Suspension is null && (Isolation is null || _hasAttemptedRepair))
         {
             ImmutableArray<TimeSpan> recent = [.. History.RecentFaults.Where(at => state.Now - at < RepairWindow), state.Now];
@@ -170,10 +179,10 @@ internal sealed class ReplicaIntegrity(NodeState state, Outbox outbox, Integrity
     }
 }
 
-/// <summary>A replica's own part in a consistency check.</summary>
+/// <summary>A replica's local progress in a consistency check.</summary>
 /// <param name="Index">The index of the check entry.</param>
-/// <param name="Source">The operator's source; none in an automatic check.</param>
-/// <param name="StartedAt">When hashing began.</param>
+/// <param name="Source">The source chosen by the operator; none in an automatic check.</param>
+/// <param name="StartedAt">When hashing started.</param>
 internal sealed record OwnCheck(long Index, ServerId Source, TimeSpan StartedAt)
 {
     /// <summary>When hashing ended; null while it runs.</summary>

@@ -3,10 +3,12 @@ using Raft.Actors.Node.State;
 
 namespace Raft.Actors.Node.Machine;
 
-/// <summary>Whether this server can answer from its own state. Its status, its heartbeats and its reads all ask here.</summary>
+/// <summary>
+/// Determines whether this server can serve clients from its own state. Used by the status, heartbeat responses and reads.
+/// </summary>
 internal sealed class Serving(NodeState state, GroupFounding founding, MachineState machine)
 {
-    /// <summary>The gravest reason why it cannot; null where it can.</summary>
+    /// <summary>The most serious reason why the server cannot serve; null if it can.</summary>
     public string? WhyNot =>
         state.Safety.NotServing
         ?? founding.InWords

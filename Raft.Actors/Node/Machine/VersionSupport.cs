@@ -3,21 +3,22 @@ using Raft.Actors.Node.State;
 namespace Raft.Actors.Node.Machine;
 
 /// <summary>
-/// This server's abilities, and whether they are enough for its group. The version of the group's commands is in the
-/// configuration (docs/architecture.md, The version of the commands). A server whose state machine does not support it keeps its
-/// log and its votes, applies nothing and serves nobody.
+/// Holds this server's capabilities and checks them against the group's command version, which is in the configuration
+/// (docs/architecture.md, The version of the commands). A server whose state machine does not support that version keeps its
+/// log and its vote, but neither applies such commands nor serves clients.
 /// </summary>
 internal sealed class VersionSupport(NodeState state, Abilities abilities)
 {
     /// <summary>
-    /// The entries and types that this server can read, and the version that its state machine supports: 0 until it has said so.
+    /// The entry kinds, types and state machine version that this server supports. The version is 0 until the state machine
+    /// reports it.
     /// </summary>
     public Abilities Abilities { get; private set; } = abilities;
 
-    /// <summary>Whether commands of a version that the state machine does not support are in the log.</summary>
+    /// <summary>Whether the group's command version is higher than the state machine supports.</summary>
     public bool IsExceeded => Group > Abilities.StateMachineVersion;
 
-    /// <summary>The same in words, for those who ask this server.</summary>
+    /// <summary>A description of the version mismatch, for clients and operators.</summary>
     public string ExceededInWords =>
         $"the group's commands are of version {Group}, and this server's state machine supports version "
         + $"{Abilities.StateMachineVersion}; run the software that supports {Group}";
@@ -25,19 +26,20 @@ internal sealed class VersionSupport(NodeState state, Abilities abilities)
     private int Group => state.Configuration.StateMachineVersion;
 
     /// <summary>
-    /// Up to which of the committed entries the state machine may apply. The version never goes back, so the latest tells.
+    /// Returns the index of the last committed entry that the state machine may apply. The version never decreases, so there
+    /// is no limit if the latest version is supported.
     /// </summary>
-    /// <param name="index">The last committed entry.</param>
+    /// <param name="index">The index of the last committed entry.</param>
     public long LimitOf(long index) =>
         IsExceeded && state.Configurations.FirstAbove(Abilities.StateMachineVersion) is { } first
             ? Math.Min(index, first - 1)
             : index;
 
-    /// <summary>Whether the state machine supports the state of a snapshot.</summary>
+    /// <summary>Returns whether the state machine supports a snapshot's version.</summary>
     public bool Supports(StoredSnapshot snapshot) =>
         snapshot.Content.Configuration.StateMachineVersion <= Abilities.StateMachineVersion;
 
-    /// <summary>The state machine has said which version it supports.</summary>
+    /// <summary>Records the version that the state machine has reported.</summary>
     public void Learn(int version)
     {
         if (version != Abilities.StateMachineVersion)

@@ -9,8 +9,8 @@ using Raft.Actors.Snapshots;
 namespace Raft.Actors.Node.Snapshotting;
 
 /// <summary>
-/// Entries that a snapshot makes superfluous go from the log: from memory at once, from the journal in the background
-/// (dissertation, chapter 5).
+/// Performs log compaction (dissertation, chapter 5). Entries covered by a snapshot are removed from memory immediately, and
+/// from the journal in the background.
 /// </summary>
 internal sealed class Compaction(NodeState state, Outbox outbox, KeptSnapshots kept, MachineState machine)
 {
@@ -18,11 +18,12 @@ internal sealed class Compaction(NodeState state, Outbox outbox, KeptSnapshots k
     private bool _isDeleting;
     private long _snapshotNumber;
 
-    // Entries up to here may go from memory and journal: what is in the newest snapshot, less what trails it.
+    // Entries up to this index may be removed from memory and from the journal.
     private long _compacted;
 
     /// <summary>
-    /// Entries up to here are in the newest snapshot and do not trail it. Followers may need some of them all the same.
+    /// The last index that the newest snapshot covers, excluding the trailing entries. Followers may still need some entries
+    /// below it.
     /// </summary>
     public long Superfluous { get; private set; }
 
@@ -32,7 +33,7 @@ internal sealed class Compaction(NodeState state, Outbox outbox, KeptSnapshots k
     /// <summary>Whether the journal has yet to respond to a deletion.</summary>
     public bool IsDeleting => _isDeleting;
 
-    /// <summary>An event is in the journal.</summary>
+    /// <summary>Records a persisted journal event.</summary>
     public void Add(long sequenceNr, IJournalEvent written)
     {
         if (written is SnapshotCompleted completed)
@@ -45,11 +46,11 @@ internal sealed class Compaction(NodeState state, Outbox outbox, KeptSnapshots k
         }
     }
 
-    /// <summary>Lets go of entries where there is a new snapshot, or where followers no longer need them.</summary>
-    /// <param name="followers">This server's followers; none where it does not lead.</param>
+    /// <summary>Compacts the log if there is a new snapshot, or if followers no longer need the retained entries.</summary>
+    /// <param name="followers">This server's followers; empty if it is not the leader.</param>
     public void CompactIfDue(ImmutableArray<FollowerActors> followers)
     {
-        // While there is no state, it may have to come from an older snapshot and from all of the log.
+        // A missing state may have to be rebuilt from an older snapshot and the whole log.
         if (!machine.HasState || kept.Newest is not { } newest)
         {
             return;
@@ -95,7 +96,7 @@ internal sealed class Compaction(NodeState state, Outbox outbox, KeptSnapshots k
         return true;
     }
 
-    /// <summary>The journal has deleted what it was told to.</summary>
+    /// <summary>Handles a successful journal deletion, and starts the next one if needed.</summary>
     public void Deleted(DeleteMessagesSuccess deleted)
     {
         _isDeleting = false;
@@ -103,7 +104,7 @@ internal sealed class Compaction(NodeState state, Outbox outbox, KeptSnapshots k
         CompactJournal();
     }
 
-    /// <summary>The journal could not delete what it was told to.</summary>
+    /// <summary>Handles a failed journal deletion.</summary>
     public void NotDeleted(DeleteMessagesFailure failed)
     {
         _isDeleting = false;
@@ -112,7 +113,7 @@ internal sealed class Compaction(NodeState state, Outbox outbox, KeptSnapshots k
             state.Name, failed.Cause.Message);
     }
 
-    /// <summary>The index after which the trailing entries of a snapshot begin.</summary>
+    /// <summary>Returns the index after which a snapshot's trailing entries start.</summary>
     private long TrailFrom(long snapshotIndex)
     {
         var lowest = Math.Max(state.Log.BaseIndex, snapshotIndex - state.Settings.Snapshots.TrailingEntries);
@@ -126,7 +127,7 @@ internal sealed class Compaction(NodeState state, Outbox outbox, KeptSnapshots k
         return index;
     }
 
-    /// <summary>Less what followers need: see <see cref="HeldEntries"/>.</summary>
+    /// <summary>Lowers a compaction index to retain the entries that followers need; see <see cref="HeldEntries"/>.</summary>
     private long LessHeld(long index, ImmutableArray<FollowerActors> followers) => HeldEntries.Boundary(
         index,
         state.Log.BaseIndex,

@@ -7,17 +7,18 @@ using Raft.Actors.Snapshots;
 namespace Raft.Actors.Node.Snapshotting;
 
 /// <summary>
-/// Stored snapshots that somebody copies. Each has a reader of its own, and stays in the store as long as that one reads.
+/// Serves snapshot exports. Each exported snapshot has its own reader actor, and stays in the store while that reader is
+/// active.
 /// </summary>
 internal sealed class Exports(NodeState state, Outbox outbox, KeptSnapshots kept, MachineState machine)
 {
     private readonly SortedDictionary<long, IActorRef> _readers = [];
     private long _started;
 
-    /// <summary>The numbers of the snapshots that are copied.</summary>
+    /// <summary>The numbers of the snapshots being exported.</summary>
     public IEnumerable<long> Numbers => _readers.Keys;
 
-    /// <summary>Somebody wants a piece of a snapshot.</summary>
+    /// <summary>Routes a request for a snapshot chunk to that snapshot's reader, starting one if necessary.</summary>
     public void Read(ReadSnapshot request)
     {
         if (state.Settings.Kind != GroupKind.Ordinary)
@@ -61,6 +62,6 @@ internal sealed class Exports(NodeState state, Outbox outbox, KeptSnapshots kept
         reader.Tell(request, outbox.Sender);
     }
 
-    /// <summary>A reader has ended.</summary>
+    /// <summary>Removes a reader that has stopped.</summary>
     public void End(ReadingEnded ended) => _readers.Remove(ended.Number);
 }

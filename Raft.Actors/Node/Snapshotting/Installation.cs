@@ -10,19 +10,19 @@ using Raft.Actors.Snapshots;
 namespace Raft.Actors.Node.Snapshotting;
 
 /// <summary>
-/// InstallSnapshot at its receiver (dissertation, figure 5.3). A leader sends its snapshot to a follower that needs entries
-/// that the leader's log no longer has. The follower stores the pieces as they come (<see cref="OnInstallSnapshot"/>). Once
-/// all of it is stored (<see cref="OnStored"/>) one event of the journal makes it the follower's own (<see
-/// cref="OnInstalled"/>). Before that event everything is as it was.
+/// The receiver side of InstallSnapshot (dissertation, figure 5.3). A leader sends its snapshot to a follower that needs
+/// compacted entries. The follower stores the chunks as they arrive (<see cref="OnInstallSnapshot"/>). When all are stored
+/// (<see cref="OnStored"/>), a single journal event installs the snapshot atomically (<see cref="OnInstalled"/>). Nothing
+/// changes before that event.
 /// </summary>
 internal sealed class Installation(
     NodeState state, Outbox outbox, MachineState machine, MachineFaults faults, KeptSnapshots kept, LocalSnapshots snapshots,
     OwnMembership membership, Observing observing)
 {
-    // The latest piece of the snapshot that is being received. The last answer goes to its sender.
+    // The latest chunk of the snapshot being received. The final response is sent to its sender.
     private (InstallSnapshot Piece, IActorRef Sender, TimeSpan At) _latest;
 
-    /// <summary>A piece of a snapshot, of the leader that this server follows.</summary>
+    /// <summary>Handles a snapshot chunk from the current leader.</summary>
     public void OnInstallSnapshot(InstallSnapshot install)
     {
         state.CheckAgainstCommitted(install.Content.Index, install.Content.Term, install.Header.From);
@@ -42,7 +42,8 @@ internal sealed class Installation(
         }
         else if (snapshots.UnderWay is { IsStored: true } || snapshots.IsPausing)
         {
-            // The one that has just been stored is on its way to the journal, or the store has failed: it is sent again.
+            // A stored snapshot is still being recorded in the journal, or the store has just failed. The leader will resend
+            // the chunk.
             return;
         }
         else if (install.Offset > 0)
@@ -55,7 +56,9 @@ internal sealed class Installation(
         }
     }
 
-    /// <summary>Whether this server has, or is about to have, all that is in a snapshot, without being sent it.</summary>
+    /// <summary>
+    /// Returns whether this server already has, or will reach from its own log, everything that a snapshot covers.
+    /// </summary>
     private bool Holds(SnapshotDescriptor content) =>
         machine.IsOnItsWay && (content.Index <= state.CommitIndex || state.Log.TermAt(content.Index) == content.Term);
 
@@ -69,7 +72,7 @@ internal sealed class Installation(
         : content.Index < machine.Integrity.Isolation?.Index ? "it is older than the state that it would repair"
         : null;
 
-    /// <summary>This server does not take the snapshot; says so in the log where that is worth a line.</summary>
+    /// <summary>Rejects a snapshot, and logs the reason at a limited rate.</summary>
     public void Refuse(InstallSnapshot install, IActorRef leader)
     {
         if (WhyNot(install.Content) is { } reason && outbox.ShouldLog(install.Header.From, reason))
@@ -83,7 +86,7 @@ internal sealed class Installation(
     }
 
     /// <summary>
-    /// This server has all that is in the snapshot. So it is committed, and as soon as it is durable the leader may count on it.
+    /// Acknowledges a snapshot whose entries this server already has, and commits them, once they are durable.
     /// </summary>
     private void ConfirmInstalled(InstallSnapshot install, IActorRef leader)
     {
@@ -127,7 +130,7 @@ internal sealed class Installation(
         }
     }
 
-    /// <summary>Gives a snapshot up of which its leader sends no more.</summary>
+    /// <summary>Abandons the snapshot being received if the term has changed or the leader has stopped sending.</summary>
     public void AbandonIfLeft()
     {
         if (snapshots.UnderWay is not { First: { } first })
@@ -145,12 +148,13 @@ internal sealed class Installation(
         }
     }
 
-    /// <summary>Whether a snapshot is the one that is being received.</summary>
+    /// <summary>Returns whether a snapshot is the one being received.</summary>
     public bool Awaits(StoredSnapshot snapshot) =>
         snapshots.UnderWay is { IsReceived: true, IsStored: false } underWay && underWay.Number == snapshot.Number;
 
     /// <summary>
-    /// All of the snapshot is in the store. A checkpoint holds no state: it counts only once the state on disk has reached it.
+    /// Installs a fully stored snapshot. A checkpoint contains no state, so it is installed only once the on-disk state has
+    /// reached it.
     /// </summary>
     public void OnStored(StoredSnapshot snapshot)
     {
@@ -165,7 +169,9 @@ internal sealed class Installation(
         }
     }
 
-    /// <summary>A piece of a leader's state on disk. It counts only while that leader's checkpoint is being received.</summary>
+    /// <summary>
+    /// Handles a chunk of a leader's on-disk state. It is accepted only while that leader's checkpoint is being received.
+    /// </summary>
     public void OnStatePiece(StatePiece piece)
     {
         if (snapshots.UnderWay?.First?.Header is { } leader
@@ -177,7 +183,8 @@ internal sealed class Installation(
     }
 
     /// <summary>
-    /// Where the log has the snapshot's last entry, the log goes on as it is; otherwise all of the log goes (rules 6 to 8).
+    /// Installs a snapshot. The log is retained if it contains the snapshot's last entry, and discarded otherwise (rules 6 to
+    /// 8).
     /// </summary>
     public void Install(StoredSnapshot snapshot)
     {
@@ -186,7 +193,7 @@ internal sealed class Installation(
         var isSuperfluous = Holds(content);
         if (isSuperfluous || WhyNot(content) is not null)
         {
-            // It came too late to be of use. The leader is told so at once, and need not ask.
+            // The snapshot is no longer of use. Respond immediately, so that the leader does not have to retry.
             snapshots.Discard();
             if (isSuperfluous)
             {
@@ -203,7 +210,7 @@ internal sealed class Installation(
         snapshots.Complete(snapshot, discardsLog: state.Log.TermAt(content.Index) != content.Term, whenDurable: OnInstalled);
     }
 
-    /// <summary>It is this server's snapshot from now on. The leader is told; the state machine is to have its state.</summary>
+    /// <summary>Acknowledges a durably installed snapshot to the leader, and loads it into the state machine.</summary>
     private void OnInstalled(StoredSnapshot snapshot)
     {
         var (index, bytes) = (snapshot.Index, snapshot.Content.Bytes);

@@ -8,8 +8,8 @@ using Raft.Actors.Snapshots;
 namespace Raft.Actors.Node.Snapshotting;
 
 /// <summary>
-/// The making of this server's snapshots (dissertation, chapter 5). The state machine gives the view, the keeper stores it, and
-/// the journal's event makes it count. One snapshot at a time is taken or received.
+/// Coordinates this server's snapshots (dissertation, chapter 5). The state machine provides a view, the snapshotter stores
+/// it, and a journal event makes it effective. Only one snapshot is taken or received at a time.
 /// </summary>
 internal sealed class LocalSnapshots(
     NodeState state, Outbox outbox, MachineState machine, KeptSnapshots kept, Observing observing)
@@ -19,24 +19,24 @@ internal sealed class LocalSnapshots(
 
     private readonly List<IActorRef> _awaiting = [];
 
-    /// <summary>The snapshot that is being taken or received; null where none is.</summary>
+    /// <summary>The snapshot being taken or received; null if there is none.</summary>
     public SnapshotUnderWay? UnderWay { get; private set; }
 
-    /// <summary>Whether the last one failed so short a time ago that another is not tried yet.</summary>
+    /// <summary>Whether the backoff after a failed snapshot is still running.</summary>
     public bool IsPausing => _policy.IsPausing(state.Now);
 
-    /// <summary>Whether only a snapshot of the leader can give this server its state back.</summary>
+    /// <summary>Whether only a snapshot from the leader can restore this server's state.</summary>
     public bool NeedsLeaders => !machine.IsOnItsWay && UnderWay is null && !machine.Integrity.DefersRepair;
 
-    /// <summary>The journal is read.</summary>
+    /// <summary>Starts the snapshot policy and its timer after recovery.</summary>
     public void Start()
     {
         _policy.Begin(kept.NewestIndex, state.Now);
         StartTimer();
     }
 
-    /// <summary>Handles the state machine's view, and the keeper's word on a snapshot.</summary>
-    /// <returns>False where the message is about something else.</returns>
+    /// <summary>Handles the state machine's views and the snapshotter's results.</summary>
+    /// <returns>False for any other message.</returns>
     public bool Handle(object message)
     {
         switch (message)
@@ -61,7 +61,7 @@ internal sealed class LocalSnapshots(
         }
     }
 
-    /// <summary>There are other settings.</summary>
+    /// <summary>Applies reloaded settings.</summary>
     public void ChangeSettings()
     {
         _policy.Settings = state.Settings.Snapshots;
@@ -76,7 +76,7 @@ internal sealed class LocalSnapshots(
         }
     }
 
-    /// <summary>A client wants a snapshot to be taken.</summary>
+    /// <summary>Handles a client's request to take a snapshot.</summary>
     public void OnTakeSnapshot()
     {
         if (WhyNot() is { } reason)
@@ -89,7 +89,7 @@ internal sealed class LocalSnapshots(
         BeginTaking();
     }
 
-    /// <summary>The entries after an index are newly committed: they count towards the next snapshot.</summary>
+    /// <summary>Counts the entries newly committed after an index toward the snapshot threshold.</summary>
     public void OnCommitted(long before) => _policy.Committed(CommittedBytesAfter(before));
 
     private long CommittedBytesAfter(long index) => state.Log.SizeOf(Math.Max(index, state.Log.BaseIndex) + 1, state.CommitIndex);
@@ -104,7 +104,9 @@ internal sealed class LocalSnapshots(
         }
     }
 
-    /// <summary>Takes a snapshot to replace damaged files, also if no entry is new. Waits out the backoff of a failure.</summary>
+    /// <summary>
+    /// Takes a snapshot to replace damaged files, even if there are no new entries. Respects the backoff after a failure.
+    /// </summary>
     public void TakeEvenIfUpToDate()
     {
         if (WhyNot() is null or SnapshotNotTaken.UpToDate && machine.LastApplied >= Math.Max(1, kept.NewestIndex) && !IsPausing)
@@ -113,7 +115,7 @@ internal sealed class LocalSnapshots(
         }
     }
 
-    /// <summary>Takes a snapshot, unless something speaks against it.</summary>
+    /// <summary>Takes a snapshot if one can be taken now.</summary>
     public void TakeIfPossible()
     {
         if (WhyNot() is null)
@@ -145,16 +147,16 @@ internal sealed class LocalSnapshots(
         });
     }
 
-    /// <summary>One is under way now.</summary>
-    /// <param name="first">The first message of one that is received; null for one that is taken.</param>
-    /// <returns>Its number.</returns>
+    /// <summary>Starts tracking a new snapshot.</summary>
+    /// <param name="first">The first chunk if the snapshot is received from a leader; null if it is taken locally.</param>
+    /// <returns>The snapshot's number.</returns>
     public long Begin(InstallSnapshot? first)
     {
         UnderWay = new SnapshotUnderWay(kept.DrawNumber(), first);
         return UnderWay.Number;
     }
 
-    /// <summary>The state machine has given a view of its state.</summary>
+    /// <summary>Sends the state machine's view to the snapshotter to be written.</summary>
     private void OnViewTaken(ViewTaken view)
     {
         if (UnderWay?.Number != view.Number)
@@ -186,15 +188,15 @@ internal sealed class LocalSnapshots(
         }
     }
 
-    /// <summary>Has the journal say that a snapshot is complete, and so that it counts.</summary>
-    /// <param name="snapshot">The snapshot.</param>
-    /// <param name="discardsLog">Whether it takes the place of all of the log.</param>
-    /// <param name="whenDurable">Runs as soon as it counts.</param>
+    /// <summary>Records a complete snapshot in the journal, which makes it effective.</summary>
+    /// <param name="snapshot">The stored snapshot.</param>
+    /// <param name="discardsLog">Whether it replaces the whole log.</param>
+    /// <param name="whenDurable">A callback that runs once the event is durable.</param>
     public void Complete(StoredSnapshot snapshot, bool discardsLog, Action<StoredSnapshot> whenDurable)
     {
         UnderWay = UnderWay! with { IsStored = true };
 
-        // The log does not go on after older ones any more where it was discarded.
+        // Once the log is discarded, it no longer continues from the older snapshots.
         ImmutableArray<StoredSnapshot> snapshots =
             [snapshot, .. discardsLog ? [] : kept.All.Take(state.Settings.Snapshots.Retain - 1)];
         var completed = new SnapshotCompleted(snapshots, discardsLog, state.Term, state.VotedFor)
@@ -222,7 +224,7 @@ internal sealed class LocalSnapshots(
         AnswerAwaiting(new SnapshotTaken(index, snapshot.Content.Term, bytes));
     }
 
-    /// <summary>The one that was taken or received could not be stored.</summary>
+    /// <summary>Handles a failure to store the pending snapshot.</summary>
     private void OnFailed(long number, string reason)
     {
         if (UnderWay is not { IsStored: false } underWay || underWay.Number != number)
@@ -236,7 +238,7 @@ internal sealed class LocalSnapshots(
         AnswerAwaiting(new SnapshotNotTaken(reason));
     }
 
-    /// <summary>The snapshot under way is not wanted any more.</summary>
+    /// <summary>Cancels the pending snapshot, unless it is already stored.</summary>
     public void Abandon(string reason)
     {
         if (UnderWay is { IsStored: false } underWay)
@@ -252,7 +254,7 @@ internal sealed class LocalSnapshots(
         }
     }
 
-    /// <summary>Nothing comes of it.</summary>
+    /// <summary>Clears the pending snapshot, and reports its failure to observers.</summary>
     private void GiveUp(SnapshotUnderWay underWay)
     {
         var first = underWay.First;
@@ -260,10 +262,10 @@ internal sealed class LocalSnapshots(
         UnderWay = null;
     }
 
-    /// <summary>The received snapshot is of no use any more, although all of it is stored.</summary>
+    /// <summary>Discards a received snapshot that is fully stored but no longer of use.</summary>
     public void Discard() => UnderWay = null;
 
-    /// <summary>Answers the clients that wait for a snapshot.</summary>
+    /// <summary>Responds to the clients that are waiting for a snapshot.</summary>
     public void AnswerAwaiting(IRaftReply answer)
     {
         foreach (var client in _awaiting)
@@ -275,12 +277,12 @@ internal sealed class LocalSnapshots(
     }
 }
 
-/// <summary>A snapshot that this life of the node takes or receives.</summary>
-/// <param name="Number">Its number.</param>
-/// <param name="First">The first message of one that is received; null for one that is taken.</param>
-/// <param name="IsStored">Whether all of it is in the store, and its event is on its way to the journal.</param>
+/// <summary>A snapshot that this incarnation of the node is taking or receiving.</summary>
+/// <param name="Number">The snapshot's number.</param>
+/// <param name="First">The first chunk if the snapshot is received from a leader; null if it is taken locally.</param>
+/// <param name="IsStored">Whether it is fully stored, and its journal event is being written.</param>
 internal sealed record SnapshotUnderWay(long Number, InstallSnapshot? First, bool IsStored = false)
 {
-    /// <summary>Whether a leader sends it.</summary>
+    /// <summary>Whether the snapshot is received from a leader.</summary>
     public bool IsReceived => First is not null;
 }

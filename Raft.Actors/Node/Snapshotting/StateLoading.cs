@@ -6,13 +6,15 @@ using Raft.Actors.Snapshots;
 
 namespace Raft.Actors.Node.Snapshotting;
 
-/// <summary>Chooses the snapshot that a server takes its state from: when it starts, and when one cannot be read.</summary>
+/// <summary>
+/// Selects the snapshot from which the state machine is restored, at startup and after a snapshot fails to load.
+/// </summary>
 internal sealed class StateLoading(NodeState state, Outbox outbox, KeptSnapshots kept, MachineState machine)
 {
     /// <summary>
-    /// Loads the newest state that was surely made without what the log skips. An older one serves, or no state at all where
-    /// the log is whole: until the skip is committed nothing is applied from the skipped entry on. Where neither is there,
-    /// the leader's state has to come.
+    /// Loads the newest snapshot that cannot include a skipped entry. It falls back to an older snapshot, or to an empty
+    /// state if the log is complete; nothing from the skipped entry on is applied until the skip is committed. If neither is
+    /// available, the server needs the leader's state.
     /// </summary>
     /// <param name="newest">The newest snapshot.</param>
     public void LoadTrusted(StoredSnapshot newest)
@@ -39,8 +41,9 @@ internal sealed class StateLoading(NodeState state, Outbox outbox, KeptSnapshots
     }
 
     /// <summary>
-    /// Half a state is none: an older snapshot serves if the log goes on after it. Where there is none, the leader is asked
-    /// for one. Until it comes this server has its log and its votes, and neither serves nor leads.
+    /// Falls back to an older snapshot from which the log continues, because a partly loaded state is unusable. If there is
+    /// none, the server needs the leader's snapshot. Until that arrives it keeps its log and its vote, but neither serves nor
+    /// leads.
     /// </summary>
     public void OnLoadFailed(RestoreFailed failed)
     {

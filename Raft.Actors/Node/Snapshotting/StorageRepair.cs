@@ -31,7 +31,7 @@ internal sealed class StorageRepair(
     /// <summary>The number of damaged snapshots and segments that were found since the node started.</summary>
     public long Findings { get; private set; }
 
-    /// <summary>Schedules the first pass. Call it once the journal is read.</summary>
+    /// <summary>Schedules the first scrub. Call it after recovery.</summary>
     public void Start()
     {
         if (state.Settings.Integrity.IsScrubbingOn)
@@ -72,7 +72,7 @@ internal sealed class StorageRepair(
             return;
         }
 
-        // A snapshot that was being completed during the finding brings back the list of its predecessors.
+        // A snapshot that was completing when the damage was found restores the old list, including the damaged snapshots.
         kept.RemoveAll(_damagedSnapshots.Contains);
         if (snapshots.UnderWay is not null || !machine.HasState)
         {
@@ -104,7 +104,7 @@ internal sealed class StorageRepair(
 
     private void OnSnapshotUnreadable(SnapshotUnreadable unreadable)
     {
-        // Only snapshots that are no longer kept are ever deleted.
+        // Only snapshots that are no longer retained are ever deleted, so a retained one that cannot be read is damaged.
         if (kept.All.Contains(unreadable.Snapshot))
         {
             _damagedSnapshots.Add(unreadable.Snapshot);
@@ -145,7 +145,8 @@ internal sealed class StorageRepair(
         }
         else if (machine.LastApplied > newest.Index)
         {
-            // The segment's last events share a slice with entries that the snapshot lacks. A later snapshot has them.
+            // The segment's last events share a slice with entries that the snapshot does not cover. A later snapshot will
+            // cover them.
             snapshots.TakeEvenIfUpToDate();
         }
     }

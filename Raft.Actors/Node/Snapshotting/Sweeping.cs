@@ -5,20 +5,22 @@ using Raft.Actors.Snapshots;
 
 namespace Raft.Actors.Node.Snapshotting;
 
-/// <summary>Has the keeper remove every snapshot that is neither kept, nor under way, nor sent, nor copied.</summary>
+/// <summary>
+/// Deletes, through the snapshotter, every snapshot that is not retained, in progress, being sent or being exported.
+/// </summary>
 internal sealed class Sweeping(NodeState state, Outbox outbox, KeptSnapshots kept, LocalSnapshots snapshots, Exports exports)
 {
-    // The last sweep: the highest number that it looked at, and the snapshots that it spared.
+    // The state at the last sweep: the highest snapshot number that it covered, and the snapshots that it kept.
     private long _highest;
     private ImmutableArray<StoredSnapshot> _named;
     private long[] _inUse = [];
 
-    /// <summary>Sweeps where a snapshot has gone out of use since the last sweep.</summary>
-    /// <param name="followers">This server's followers; none where it does not lead.</param>
+    /// <summary>Sweeps the store if a snapshot has become unused since the last sweep.</summary>
+    /// <param name="followers">This server's followers; empty if it is not the leader.</param>
     public void SweepIfDue(ImmutableArray<FollowerActors> followers)
     {
-        // Until this life has written, a write that the life before was told had failed may yet be made (docs/testing.md), and
-        // say of a snapshot that it is complete.
+        // Until this incarnation has written to the journal, a write that was reported as failed to the previous one may
+        // still succeed (docs/testing.md) and record a snapshot as complete.
         if (state.Journal.HasWritten && IsDue(followers))
         {
             (_highest, _named, _inUse) = (kept.HighestNumber, kept.Named, [.. InUse(followers)]);

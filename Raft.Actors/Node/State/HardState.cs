@@ -2,23 +2,23 @@ using Raft.Actors.Elections;
 
 namespace Raft.Actors.Node.State;
 
-/// <summary>The term and the vote in it: with the log, the persistent state of figure 3.1.</summary>
+/// <summary>The current term and vote. Together with the log, this is the persistent state of figure 3.1.</summary>
 internal sealed class HardState
 {
     /// <summary>The current term. It may not be durable yet.</summary>
     public long Term { get; private set; }
 
-    /// <summary>The server that has the vote of the current term; none where nobody has.</summary>
+    /// <summary>The candidate that received this server's vote in the current term; none if it has not voted.</summary>
     public ServerId VotedFor { get; private set; }
 
     /// <summary>The latest term that is durable.</summary>
     public long DurableTerm { get; private set; }
 
     /// <summary>
-    /// The journal tells of a term and its vote. A term never goes back and has one vote: a journal that says otherwise is
-    /// damaged, or two servers wrote it. Only from a term that cannot be does a recovery lead back.
+    /// Replays a term and vote from the journal. Terms never decrease and have at most one vote; a journal that violates this
+    /// is corrupt or was written by two servers. The only exception is a manual recovery from an invalid term.
     /// </summary>
-    /// <exception cref="InvalidOperationException">The term goes back, or has a second vote.</exception>
+    /// <exception cref="InvalidOperationException">The term decreases, or has a second vote.</exception>
     public void Recover(long term, ServerId votedFor)
     {
         if (term < Term && Term <= TermLimits.Highest)
@@ -35,9 +35,9 @@ internal sealed class HardState
         DurableTerm = term;
     }
 
-    /// <summary>This is the term now, and this the vote in it.</summary>
+    /// <summary>Sets the current term and vote.</summary>
     public void Enter(long term, ServerId votedFor) => (Term, VotedFor) = (term, votedFor);
 
-    /// <summary>A term is durable.</summary>
+    /// <summary>Records that a term is durable.</summary>
     public void BeDurable(long term) => DurableTerm = term;
 }

@@ -1,50 +1,54 @@
 namespace Raft.Actors.Node.State;
 
-/// <summary>The leader that a server knows, and when and where it heard it.</summary>
-/// <param name="startedAt">When this life of the server began.</param>
+/// <summary>Tracks the current leader, its address and the last contact with it.</summary>
+/// <param name="startedAt">When this incarnation of the node started.</param>
 internal sealed class LeaderSeen(TimeSpan startedAt)
 {
-    // The leader of the latest term that is known to have had one. Unlike Id it is not forgotten when that one falls
-    // silent.
+    // The leader of the latest term known to have had one. Unlike Id, it is not cleared when contact is lost.
     private (long Term, ServerId Leader) _ledBy;
 
-    /// <summary>The leader; none where the server knows none.</summary>
+    /// <summary>The current leader; none if it is unknown.</summary>
     public ServerId Id { get; private set; }
 
-    /// <summary>Where the leader was heard from; null where that is not known.</summary>
+    /// <summary>The address that the leader's messages came from; null if it is unknown.</summary>
     public string? HeardFrom { get; private set; }
 
-    /// <summary>When a leader was last heard; null where none was in this life.</summary>
+    /// <summary>The time of the last leader contact; null if there was none in this incarnation.</summary>
     public TimeSpan? HeardAt { get; private set; }
 
-    /// <summary>Whether the leader sends no heartbeats, and its process vouches for it instead.</summary>
+    /// <summary>
+    /// Whether the leader is quiescent, so that its process's coalesced heartbeats replace the group's own.
+    /// </summary>
     public bool IsResting { get; set; }
 
-    /// <summary>Another server leads, or none that is known.</summary>
-    /// <param name="leader">The leader; none where none is known.</param>
-    /// <param name="heardFrom">Where it was heard from; null where that is not known.</param>
+    /// <summary>Sets the current leader.</summary>
+    /// <param name="leader">The leader; none if it is unknown.</param>
+    /// <param name="heardFrom">The address that its messages came from; null if it is unknown.</param>
     public void Change(ServerId leader, string? heardFrom = null) => (Id, HeardFrom, IsResting) = (leader, heardFrom, false);
 
-    /// <summary>A leader is heard.</summary>
+    /// <summary>Records contact with the leader.</summary>
     public void Hear(TimeSpan now) => HeardAt = now;
 
-    /// <summary>The time since a leader was heard or vouched for; null where none was in this life.</summary>
+    /// <summary>
+    /// Returns the time since the last leader contact: zero while quiescent, and null if there was none in this incarnation.
+    /// </summary>
     public TimeSpan? SilenceAt(TimeSpan now) => IsResting ? TimeSpan.Zero : now - HeardAt;
 
-    /// <summary>Whether a leader is known and was heard within a time.</summary>
+    /// <summary>Returns whether a leader is known and was in contact within the given time.</summary>
     public bool IsLive(TimeSpan now, TimeSpan within) => !Id.IsNone && SilenceAt(now) < within;
 
     /// <summary>
-    /// Whether a leader may have been heard within a time, but in an earlier life: what it was promised then is forgotten.
+    /// Returns whether the node started within the given time, in which case an earlier incarnation may have granted a leader
+    /// lease that is still running.
     /// </summary>
     public bool MayBeForgotten(TimeSpan now, TimeSpan within) => now - startedAt < within;
 
-    /// <summary>A server leads a term.</summary>
+    /// <summary>Records the leader of a term.</summary>
     public void Lead(long term, ServerId leader) => _ledBy = (term, leader);
 
-    /// <summary>A server claims to lead a term.</summary>
+    /// <summary>Verifies election safety: a term has at most one leader.</summary>
     /// <exception cref="SafetyBrokenException">
-    /// Another is known to lead it: one of the two has lost what it confirmed.
+    /// Another server is known to lead this term, so acknowledged state has been lost.
     /// </exception>
     public void CheckSole(long term, ServerId leader)
     {

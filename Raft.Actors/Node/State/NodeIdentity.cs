@@ -4,18 +4,19 @@ using Raft.Actors.Log;
 namespace Raft.Actors.Node.State;
 
 /// <summary>
-/// The identities of this server's group and of its journal (docs/architecture.md, Identity). A member of a group is a server
-/// with its journal. With an empty disk it is another member, which counts for nothing until it is made a voter again.
+/// The identities of this server's group and journal (docs/architecture.md, Identity). A member is identified by its server
+/// id and its journal. A server that returns with an empty disk is a different member, and does not count toward a quorum
+/// until it is promoted again.
 /// </summary>
 internal sealed class NodeIdentity(JournalQueue queue, GroupKind kind)
 {
-    // Most messages in a row go to the same server.
+    // Cached, because consecutive messages usually go to the same server.
     private PeerIdentity? _latest;
 
-    /// <summary>The group; none while this server has no entries and has heard no leader.</summary>
+    /// <summary>The group's identity; none until this server has entries or has had contact with a leader.</summary>
     public GroupIdentity Group { get; private set; }
 
-    /// <summary>The journal; none until it is read.</summary>
+    /// <summary>The journal's identity; none until recovery.</summary>
     public JournalIdentity Journal { get; private set; }
 
     /// <summary>The server's software; null until its state machine is created, and always in a simulation.</summary>
@@ -27,8 +28,8 @@ internal sealed class NodeIdentity(JournalQueue queue, GroupKind kind)
     public void OnStateMachineCreated(ServerBuild build) =>
         (Build, StateMachine, _latest) = (build, Abilities.Hash(Encoding.UTF8.GetBytes(build.StateMachine)), null);
 
-    /// <summary>The journal tells both identities.</summary>
-    /// <exception cref="InvalidOperationException">It has told others before.</exception>
+    /// <summary>Replays both identities from the journal.</summary>
+    /// <exception cref="InvalidOperationException">The journal contained different identities earlier.</exception>
     public void Recover(JournalIdentity journal, GroupIdentity group)
     {
         if ((!Journal.IsNone && journal != Journal) || (!Group.IsNone && group != Group))
@@ -41,7 +42,7 @@ internal sealed class NodeIdentity(JournalQueue queue, GroupKind kind)
         (Journal, Group) = (journal, group);
     }
 
-    /// <summary>A new journal gets its identity as its first event.</summary>
+    /// <summary>Generates the identity of a new journal, and records it as the first event.</summary>
     public void BeginJournal(Func<UInt128> draw)
     {
         while (Journal.IsNone)
@@ -52,7 +53,9 @@ internal sealed class NodeIdentity(JournalQueue queue, GroupKind kind)
         queue.Add(new JournalIdentified(Journal, Group));
     }
 
-    /// <summary>Binds this server to a group for ever, unless it has one. This comes before the group's first entry.</summary>
+    /// <summary>
+    /// Binds this server to a group permanently, unless it already has one. This is recorded before the group's first entry.
+    /// </summary>
     public void Join(GroupIdentity group)
     {
         if (Group.IsNone)
@@ -62,7 +65,9 @@ internal sealed class NodeIdentity(JournalQueue queue, GroupKind kind)
         }
     }
 
-    /// <summary>The identities in a message to a server; null stands for one that is no member.</summary>
+    /// <summary>
+    /// Returns the identities for the header of a message to a server. Pass null for a server that is not a member.
+    /// </summary>
     public PeerIdentity To(Server? receiver)
     {
         var theirs = receiver?.Journal ?? default;

@@ -6,8 +6,8 @@ using Raft.Actors.Telemetry;
 namespace Raft.Actors.Node.State;
 
 /// <summary>
-/// The state on all servers of figure 3.1, and the only ways to change it. Each change of the persistent state is gathered for
-/// the journal as it is made. The state tells nobody of a change: the node looks at it after each message.
+/// The state on all servers (figure 3.1) and the operations that change it. Every change to the persistent state is queued
+/// for the journal as it is made. There are no change notifications: the node inspects the state after each message.
 /// </summary>
 internal sealed class NodeState
 {
@@ -15,7 +15,7 @@ internal sealed class NodeState
     private long? _committedBefore;
     private long _snapshotIndex;
 
-    /// <summary>The state of a server that has not read its journal yet.</summary>
+    /// <summary>Creates the state of a server that has not recovered from its journal yet.</summary>
     public NodeState(RaftSettings settings, ServerMetrics metrics, Func<TimeSpan> clock, Random random)
     {
         (Settings, Metrics, _clock, Random) = (settings, metrics, clock, random);
@@ -24,7 +24,7 @@ internal sealed class NodeState
         Leader = new LeaderSeen(startedAt: Now);
     }
 
-    /// <summary>The settings in force. They may change while the node runs.</summary>
+    /// <summary>The current settings, which can be reloaded while the node runs.</summary>
     public RaftSettings Settings { get; set; }
 
     /// <summary>The server's metrics.</summary>
@@ -33,16 +33,18 @@ internal sealed class NodeState
     /// <summary>The node's only source of randomness.</summary>
     public Random Random { get; }
 
-    /// <summary>The time on a clock that never goes back.</summary>
+    /// <summary>The current time on a monotonic clock.</summary>
     public TimeSpan Now => _clock();
 
-    /// <summary>The server that the node is.</summary>
+    /// <summary>This server's id.</summary>
     public ServerId Self => Settings.ServerId;
 
-    /// <summary>The node's name in logs: its persistence id.</summary>
+    /// <summary>The node's name in log messages, which is its persistence id.</summary>
     public string Name => Settings.PersistenceId;
 
-    /// <summary>Term and vote. Only the recovery changes them here; all others call <see cref="EnterTerm"/>.</summary>
+    /// <summary>
+    /// The current term and vote. Only recovery changes them directly; all other code calls <see cref="EnterTerm"/>.
+    /// </summary>
     public HardState HardState { get; } = new();
 
     /// <inheritdoc cref="HardState.Term" />
@@ -51,69 +53,70 @@ internal sealed class NodeState
     /// <inheritdoc cref="HardState.VotedFor" />
     public ServerId VotedFor => HardState.VotedFor;
 
-    /// <summary>The log. Entries come and go by <see cref="Append"/> and <see cref="Truncate"/>.</summary>
+    /// <summary>The Raft log. Change it through <see cref="Append"/> and <see cref="Truncate"/>.</summary>
     public RaftLog Log { get; } = new();
 
     /// <summary>The configurations in the log.</summary>
     public ConfigurationHistory Configurations { get; } = new();
 
-    /// <summary>The configuration in force: the latest in the log.</summary>
+    /// <summary>The current configuration: the latest in the log, whether or not it is committed.</summary>
     public Configuration Configuration => Configurations.Latest;
 
-    /// <summary>Whether this server votes in the configuration in force, with the journal that it has.</summary>
+    /// <summary>Whether this server, with its current journal, is a voter in the current configuration.</summary>
     public bool IsVoter => Configuration.IsVoter(Self, Identity.Journal);
 
     /// <summary>The identities of the group and of this server's journal.</summary>
     public NodeIdentity Identity { get; }
 
-    /// <summary>The changes that are not durable yet, and the steps that wait for them.</summary>
+    /// <summary>The changes that are not durable yet, and the callbacks that wait for them.</summary>
     public JournalQueue Journal { get; }
 
     /// <summary>The index of the last entry that is known to be committed.</summary>
     public long CommitIndex { get; private set; }
 
-    /// <summary>The role. Only the node sets it, as it takes up the role's behaviour.</summary>
+    /// <summary>The current role. Only the node sets it, when it switches behaviour.</summary>
     public RaftRole Role { get; set; } = RaftRole.Recovering;
 
-    /// <summary>The leader that this server knows.</summary>
+    /// <summary>The leader as known to this server.</summary>
     public LeaderSeen Leader { get; }
 
-    /// <summary>The contradictions to the rules of Raft that this server has found.</summary>
+    /// <summary>The safety violations that this server has detected.</summary>
     public Safety Safety { get; } = new();
 
     /// <summary>
-    /// The address that the leader is heard from (as in hashicorp/raft); null where no leader is known. A server that came back
-    /// elsewhere leads before the configuration says where it is.
+    /// The address that the leader's messages come from (as in hashicorp/raft); null if no leader is known. A server that
+    /// returns at a new address can become the leader before the configuration has that address.
     /// </summary>
     public string? LeaderAddress =>
         Configuration.Find(Leader.Id) is { Address: var configured } ? Leader.HeardFrom ?? configured : null;
 
-    /// <summary>The leader with its address; null where no leader is known.</summary>
+    /// <summary>The leader and its address; null if no leader is known.</summary>
     public Server? KnownLeader => LeaderAddress is { } address ? new Server(Leader.Id, address) : null;
 
     /// <summary>
-    /// Whether a leader is known to live: it was heard within the least election timeout, or is this server. Then nobody is
-    /// helped to depose it (dissertation 4.2.3).
+    /// Whether this server is the leader, or had contact with one within the minimum election timeout. If so, it rejects vote
+    /// requests (dissertation 4.2.3).
     /// </summary>
     public bool HasLiveLeader => Role == RaftRole.Leader || Leader.IsLive(Now, Settings.HeartbeatTimeout);
 
-    /// <summary>Whether the write in flight takes so long that the disk must be thought to hang.</summary>
+    /// <summary>Whether the journal write in flight has exceeded the stall timeout.</summary>
     public bool IsJournalStalled => Journal.WriteAge(Now) > Settings.Journal.StallTimeout;
 
     /// <summary>
-    /// Whether the log in memory is at its bound, because no snapshot has shortened it. Then neither commands nor a leader's
-    /// entries come in. Its entries are committed and applied all the same, so that the next snapshot holds them.
+    /// Whether the in-memory log has reached its size limit because no snapshot has compacted it. New commands and replicated
+    /// entries are then not accepted. Existing entries are still committed and applied, so that the next snapshot covers
+    /// them.
     /// </summary>
     public bool IsLogFull => IsLogFullBy(1);
 
-    /// <summary>The same for a bound that is so many times as high.</summary>
+    /// <summary>Returns whether the in-memory log has reached a multiple of its size limit.</summary>
     public bool IsLogFullBy(int bounds) => Settings.Snapshots.AreOn && Log.Bytes >= bounds * Settings.Snapshots.LogBound;
 
-    /// <summary>The header of a message to a server: of the current term, unless another is named.</summary>
+    /// <summary>Creates the header of a message to a server, with the current term unless another is given.</summary>
     public PeerHeader HeaderTo(ServerId to, long? term = null) =>
         new(ProtocolVersion.Current, Settings.Group, Self, to, term ?? Term) { Identity = Identity.To(Configuration.Find(to)) };
 
-    /// <summary>Sets term and vote. Both are on their way to the journal before anything is said in the term.</summary>
+    /// <summary>Sets the term and vote, and queues them for the journal before any message is sent in that term.</summary>
     public void EnterTerm(long term, ServerId votedFor)
     {
         HardState.Enter(term, votedFor);
@@ -121,7 +124,7 @@ internal sealed class NodeState
         Journal.WhenDurable(() => HardState.BeDurable(term));
     }
 
-    /// <summary>Appends an entry. A configuration is in force at once (dissertation 4.1).</summary>
+    /// <summary>Appends an entry. A configuration entry takes effect immediately (dissertation 4.1).</summary>
     public void Append(LogEntry entry)
     {
         Log.Append(entry);
@@ -129,8 +132,11 @@ internal sealed class NodeState
         Configurations.Append(entry);
     }
 
-    /// <summary>Removes a suffix that conflicts with the leader's log. The entries that replace it must follow at once.</summary>
-    /// <exception cref="SafetyBrokenException">A part of the suffix is committed.</exception>
+    /// <summary>
+    /// Removes a suffix that conflicts with the leader's log. The replacement entries must be appended immediately
+    /// afterwards.
+    /// </summary>
+    /// <exception cref="SafetyBrokenException">The suffix contains a committed entry.</exception>
     public void Truncate(long fromIndex)
     {
         var committed = Math.Max(CommitIndex, _snapshotIndex);
@@ -146,7 +152,7 @@ internal sealed class NodeState
         Configurations.TruncateFrom(fromIndex);
     }
 
-    /// <summary>Records a complete snapshot, which may take the place of the log. It counts once its event is durable.</summary>
+    /// <summary>Records a complete snapshot, which may replace the log. It takes effect once its event is durable.</summary>
     public void AddSnapshot(SnapshotCompleted completed)
     {
         var content = completed.Newest.Content;
@@ -162,10 +168,10 @@ internal sealed class NodeState
         Journal.AddReplacement(completed, content.Index, CommitIndex);
     }
 
-    /// <summary>Raises the commit index, unless it is as high already.</summary>
+    /// <summary>Advances the commit index. Does nothing if it is already at least as high.</summary>
     public void CommitUpTo(long index)
     {
-        // An installed snapshot's entries are committed once the event that put it in the log's place is durable.
+        // The entries of an installed snapshot count as committed only once the event that replaced the log is durable.
         if (index > CommitIndex && index > Log.BaseIndex)
         {
             _committedBefore ??= CommitIndex;
@@ -173,7 +179,9 @@ internal sealed class NodeState
         }
     }
 
-    /// <summary>Whether <see cref="CommitUpTo"/> has raised the commit index since the last call, and from where.</summary>
+    /// <summary>
+    /// Returns whether <see cref="CommitUpTo"/> has advanced the commit index since the last call, and its previous value.
+    /// </summary>
     public bool TryTakeCommitted(out long before)
     {
         (var taken, _committedBefore) = (_committedBefore, null);
@@ -181,11 +189,13 @@ internal sealed class NodeState
         return taken is not null;
     }
 
-    /// <summary>The entries of a durable snapshot are committed.</summary>
+    /// <summary>Advances the commit index to the index of a durable snapshot.</summary>
     public void CommitSnapshot(StoredSnapshot snapshot) => CommitIndex = Math.Max(CommitIndex, snapshot.Index);
 
-    /// <summary>A leader says that its entry at an index is of a term. A committed entry cannot be of another.</summary>
-    /// <exception cref="SafetyBrokenException">It is of another term.</exception>
+    /// <summary>
+    /// Verifies that a leader's entry has the same term as the committed entry at that index, if there is one.
+    /// </summary>
+    /// <exception cref="SafetyBrokenException">The terms differ.</exception>
     public void CheckAgainstCommitted(long index, long term, ServerId leader)
     {
         if (index <= CommitIndex && Log.TermAt(index) is { } committed && committed != term)

@@ -1,18 +1,22 @@
 namespace Raft.Actors.Node.State;
 
-/// <summary>Contradictions to the rules of Raft that a server has found. They keep it from serving.</summary>
+/// <summary>
+/// The violations of Raft's safety properties that this server has detected. They stop it from serving clients.
+/// </summary>
 internal sealed class Safety
 {
-    /// <summary>Why the server takes no part in its group any more, until an operator has decided; null where it does.</summary>
+    /// <summary>
+    /// The violation that excludes this server from its group until an operator readmits it; null if there is none.
+    /// </summary>
     public string? Broken { get; private set; }
 
     /// <summary>
-    /// How the leader that is followed contradicts what is committed here, by messages that nothing proves to be the
-    /// leader's; null where it does not.
+    /// A suspected violation: an unauthenticated message from the current leader contradicted a committed entry. Null if
+    /// there is none.
     /// </summary>
     public string? Contradiction { get; private set; }
 
-    /// <summary>The same in words, for those who ask this server; null where there is nothing.</summary>
+    /// <summary>A description of the violation for clients and operators; null if there is none.</summary>
     public string? NotServing =>
         Broken is { } broken
             ? $"it takes no part in its group, for the group's safety is broken: {broken}. "
@@ -22,15 +26,17 @@ internal sealed class Safety
                 + "the leader's name, or the group's safety is broken"
         : null;
 
-    /// <summary>The safety is broken.</summary>
+    /// <summary>Records a safety violation.</summary>
     public void Break(string reason) => Broken = reason;
 
-    /// <summary>An operator has decided that the server takes part again.</summary>
+    /// <summary>Clears the violation after an operator has readmitted the server.</summary>
     public void Restore() => Broken = null;
 
-    /// <summary>The leader contradicts what is committed here, if it was the leader.</summary>
+    /// <summary>Records that an unauthenticated message from the leader contradicted a committed entry.</summary>
     public void Doubt(string contradiction) => Contradiction = contradiction;
 
-    /// <summary>The leader agrees with what is committed here, or another server leads.</summary>
+    /// <summary>
+    /// Clears a suspected violation, because the leader agrees with the committed entries or the leader has changed.
+    /// </summary>
     public void Trust() => Contradiction = null;
 }

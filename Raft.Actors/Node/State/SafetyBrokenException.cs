@@ -1,12 +1,13 @@
 namespace Raft.Actors.Node.State;
 
 /// <summary>
-/// A node throws this when it finds its group's safety broken. It has changed nothing until then, and says nothing afterwards.
+/// Thrown when a node detects a violation of Raft's safety properties. The offending message has not changed the log, and
+/// gets no response.
 /// </summary>
-/// <param name="message">The contradiction to the rules of Raft.</param>
-/// <param name="isOfCommitted">Whether what is committed here is contradicted.</param>
+/// <param name="message">A description of the violation.</param>
+/// <param name="isOfCommitted">Whether a committed entry is contradicted.</param>
 internal sealed class SafetyBrokenException(string message, bool isOfCommitted) : Exception(message)
 {
-    /// <summary>Whether what is committed here is contradicted.</summary>
+    /// <summary>Whether a committed entry is contradicted.</summary>
     public bool IsOfCommitted => isOfCommitted;
 }

@@ -4,8 +4,8 @@ using Akka.Event;
 namespace Raft.Actors.Node.Supervision;
 
 /// <summary>
-/// Gives each supervisor the dead letters of the actors below it. If all listened by themselves, each message to a server that is
-/// down would reach every group of the process.
+/// Routes dead letters to the supervisor of the actor that they were addressed to. If every supervisor subscribed by itself,
+/// each message to a server that is down would reach every group in the process.
 /// </summary>
 internal sealed class DeadLetterRouter : MinimalActorRef, IExtension
 {
@@ -23,13 +23,13 @@ internal sealed class DeadLetterRouter : MinimalActorRef, IExtension
     /// <inheritdoc />
     public override IActorRefProvider Provider { get; }
 
-    /// <summary>That of an actor system.</summary>
+    /// <summary>Returns the router of an actor system.</summary>
     public static DeadLetterRouter Of(ActorSystem system) => system.WithExtension<DeadLetterRouter, RouterProvider>();
 
-    /// <summary>A supervisor gets its dead letters from now on.</summary>
+    /// <summary>Registers a supervisor for the dead letters of its descendants.</summary>
     public void Add(IActorRef supervisor) => _supervisors[supervisor.Path] = supervisor;
 
-    /// <summary>It gets none any more.</summary>
+    /// <summary>Unregisters a supervisor.</summary>
     public void Remove(IActorRef supervisor) => _supervisors.TryRemove(KeyValuePair.Create(supervisor.Path, supervisor));
 
     /// <inheritdoc />

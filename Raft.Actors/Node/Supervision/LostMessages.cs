@@ -6,17 +6,17 @@ using Raft.Actors.Snapshots;
 namespace Raft.Actors.Node.Supervision;
 
 /// <summary>
-/// A node stops with whatever lies in its mailbox and in its state machine's, for Akka.Persistence stops it in the midst of its
-/// work when a write fails. Akka makes dead letters of these; whoever waits for them is answered here.
+/// Responds to the requests left in the mailboxes of a stopped node and its state machine. Akka.Persistence stops the node
+/// abruptly when a write fails, and Akka turns the queued messages into dead letters.
 /// </summary>
 /// <param name="node">The node's path.</param>
 internal sealed class LostMessages(ActorPath node)
 {
-    /// <summary>Answers those who wait for a message, and lets go of a view that lies in it.</summary>
-    /// <param name="lost">The message; one that was for another actor than the node and its children is left alone.</param>
-    /// <param name="notDone">The answer for a request that was not begun.</param>
-    /// <param name="openOutcome">The answer for an entry that was committed.</param>
-    /// <param name="self">The sender of the answers.</param>
+    /// <summary>Fails the clients that wait for a dead letter, and disposes any snapshot view that it carries.</summary>
+    /// <param name="lost">The dead letter. It is ignored unless it was addressed to the node or one of its children.</param>
+    /// <param name="notDone">The response for a request that was never started.</param>
+    /// <param name="openOutcome">Creates the response for a committed entry.</param>
+    /// <param name="self">The sender of the responses.</param>
     public void Answer(DeadLetter lost, RaftFailure notDone, Func<long, RaftFailure> openOutcome, IActorRef self)
     {
         switch (lost.Message)

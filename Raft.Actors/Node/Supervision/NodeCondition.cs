@@ -6,8 +6,8 @@ using Raft.Actors.Settings;
 namespace Raft.Actors.Node.Supervision;
 
 /// <summary>
-/// A supervisor's knowledge of its node through all its lives: whether it serves, why not, how long the next life waits, and
-/// the answer to clients meanwhile.
+/// The supervisor's record of its node across restarts: whether it is available, why it is not, the restart backoff, and the
+/// responses for clients while it is down.
 /// </summary>
 internal sealed class NodeCondition
 {
@@ -15,33 +15,33 @@ internal sealed class NodeCondition
     private TimeSpan _startedAt;
     private int _failures;
 
-    /// <summary>Whether the node has read its journal, and takes requests.</summary>
+    /// <summary>Whether the node has recovered from its journal and accepts requests.</summary>
     public bool HasRecovered { get; private set; }
 
-    /// <summary>Whether no other life follows in this process.</summary>
+    /// <summary>Whether the node will never restart in this process.</summary>
     public bool IsDownForGood { get; private set; }
 
-    /// <summary>Why it does not serve, or did not the last time.</summary>
+    /// <summary>The reason why the node is, or last was, unavailable.</summary>
     public string Reason { get; private set; } = "it reads its journal";
 
-    /// <summary>The entries at which a state machine threw last; null if none threw.</summary>
+    /// <summary>The entries at which the state machine last threw; null if it never has.</summary>
     public FailedEntries? FailedBefore { get; private set; }
 
-    /// <summary>The answer to a client whose request has not been begun.</summary>
+    /// <summary>The response for a client whose request was never started.</summary>
     public RaftFailure NotDone => new Unavailable(Reason) { OnlyRestartHelps = IsDownForGood };
 
-    /// <summary>A life begins.</summary>
-    /// <param name="now">The time, on a clock that never goes back.</param>
+    /// <summary>Records the start of a new incarnation.</summary>
+    /// <param name="now">The current time on a monotonic clock.</param>
     public void Started(TimeSpan now)
     {
         _startedAt = now;
         _failure = null;
     }
 
-    /// <summary>The node has read its journal.</summary>
+    /// <summary>Records that the node has recovered from its journal.</summary>
     public void Recovered() => HasRecovered = true;
 
-    /// <summary>The node says why it is about to stop.</summary>
+    /// <summary>Records the failure that the node reported before stopping.</summary>
     public void Failed(NodeFailed failed)
     {
         HasRecovered = false;
@@ -50,20 +50,20 @@ internal sealed class NodeCondition
         Reason = failed.Reason;
     }
 
-    /// <summary>The node threw.</summary>
+    /// <summary>Records an exception thrown by the node.</summary>
     public void Threw(Exception thrown)
     {
-        // A part that could not even be made is most often the user's state machine, whose reason lies below Akka's.
+        // An initialization failure usually comes from the user's state machine, whose exception Akka wraps.
         Reason = thrown is ActorInitializationException
             ? $"{thrown.Message}: {thrown.GetBaseException().Message}"
             : thrown.Message;
     }
 
-    /// <summary>A life is over.</summary>
+    /// <summary>Records that the node has stopped.</summary>
     public void Stopped() => HasRecovered = false;
 
-    /// <summary>No other life can follow.</summary>
-    /// <param name="reason">Why.</param>
+    /// <summary>Records that the node can never restart.</summary>
+    /// <param name="reason">The reason, which is reported to clients.</param>
     public void EndForGood(string reason)
     {
         IsDownForGood = true;
@@ -72,12 +72,14 @@ internal sealed class NodeCondition
     }
 
     /// <summary>
-    /// How long the next life waits. It grows from life to life, except after a long one and after one that ended by its own
-    /// decision. To be asked once for each life.
+    /// Computes the delay before the next restart. It grows exponentially, and resets after a long-lived incarnation or an
+    /// intentional restart. Call it once per incarnation.
     /// </summary>
-    /// <param name="now">The time, on the clock of <see cref="Started"/>.</param>
-    /// <param name="settings">Its bounds; a life that outlasts the longest pause is a long one.</param>
-    /// <param name="random">Makes nodes that failed together come back one after the other.</param>
+    /// <param name="now">The current time, on the same clock as in <see cref="Started"/>.</param>
+    /// <param name="settings">
+    /// The backoff limits. An incarnation that outlasts the maximum backoff counts as long-lived.
+    /// </param>
+    /// <param name="random">The source of jitter, so that nodes that failed together do not restart together.</param>
     public TimeSpan PauseBeforeRestart(TimeSpan now, RaftSettings settings, Random random)
     {
         var isFirst = _failure is { IsWanted: true } || now - _startedAt > settings.RestartMaxBackoff;
@@ -85,7 +87,7 @@ internal sealed class NodeCondition
         return Backoff.Exponential(settings.RestartMinBackoff, settings.RestartMaxBackoff, _failures, random);
     }
 
-    /// <summary>The answer to a client whose entry was committed, and may or may not have been applied.</summary>
-    /// <param name="index">The entry.</param>
+    /// <summary>Returns the response for a client whose entry was committed, but may or may not have been applied.</summary>
+    /// <param name="index">The index of the entry.</param>
     public RaftFailure OpenOutcome(long index) => _failure?.OpenOutcome(index) ?? new ShuttingDown(Outcome.Unknown);
 }

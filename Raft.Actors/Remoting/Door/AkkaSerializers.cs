@@ -1,23 +1,25 @@
 namespace Raft.Actors.Remoting.Door;
 
-/// <summary>The numbers of those serializers of Akka.NET that the door knows.</summary>
+/// <summary>The IDs of the Akka.NET serializers that the inbound filter recognizes.</summary>
 internal static class AkkaSerializers
 {
-    /// <summary>The number of Akka's serializer of null.</summary>
+    /// <summary>The ID of the serializer for null.</summary>
     public const int Nothing = 0;
 
-    /// <summary>The number of Akka.Cluster's serializer.</summary>
+    /// <summary>The ID of Akka.Cluster's serializer.</summary>
     public const int Cluster = 5;
 
-    /// <summary>The number of the serializer of messages to selections of actors, which holds another message.</summary>
+    /// <summary>The ID of the serializer for actor selection messages, which wrap another message.</summary>
     public const int Selection = 6;
 
-    /// <summary>The number of the serializer of Identify, PoisonPill, Status.Failure, routers and more.</summary>
+    /// <summary>
+    /// The ID of the serializer for Identify, PoisonPill, Status.Failure, routers and other built-in messages.
+    /// </summary>
     public const int Miscellaneous = 16;
 
-    /// <summary>The number of the serializer of texts and numbers.</summary>
+    /// <summary>The ID of the serializer for strings and numbers.</summary>
     public const int Primitive = 17;
 
-    /// <summary>The number of the serializer of watches, terminations and other supervision.</summary>
+    /// <summary>The ID of the serializer for system messages, such as watch, termination and supervision.</summary>
     public const int SystemMessages = 22;
 }

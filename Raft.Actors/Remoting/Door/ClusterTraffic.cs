@@ -2,12 +2,12 @@ using System.Collections.Frozen;
 
 namespace Raft.Actors.Remoting.Door;
 
-/// <summary>The messages that the members of an Akka cluster send one another, and where.</summary>
+/// <summary>The message types and actor paths that Akka.Cluster members use to communicate.</summary>
 internal static class ClusterTraffic
 {
     /// <summary>
-    /// The manifests. Not among them: Leave and Down, which a member is told by its own process only; and router pools, which
-    /// hold payloads of any serializer.
+    /// The allowed manifests. Leave and Down are excluded because a member receives them only from its own process, and
+    /// router pools because they can wrap payloads of any serializer.
     /// </summary>
     private static readonly FrozenSet<string> Manifests = new[]
     {
@@ -28,8 +28,8 @@ internal static class ClusterTraffic
     private static readonly FrozenSet<string> Paths =
         new[] { "/system/cluster/core/daemon", "/system/cluster/heartbeatReceiver" }.ToFrozenSet(StringComparer.Ordinal);
 
-    /// <summary>Whether the members send a message of this manifest.</summary>
-    /// <param name="manifest">The manifest, of at most <see cref="PayloadRules.MaxManifestBytes"/> bytes.</param>
+    /// <summary>Returns whether cluster members send messages with this manifest.</summary>
+    /// <param name="manifest">The manifest, at most <see cref="PayloadRules.MaxManifestBytes"/> bytes long.</param>
     public static bool Sends(ReadOnlySpan<byte> manifest)
     {
         Span<char> name = stackalloc char[PayloadRules.MaxManifestBytes];
@@ -41,6 +41,6 @@ internal static class ClusterTraffic
         return Manifests.GetAlternateLookup<ReadOnlySpan<char>>().Contains(name[..manifest.Length]);
     }
 
-    /// <summary>Whether the members speak to this path of one another.</summary>
+    /// <summary>Returns whether cluster members send messages to this actor path.</summary>
     public static bool GoesTo(ReadOnlySpan<char> path) => Paths.GetAlternateLookup<ReadOnlySpan<char>>().Contains(path);
 }

@@ -5,30 +5,31 @@ using Raft.Actors.Remoting.Identity;
 namespace Raft.Actors.Remoting.Door;
 
 /// <summary>
-/// The rules for a frame of Akka.Remote. The rules read numbers and names in the frame itself. They look up no type and make no
-/// object. Akka.NET, whose serializers find types by the names that a sender gives, reads only what the rules let in.
+/// Decides whether an Akka.Remote frame is allowed. The rules inspect IDs and names in the raw frame, without resolving types
+/// or deserializing objects. Akka.NET's serializers load types by sender-supplied names, so they must see only frames that
+/// these rules allow.
 /// </summary>
-/// <param name="settings">The messages to let in beside the group's own.</param>
-/// <param name="holders">The rules for a peer's certificate; null if certificates do not matter.</param>
+/// <param name="settings">The messages to allow in addition to the group's own.</param>
+/// <param name="holders">The rules for a peer's certificate; null if identities are not checked.</param>
 internal sealed class DoorRules(DoorSettings settings, HolderRules? holders = null)
 {
     private const ulong NoSequence = ulong.MaxValue;
 
     private readonly PayloadRules _payloads = new(settings, holders);
 
-    // The prefix of the paths of this system's actors; empty while that is not known, before any peer has connected.
+    // The path prefix of this system's actors. It is empty until the transport listens, which is before any peer connects.
     private volatile byte[] _self = [];
 
-    /// <summary>From now on only messages to this system's actors are let in.</summary>
-    /// <param name="self">Where the transport listens, as others know it.</param>
+    /// <summary>Allows only messages addressed to this system's actors from now on.</summary>
+    /// <param name="self">The transport's public address.</param>
     public void ListensAt(Address self) => _self = Encoding.UTF8.GetBytes($"akka.{self}/");
 
-    /// <summary>Why a frame is refused; null: it is let in.</summary>
+    /// <summary>Checks a frame and returns the reason for rejecting it, or null if it is allowed.</summary>
     /// <param name="frame">The frame.</param>
-    /// <param name="peer">The holder of the peer's certificate; null if certificates do not matter.</param>
+    /// <param name="peer">The identity in the peer's certificate; null if identities are not checked.</param>
     public Refusal? Check(ReadOnlySpan<byte> frame, CertificateHolder? peer = null) => Check(frame, peer, out _);
 
-    /// <summary>The same, and gives the parts of a frame that may take the shortcut once it is let in.</summary>
+    /// <summary>Checks a frame and, if it is eligible for the fast path, also returns its parts.</summary>
     public Refusal? Check(ReadOnlySpan<byte> frame, CertificateHolder? peer, out PeerFrame parts)
     {
         parts = default;
@@ -44,7 +45,8 @@ internal sealed class DoorRules(DoorSettings settings, HolderRules? holders = nu
                     hasPayload = true;
                     break;
                 case 2:
-                    // The handshake, heartbeats of the connection, and its end: Akka.Remote's own, without a message in them.
+                    // An Akka.Remote control frame (handshake, connection heartbeat or disassociation), which carries no
+                    // message.
                     instruction = reader.Once();
                     hasInstruction = true;
                     break;
@@ -84,8 +86,8 @@ internal sealed class DoorRules(DoorSettings settings, HolderRules? holders = nu
     }
 
     /// <summary>
-    /// Whether a receipt says that nothing numbered has come, and nothing is missing. Akka.Remote sends one on the second
-    /// connection between two systems, alone or beside a message.
+    /// Returns whether an acknowledgement is empty: it neither acknowledges a sequence number nor reports a missing one.
+    /// Akka.Remote sends one on the second connection between two systems, alone or together with a message.
     /// </summary>
     private static bool IsOfNothing(ReadOnlySpan<byte> receipt)
     {
@@ -138,7 +140,8 @@ internal sealed class DoorRules(DoorSettings settings, HolderRules? holders = nu
             return new Refusal(RefusalKind.Malformed);
         }
 
-        // Only system messages are numbered. Akka.Remote keeps room for each number that is missing before one.
+        // Only system messages have sequence numbers. Akka.Remote allocates memory for every number that is missing before
+        // the received one.
         if (sequence != NoSequence && !settings.LetsWatchesIn)
         {
             return new Refusal(RefusalKind.SystemMessage);
@@ -150,7 +153,7 @@ internal sealed class DoorRules(DoorSettings settings, HolderRules? holders = nu
             ?? CheckPath(sender, out from)
             ?? _payloads.Check(payload, peer, out found);
 
-        // Numbers and receipts are Akka.Remote's business.
+        // Frames with sequence numbers or acknowledgements must be processed by Akka.Remote.
         if (sequence == NoSequence && !hasReceipt && !to.IsEmpty && !found.Message.IsEmpty)
         {
             parts = found with { Recipient = to, Sender = from };
@@ -159,7 +162,10 @@ internal sealed class DoorRules(DoorSettings settings, HolderRules? holders = nu
         return refusal;
     }
 
-    /// <summary>An actor of this system. Akka.NET writes an error in the log for each message to another's.</summary>
+    /// <summary>
+    /// Checks that the recipient belongs to this system. Akka.NET logs an error for every message addressed to another
+    /// system.
+    /// </summary>
     private Refusal? CheckRecipient(ReadOnlySpan<byte> actor, out ReadOnlySpan<byte> path) =>
         CheckPath(actor, out path)
         ?? (path.StartsWith(_self) ? null : new Refusal(RefusalKind.Elsewhere, Text: Refusal.Clean(path)));

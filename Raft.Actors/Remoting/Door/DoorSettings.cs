@@ -5,26 +5,26 @@ using Raft.Actors.Settings;
 
 namespace Raft.Actors.Remoting.Door;
 
-/// <summary>The section <c>raft.door</c>.</summary>
+/// <summary>The <c>raft.inbound-filter</c> settings.</summary>
 internal sealed record DoorSettings
 {
-    /// <summary>Whether there is a door at all.</summary>
+    /// <summary>Whether the inbound filter is enabled.</summary>
     public bool Enabled { get; init; } = true;
 
-    /// <summary>The numbers of the serializers whose messages are all let in, beside what the group needs.</summary>
+    /// <summary>The IDs of additional serializers whose messages are all allowed.</summary>
     public FrozenSet<int> Serializers { get; init; } = [];
 
-    /// <summary>Whether messages are let in by which systems watch each other's actors.</summary>
+    /// <summary>Whether system messages are allowed, which remote death watch requires.</summary>
     public bool LetsWatchesIn => Serializers.Contains(AkkaSerializers.SystemMessages);
 
-    /// <summary>Whether the system is a member of an Akka.Cluster, whose members send messages of their own.</summary>
+    /// <summary>Whether the system is an Akka.Cluster member, and must therefore accept cluster messages.</summary>
     public bool InCluster { get; init; }
 
     /// <summary>Reads an actor system's settings.</summary>
     /// <exception cref="RaftConfigurationException">A setting is malformed; the message names it.</exception>
     public static DoorSettings Create(ActorSystem system) => Create(system.Settings.Config, system.Settings.HasCluster);
 
-    /// <summary>Reads the settings out of a configuration.</summary>
+    /// <summary>Reads the settings from a configuration.</summary>
     /// <exception cref="RaftConfigurationException">A setting is malformed; the message names it.</exception>
     public static DoorSettings Create(Config config, bool inCluster)
     {

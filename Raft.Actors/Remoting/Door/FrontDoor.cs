@@ -9,7 +9,8 @@ using Raft.Actors.Remoting.Sockets;
 namespace Raft.Actors.Remoting.Door;
 
 /// <summary>
-/// Stands between a transport and Akka.Remote, on every connection, and lets in what <see cref="DoorRules"/> let in.
+/// Sits between a transport and Akka.Remote on every connection, and drops the inbound frames that <see cref="DoorRules"/>
+/// rejects.
 /// </summary>
 internal sealed class FrontDoor
 {
@@ -19,11 +20,11 @@ internal sealed class FrontDoor
     private readonly ExtendedActorSystem _system;
     private readonly ILoggingAdapter _log;
 
-    /// <summary>Makes a door.</summary>
-    /// <param name="system">The actor system that it protects.</param>
-    /// <param name="settings">The messages that it lets in.</param>
-    /// <param name="holders">And from whom.</param>
-    /// <param name="maxFrame">The longest frame that the transport sends, in bytes.</param>
+    /// <summary>Creates the filter.</summary>
+    /// <param name="system">The actor system to protect.</param>
+    /// <param name="settings">The messages to allow.</param>
+    /// <param name="holders">The rules for senders' certificates.</param>
+    /// <param name="maxFrame">The transport's maximum frame size in bytes.</param>
     public FrontDoor(ActorSystem system, DoorSettings settings, HolderRules holders, long maxFrame)
     {
         (_system, _holders, MaxFrame) = ((ExtendedActorSystem)system, holders, maxFrame);
@@ -32,43 +33,45 @@ internal sealed class FrontDoor
         _log = Logging.GetLogger(system, "door");
     }
 
-    /// <summary>The longest frame that the transport sends, in bytes.</summary>
+    /// <summary>The transport's maximum frame size in bytes.</summary>
     public long MaxFrame { get; }
 
-    /// <summary>The address of this system's actors, as others know it.</summary>
+    /// <summary>The public address of this actor system.</summary>
     public Address Self { get; private set; } = Address.AllSystems;
 
-    /// <summary>The connections on which messages may go past Akka.Remote's actors.</summary>
+    /// <summary>The connections on which messages may bypass Akka.Remote's actors.</summary>
     public Shortcuts Shortcuts { get; }
 
-    /// <summary>Whether a frame holds a message, and not a part of Akka.Remote's handshake.</summary>
+    /// <summary>
+    /// Returns whether a frame carries a message, rather than an Akka.Remote control instruction such as the handshake.
+    /// </summary>
     public static bool HoldsMessage(ReadOnlySpan<byte> frame) => frame is [(1 << 3) | 2, ..];
 
-    /// <summary>The address of a system's actors, where a transport's address is given.</summary>
+    /// <summary>Converts a transport address to the corresponding actor system address.</summary>
     public static Address AddressOfActors(Address transport) => transport.WithProtocol($"akka.{transport.Protocol}");
 
-    /// <summary>Where the transport listens, as others know it.</summary>
+    /// <summary>Records the transport's public address.</summary>
     public void ListensAt(Address self)
     {
         Self = AddressOfActors(self);
         _rules.ListensAt(self);
     }
 
-    /// <summary>Makes the reader of one connection's messages between servers.</summary>
+    /// <summary>Creates the reader for the peer messages of one connection.</summary>
     public ShortcutReader NewReader() => new(_system, Shortcuts);
 
-    /// <summary>The door before Akka.Remote's listener for connections that others open.</summary>
+    /// <summary>Wraps Akka.Remote's association listener so that inbound connections are filtered.</summary>
     public IAssociationEventListener Before(IAssociationEventListener listener) => new Entrance(this, listener);
 
-    /// <summary>The door on a connection that this system has opened.</summary>
+    /// <summary>Wraps an outbound connection so that the frames received on it are filtered.</summary>
     public AssociationHandle On(AssociationHandle connection) => new GuardedConnection(this, connection, isOutgoing: true);
 
-    /// <summary>The holder of the certificate of a connection; null if certificates do not matter.</summary>
+    /// <summary>Returns the identity in a connection's peer certificate; null if identities are not checked.</summary>
     public CertificateHolder? PeerOf(AssociationHandle connection) => _holders.Mode == IdentityMode.Off
         ? null
         : (connection as SocketConnection)?.Peer as CertificateHolder ?? CertificateHolder.Nobody;
 
-    /// <summary>Whether a frame is read. One that is not is dropped, and the connection goes on.</summary>
+    /// <summary>Returns whether a frame is allowed. A rejected frame is dropped, and the connection stays open.</summary>
     public bool LetsIn(ReadOnlySpan<byte> frame, Address from, CertificateHolder? peer, out PeerFrame parts)
     {
         if (_rules.Check(frame, peer, out parts) is not { } refusal)

@@ -8,8 +8,8 @@ using Raft.Actors.Remoting.Sockets;
 namespace Raft.Actors.Remoting.Door;
 
 /// <summary>
-/// A connection whose incoming frames pass the door. Messages between servers need not go through Akka.Remote's actors
-/// (<see cref="Shortcuts"/>), once these have agreed on the connection.
+/// A connection whose inbound frames pass the inbound filter. Once Akka.Remote's handshake is complete, peer messages can
+/// bypass its actors (see <see cref="Shortcuts"/>).
 /// </summary>
 internal sealed class GuardedConnection : AssociationHandle, IShortcut
 {
@@ -21,7 +21,7 @@ internal sealed class GuardedConnection : AssociationHandle, IShortcut
     private volatile bool _isOpen;
     private volatile bool _isClosed;
 
-    /// <summary>Puts a door on a connection, before anything has been read from it.</summary>
+    /// <summary>Wraps a connection. Nothing must have been read from it yet.</summary>
     public GuardedConnection(FrontDoor door, AssociationHandle connection, bool isOutgoing)
         : base(connection.LocalAddress, connection.RemoteAddress)
     {
@@ -47,8 +47,8 @@ internal sealed class GuardedConnection : AssociationHandle, IShortcut
     /// <inheritdoc />
     public override bool Write(ByteString payload)
     {
-        // Akka.Remote sends messages over a connection of its own when the other side has answered the handshake; and it answers
-        // that of the other side when it takes messages from there.
+        // Akka.Remote writes messages to an outbound connection only after the peer has responded to the handshake. On an
+        // inbound connection, it responds to the handshake once it is ready to receive messages.
         if (_isOutgoing)
         {
             if (!_isOpen && !_isClosed && FrontDoor.HoldsMessage(payload.Span))
@@ -57,7 +57,8 @@ internal sealed class GuardedConnection : AssociationHandle, IShortcut
                 _door.Shortcuts.Opened(this);
                 if (_isClosed)
                 {
-                    // It ended meanwhile. A shortcut that stays would hide the next connection from those who have it.
+                    // The connection closed concurrently. Left registered, it would hide the next connection from senders
+                    // that cached it.
                     Close();
                 }
             }
@@ -96,13 +97,17 @@ internal sealed class GuardedConnection : AssociationHandle, IShortcut
 
     private sealed class GuardedReader(GuardedConnection connection, IHandleEventListener reader) : IBatchListener
     {
-        // A few short entries. When more come at a time, the next ones are on their way, and are better read meanwhile.
+        // The size of a few short entries. A larger batch suggests that more data is in transit, so this thread should keep
+        // reading.
         private const int FewBytes = 2048;
 
         private readonly ShortcutReader _shortcut = connection._door.NewReader();
         private int _batchBytes;
 
-        /// <summary>The node handles what has come together in one turn, and writes its entries at once.</summary>
+        /// <summary>
+        /// Delivers all frames of one read together, so that the node handles them in one turn and persists their entries in
+        /// one write.
+        /// </summary>
         public bool NotifyOfAll(Action notifyOfEach, Action? replaceThread) => WorkChain.Run(
             static batch => batch.Reader.Deliver(batch.notifyOfEach, batch.replaceThread),
             (Reader: this, notifyOfEach, replaceThread));

@@ -4,21 +4,24 @@ using Raft.Actors.Serialization;
 namespace Raft.Actors.Remoting.Door;
 
 /// <summary>
-/// The messages that a peer may send, by the holder of its certificate. The certificate decides who the peer is. The sender that
-/// a message names is compared with that, in the frame itself.
+/// Authorizes messages by the identity in the peer's certificate. The sender that a message claims is compared with that
+/// identity in the raw frame, before deserialization.
 /// </summary>
-/// <param name="settings">The certificates of servers and clients.</param>
-/// <param name="checksHosts">Whether certificates are for hosts (<c>ssl.validate-certificate-hostname</c>).</param>
+/// <param name="settings">The certificate settings for servers and clients.</param>
+/// <param name="checksHosts">Whether certificates must match host names (<c>ssl.validate-certificate-hostname</c>).</param>
 internal sealed class HolderRules(IdentitySettings settings, bool checksHosts)
 {
-    /// <summary>The treatment of a message that these rules refuse.</summary>
+    /// <summary>Whether violations of these rules are ignored, logged or rejected.</summary>
     public IdentityMode Mode => settings.Mode;
 
-    /// <summary>Why a message is refused that the door would let in from anyone; null: it is let in.</summary>
-    /// <param name="holder">Whose certificate the peer has shown.</param>
-    /// <param name="serializer">The number of the message's serializer.</param>
+    /// <summary>
+    /// Checks that the peer may send a message that the inbound filter otherwise allows. Returns the rejection, or null if it
+    /// may.
+    /// </summary>
+    /// <param name="holder">The identity in the peer's certificate.</param>
+    /// <param name="serializer">The ID of the message's serializer.</param>
     /// <param name="manifest">The message's manifest.</param>
-    /// <param name="message">The message.</param>
+    /// <param name="message">The serialized message.</param>
     public Refusal? CheckMessage(
         CertificateHolder holder, int serializer, ReadOnlySpan<byte> manifest, ReadOnlySpan<byte> message) =>
         Mode == IdentityMode.Off ? null : serializer switch
@@ -30,12 +33,12 @@ internal sealed class HolderRules(IdentitySettings settings, bool checksHosts)
         };
 
     /// <summary>
-    /// Why a handshake is refused; null if it is not. In it a peer says its address, and Akka.NET believes it: a new number
-    /// with a server's address means that the server was started anew, and ends the present connection of the two.
+    /// Checks the address that a peer claims in its handshake, and returns the rejection or null. Akka.NET trusts this claim:
+    /// it treats a new UID at a server's address as a restart of that server, and closes the existing connection.
     /// </summary>
-    /// <param name="holder">Whose certificate the peer has shown.</param>
-    /// <param name="name">The host.</param>
-    /// <param name="port">The port.</param>
+    /// <param name="holder">The identity in the peer's certificate.</param>
+    /// <param name="name">The claimed host.</param>
+    /// <param name="port">The claimed port.</param>
     public Refusal? CheckHandshake(CertificateHolder holder, ReadOnlySpan<byte> name, int port)
     {
         if (Mode == IdentityMode.Off)

@@ -3,8 +3,8 @@ using Raft.Actors.Remoting.Frames;
 namespace Raft.Actors.Remoting.Door;
 
 /// <summary>
-/// The rules for Akka.Remote's own instructions: the handshake, heartbeats of the connection, and its end. Akka.NET logs each one
-/// that it cannot read, with a stack trace.
+/// Validates Akka.Remote's control frames: handshake, connection heartbeat and disassociation. Akka.NET would log a stack
+/// trace for each one that it cannot parse.
 /// </summary>
 internal static class InstructionRules
 {
@@ -15,10 +15,12 @@ internal static class InstructionRules
     private const int Quarantined = 5;
     private const int MaxNameBytes = 256;
 
-    /// <summary>Whether Akka.NET can read an instruction; if it is a handshake, where its sender says that it is.</summary>
-    /// <param name="instruction">The instruction.</param>
-    /// <param name="host">The sender's host; empty if it is no handshake.</param>
-    /// <param name="port">The sender's port; 0 if it is no handshake.</param>
+    /// <summary>
+    /// Returns whether Akka.NET can parse a control frame, and extracts the sender's claimed address from a handshake.
+    /// </summary>
+    /// <param name="instruction">The control frame's content.</param>
+    /// <param name="host">The sender's host; empty if the frame is not a handshake.</param>
+    /// <param name="port">The sender's port; 0 if the frame is not a handshake.</param>
     public static bool TryRead(ReadOnlySpan<byte> instruction, out ReadOnlySpan<byte> host, out int port)
     {
         host = default;
@@ -67,7 +69,7 @@ internal static class InstructionRules
         return TryReadAddress(origin, out host, out port) && !reader.IsMalformed;
     }
 
-    /// <summary>A system, a host, a port and a protocol, none of which is missing.</summary>
+    /// <summary>Parses an address, which must contain a system name, host, port and protocol.</summary>
     private static bool TryReadAddress(ReadOnlySpan<byte> origin, out ReadOnlySpan<byte> host, out int port)
     {
         host = default;

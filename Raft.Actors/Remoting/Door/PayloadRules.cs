@@ -5,39 +5,44 @@ using Raft.Actors.Serialization;
 namespace Raft.Actors.Remoting.Door;
 
 /// <summary>
-/// Which messages are let in, by the numbers of their serializers and their manifests; and to which selections of actors. A
-/// message that holds another message is looked into.
+/// Allows or rejects messages by serializer ID, manifest and actor selection path. Nested messages are checked too.
 /// </summary>
-/// <param name="settings">The messages to let in beside the group's own.</param>
-/// <param name="holders">The rules for a peer's certificate; null if certificates do not matter.</param>
+/// <param name="settings">The messages to allow in addition to the group's own.</param>
+/// <param name="holders">The rules for a peer's certificate; null if identities are not checked.</param>
 internal sealed class PayloadRules(DoorSettings settings, HolderRules? holders = null)
 {
-    /// <summary>A path of ours is below 400 bytes. Akka.NET builds an object for each part of one.</summary>
+    /// <summary>
+    /// The maximum length of an actor path. The library's own paths are under 400 bytes, and Akka.NET allocates an object per
+    /// path element.
+    /// </summary>
     public const int MaxPathBytes = 2048;
 
-    /// <summary>The longest manifest of what is let in anyway has 70 bytes; names of types are longer, not this long.</summary>
+    /// <summary>
+    /// The maximum length of a manifest. Those allowed by default have at most 70 bytes; type names are longer, but well
+    /// below this limit.
+    /// </summary>
     public const int MaxManifestBytes = 1024;
 
     private const int MaxPathElements = 32;
     private const int ChildName = 2;
 
-    /// <summary>Where in a frame a payload stands.</summary>
+    /// <summary>The position of a payload within a frame.</summary>
     private enum Place
     {
-        /// <summary>It is the message.</summary>
+        /// <summary>The top-level message.</summary>
         Message,
 
-        /// <summary>It is the message to a selection.</summary>
+        /// <summary>The message wrapped in an actor selection.</summary>
         Selected,
 
-        /// <summary>It is what an Identify carries, to be given back.</summary>
+        /// <summary>The correlation ID of an Identify message, which is echoed in the response.</summary>
         Correlation,
     }
 
-    /// <summary>Why a message is refused; null: it is let in.</summary>
-    /// <param name="payload">The message as Akka.Remote wraps it: its bytes, its serializer and its manifest.</param>
-    /// <param name="peer">The holder of the peer's certificate; null if certificates do not matter.</param>
-    /// <param name="parts">Its manifest and bytes, if it is itself a message between servers.</param>
+    /// <summary>Checks a payload and returns the reason for rejecting it, or null if it is allowed.</summary>
+    /// <param name="payload">The message as Akka.Remote wraps it: bytes, serializer ID and manifest.</param>
+    /// <param name="peer">The identity in the peer's certificate; null if identities are not checked.</param>
+    /// <param name="parts">The manifest and bytes, if the payload is itself a peer message.</param>
     public Refusal? Check(ReadOnlySpan<byte> payload, CertificateHolder? peer, out PeerFrame parts) =>
         Check(payload, Place.Message, peer, out parts);
 
@@ -78,8 +83,8 @@ internal sealed class PayloadRules(DoorSettings settings, HolderRules? holders =
             parts = new PeerFrame { Manifest = manifest, Message = message };
         }
 
-        // A message to a selection is checked even where all selections are let in. By a manifest there Akka.NET would
-        // look for a type.
+        // A selection's inner message is checked even if all selections are allowed. The selection itself must have no
+        // manifest, which Akka.NET would resolve as a type name.
         if (serializer == AkkaSerializers.Selection && place == Place.Message && manifest.IsEmpty)
         {
             return CheckSelection(message, peer);
@@ -106,13 +111,16 @@ internal sealed class PayloadRules(DoorSettings settings, HolderRules? holders =
             : new Refusal(kind, serializer, Refusal.Clean(manifest));
     }
 
-    /// <summary>It comes last: with <c>identities = log</c>, what it alone refuses is logged and let in.</summary>
+    /// <summary>
+    /// Checks the sender's identity. This check must run last, because <c>identities = log</c> only logs its rejections and
+    /// accepts the message.
+    /// </summary>
     private Refusal? CheckPeer(
         CertificateHolder? peer, int serializer, ReadOnlySpan<byte> manifest, ReadOnlySpan<byte> message) =>
         peer is null ? null : holders?.CheckMessage(peer, serializer, manifest, message);
 
     /// <summary>
-    /// The question who is there (Identify), and its answer. Systems that watch one another send heartbeats as well.
+    /// Allows Identify and its response, and the remote watcher's heartbeats if system messages are allowed.
     /// </summary>
     private bool CheckMiscellaneous(ReadOnlySpan<byte> message, ReadOnlySpan<byte> manifest)
     {
@@ -187,11 +195,16 @@ internal sealed class PayloadRules(DoorSettings settings, HolderRules? holders =
                 selected.Length <= 80 ? selected.ToString() : $"{selected[..80]}…");
     }
 
-    /// <summary>Supervisors, what is below them, discovery; and where the members of a cluster speak.</summary>
+    /// <summary>
+    /// Returns whether a path belongs to a Raft supervisor, its descendants or discovery, or is used by Akka.Cluster.
+    /// </summary>
     private bool IsKnown(ReadOnlySpan<char> path) => path.StartsWith("/user/raft-", StringComparison.Ordinal)
         || (settings.InCluster && ClusterTraffic.GoesTo(path));
 
-    /// <summary>The name of a child; empty for a pattern, which may run long, and for a parent.</summary>
+    /// <summary>
+    /// Returns the child name of a selection element; empty for a parent element or a pattern, which could be expensive to
+    /// match.
+    /// </summary>
     private static ReadOnlySpan<byte> ChildNameOf(ReadOnlySpan<byte> element)
     {
         var reader = new ProtobufReader(element);

@@ -1,52 +1,52 @@
 namespace Raft.Actors.Remoting.Door;
 
-/// <summary>Why a frame is not let in.</summary>
+/// <summary>The reasons for which the inbound filter rejects a frame.</summary>
 internal enum RefusalKind
 {
-    /// <summary>The bytes are no frame of Akka.Remote's.</summary>
+    /// <summary>The bytes are not a valid Akka.Remote frame.</summary>
     Malformed,
 
-    /// <summary>The message is of a serializer that is not let in (<c>raft.door.serializers</c>).</summary>
+    /// <summary>The message's serializer is not allowed (<c>raft.inbound-filter.serializers</c>).</summary>
     Serializer,
 
-    /// <summary>The serializer is one of those that the group needs; this message of it is not.</summary>
+    /// <summary>The group needs the serializer, but not this message type.</summary>
     Message,
 
-    /// <summary>A system message, or a receipt for one: in a group no actor watches actors of other systems.</summary>
+    /// <summary>A system message or its acknowledgement. A group does not use remote death watch.</summary>
     SystemMessage,
 
-    /// <summary>A selection of actors that are not the group's.</summary>
+    /// <summary>An actor selection outside the group's actors.</summary>
     Selection,
 
-    /// <summary>The message is for an actor of another system.</summary>
+    /// <summary>The recipient belongs to another actor system.</summary>
     Elsewhere,
 
-    /// <summary>A path or a manifest that is longer than any of ours.</summary>
+    /// <summary>A path or manifest exceeds the length limit.</summary>
     TooLong,
 
-    /// <summary>A message between servers, from a peer whose certificate is not that of the server that it names.</summary>
+    /// <summary>A peer message whose claimed sender does not match the certificate.</summary>
     Impersonation,
 
-    /// <summary>A message that only servers send, from a peer whose certificate is no server's.</summary>
+    /// <summary>A message that only servers may send, from a peer without a server certificate.</summary>
     NoServer,
 
-    /// <summary>A handshake with an address that is not the certificate's.</summary>
+    /// <summary>A handshake whose address does not match the certificate.</summary>
     Address,
 }
 
-/// <summary>A frame that is not let in.</summary>
-/// <param name="Kind">Why.</param>
-/// <param name="Serializer">The number of the message's serializer; 0 if it does not come to that.</param>
-/// <param name="Text">The manifest, or the path, as far as it can be shown: printable and short.</param>
-/// <param name="Holder">The holder of the peer's certificate, if that is the reason.</param>
+/// <summary>Describes why a frame was rejected.</summary>
+/// <param name="Kind">The category of the rejection.</param>
+/// <param name="Serializer">The ID of the message's serializer; 0 if not applicable.</param>
+/// <param name="Text">The manifest or path, sanitized and truncated for logging.</param>
+/// <param name="Holder">The identity in the peer's certificate, if it caused the rejection.</param>
 internal readonly record struct Refusal(RefusalKind Kind, int Serializer = 0, string Text = "", string Holder = "")
 {
     private const int MaxText = 80;
 
-    /// <summary>Whether the reason is the peer's identity, and not the message.</summary>
+    /// <summary>Whether the rejection is due to the peer's identity rather than the message.</summary>
     public bool IsOfIdentity => Kind is RefusalKind.Impersonation or RefusalKind.NoServer or RefusalKind.Address;
 
-    /// <summary>The text for an operator.</summary>
+    /// <summary>The explanation to log for an operator.</summary>
     public string Reason => Kind switch
     {
         RefusalKind.Malformed => "its bytes are none that Akka.Remote writes",
@@ -61,7 +61,7 @@ internal readonly record struct Refusal(RefusalKind Kind, int Serializer = 0, st
         _ => $"serializer {Serializer} (message '{Text}') is not let in; {Opening(Serializer)}",
     };
 
-    /// <summary>Bytes of a stranger's as a text that harms no terminal and fills no log.</summary>
+    /// <summary>Sanitizes untrusted bytes for logging: replaces non-printable characters and truncates the result.</summary>
     public static string Clean(ReadOnlySpan<byte> text)
     {
         var shown = text.Length <= MaxText ? text : text[..MaxText];

@@ -6,13 +6,13 @@ using Raft.Actors.Serialization;
 namespace Raft.Actors.Remoting.Frames;
 
 /// <summary>
-/// Writes a message as Akka.Remote does: a frame that holds a container, which holds an envelope, which holds the payload, in
-/// Protobuf. Google's writer makes an object and a copy for each; here the message comes last, and all before it has a known
-/// length.
+/// Writes a message in Akka.Remote's Protobuf wire format: frame, container, envelope and payload, each nested in the
+/// previous one. Google's writer allocates and copies at every level. This writer avoids that by placing the message last,
+/// after a prefix of known length.
 /// </summary>
 internal static class EnvelopeWriter
 {
-    /// <summary>The envelope's field with the actor that a message is for.</summary>
+    /// <summary>The field number of the recipient in the envelope.</summary>
     public const byte Recipient = 1;
 
     private const byte Sender = 4;
@@ -25,8 +25,8 @@ internal static class EnvelopeWriter
     private const byte ContainerTag = (1 << 3) | 2;
     private const int SequenceSize = 1 + sizeof(ulong);
 
-    /// <summary>The envelope's field with a message's sender.</summary>
-    /// <param name="sender">An actor of this system, or of another.</param>
+    /// <summary>Encodes the envelope's sender field.</summary>
+    /// <param name="sender">A local or remote actor.</param>
     /// <param name="self">The address of this system.</param>
     public static byte[] SenderField(IActorRef sender, Address self) => sender.IsNobody() ? [] : FieldOf(
         Sender,
@@ -34,7 +34,7 @@ internal static class EnvelopeWriter
             ? sender.Path.ToSerializationFormat()
             : sender.Path.ToSerializationFormatWithAddress(self));
 
-    /// <summary>A field of the envelope that names an actor.</summary>
+    /// <summary>Encodes an envelope field that contains an actor path.</summary>
     public static byte[] FieldOf(byte number, string path)
     {
         var text = Encoding.UTF8.GetBytes(path);
@@ -46,11 +46,11 @@ internal static class EnvelopeWriter
         return field;
     }
 
-    /// <summary>Writes the bytes of a frame between its length and its message.</summary>
+    /// <summary>Encodes the part of a frame between its length prefix and the message.</summary>
     /// <param name="manifest">The message's manifest.</param>
     /// <param name="length">The message's length in bytes.</param>
-    /// <param name="recipient">The field of the envelope that names its recipient.</param>
-    /// <param name="sender">The field of the envelope that names its sender; empty: nobody.</param>
+    /// <param name="recipient">The encoded recipient field.</param>
+    /// <param name="sender">The encoded sender field; empty if there is no sender.</param>
     public static byte[] Head(string manifest, int length, ReadOnlySpan<byte> recipient, ReadOnlySpan<byte> sender)
     {
         var payload = 1 + SizeOf(RaftMessageSerializer.FixedIdentifier) + FieldSize(manifest.Length) + FieldSize(length);
@@ -65,7 +65,7 @@ internal static class EnvelopeWriter
         sender.CopyTo(frame.AsSpan(at));
         at += sender.Length;
 
-        // No number: only system messages have one.
+        // No sequence number: only system messages have one.
         frame[at] = SequenceTag;
         BinaryPrimitives.WriteUInt64LittleEndian(frame.AsSpan(at + 1), ulong.MaxValue);
         at = Begin(frame, at + SequenceSize, PayloadTag, payload);
@@ -76,7 +76,7 @@ internal static class EnvelopeWriter
         return frame;
     }
 
-    /// <summary>A tag and a number. Answers where the next bytes go.</summary>
+    /// <summary>Writes a tag followed by a varint, and returns the next write offset.</summary>
     private static int Begin(byte[] frame, int at, byte tag, int number)
     {
         frame[at++] = tag;
@@ -91,6 +91,6 @@ internal static class EnvelopeWriter
 
     private static int FieldSize(int length) => 1 + SizeOf(length) + length;
 
-    /// <summary>How many bytes a number takes, at seven bits each.</summary>
+    /// <summary>Returns the length of a number's varint encoding in bytes.</summary>
     private static int SizeOf(int number) => (BitOperations.Log2((uint)number | 1) / 7) + 1;
 }

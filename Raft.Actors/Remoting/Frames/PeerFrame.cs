@@ -1,15 +1,15 @@
 namespace Raft.Actors.Remoting.Frames;
 
 /// <summary>
-/// The parts of a frame that holds a message between servers and nothing else; all are empty for any other frame. The door finds
-/// them while it checks the frame, so the shortcut delivers the very bytes that were checked.
+/// The parts of a frame that contains only a peer message; all are empty for any other frame. The inbound filter extracts
+/// them during validation, so the fast path delivers exactly the bytes that were validated.
 /// </summary>
 internal readonly ref struct PeerFrame
 {
-    /// <summary>The path of the actor that gets it.</summary>
+    /// <summary>The recipient's actor path.</summary>
     public ReadOnlySpan<byte> Recipient { get; init; }
 
-    /// <summary>The path of the actor that sent it; empty if there is none.</summary>
+    /// <summary>The sender's actor path; empty if there is no sender.</summary>
     public ReadOnlySpan<byte> Sender { get; init; }
 
     public ReadOnlySpan<byte> Manifest { get; init; }

@@ -3,9 +3,9 @@ using System.Buffers.Binary;
 namespace Raft.Actors.Remoting.Frames;
 
 /// <summary>
-/// Reads the fields of one Protobuf message in place, without making objects. It is stricter than Google's reader: what that
-/// one forgives (long tags, groups, numbers of more than 32 bits in 32-bit fields) is malformed here. So the two can never read
-/// one message in two ways.
+/// Reads the fields of a Protobuf message in place, without allocating. It is stricter than Google's reader: oversized tags,
+/// groups and values that overflow a 32-bit field are treated as malformed, so the two readers can never interpret one
+/// message differently.
 /// </summary>
 internal ref struct ProtobufReader(ReadOnlySpan<byte> message)
 {
@@ -17,21 +17,21 @@ internal ref struct ProtobufReader(ReadOnlySpan<byte> message)
     private ReadOnlySpan<byte> _rest = message;
     private uint _seen;
 
-    /// <summary>The present field's number.</summary>
+    /// <summary>The current field's number.</summary>
     public int Field { get; private set; }
 
-    /// <summary>The present field's content, where it is bytes, a text or a message; otherwise empty.</summary>
+    /// <summary>The current field's content if it is length-delimited; otherwise empty.</summary>
     public ReadOnlySpan<byte> Bytes { get; private set; }
 
-    /// <summary>The present field's number, where it is one; otherwise 0.</summary>
+    /// <summary>The current field's value if it is numeric; otherwise 0.</summary>
     public ulong Number { get; private set; }
 
-    /// <summary>The message is not what Protobuf writes, or has two of a field that it may have once.</summary>
+    /// <summary>Whether the message is invalid Protobuf or repeats a singular field.</summary>
     public bool IsMalformed { get; private set; }
 
     private int WireType { get; set; }
 
-    /// <summary>Goes to the next field; false at the end, and where the message is malformed.</summary>
+    /// <summary>Advances to the next field. Returns false at the end, or if the message is malformed.</summary>
     public bool Next()
     {
         if (IsMalformed || _rest.IsEmpty)
@@ -56,7 +56,9 @@ internal ref struct ProtobufReader(ReadOnlySpan<byte> message)
         };
     }
 
-    /// <summary>The present field as bytes; malformed if it is none, or if there was one already.</summary>
+    /// <summary>
+    /// Reads a singular length-delimited field. A wrong wire type or a duplicate marks the message as malformed.
+    /// </summary>
     public ReadOnlySpan<byte> Once()
     {
         Require(BytesType);
@@ -64,14 +66,14 @@ internal ref struct ProtobufReader(ReadOnlySpan<byte> message)
         return Bytes;
     }
 
-    /// <summary>The present field as bytes, of which there may be several; malformed if it is none.</summary>
+    /// <summary>Reads a repeated length-delimited field. A wrong wire type marks the message as malformed.</summary>
     public ReadOnlySpan<byte> Repeated()
     {
         Require(BytesType);
         return Bytes;
     }
 
-    /// <summary>The present field as a 32-bit number; malformed if it is none, or if there was one already.</summary>
+    /// <summary>Reads a singular int32 field. A wrong wire type or a duplicate marks the message as malformed.</summary>
     public int Int32Once()
     {
         Require(VarintType);
@@ -85,7 +87,7 @@ internal ref struct ProtobufReader(ReadOnlySpan<byte> message)
         return number;
     }
 
-    /// <summary>The present field as eight bytes; malformed if it is none, or if there was one already.</summary>
+    /// <summary>Reads a singular fixed64 field. A wrong wire type or a duplicate marks the message as malformed.</summary>
     public ulong Fixed64Once()
     {
         Require(Fixed64Type);
@@ -101,7 +103,7 @@ internal ref struct ProtobufReader(ReadOnlySpan<byte> message)
         }
     }
 
-    // Google's reader merges two messages of one field, and takes the last of two numbers.
+    // Duplicates are rejected because Google's reader would merge two nested messages, or keep the last of two numbers.
     private void RequireFirst()
     {
         var bit = 1u << Field;

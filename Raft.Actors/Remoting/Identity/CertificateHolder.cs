@@ -4,8 +4,10 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace Raft.Actors.Remoting.Identity;
 
-/// <summary>Whose a certificate is. That its authority is the group's has been checked by then, and is not looked at
-/// here.</summary>
+/// <summary>
+/// The servers and clients that a certificate identifies. The certificate chain has already been validated and is not checked
+/// here.
+/// </summary>
 internal sealed class CertificateHolder
 {
     private const string AlternativeNames = "2.5.29.17";
@@ -16,24 +18,24 @@ internal sealed class CertificateHolder
         X509Certificate2? certificate, ImmutableArray<HolderName> servers, ImmutableArray<HolderName> clients) =>
         (_certificate, Servers, Clients) = (certificate, servers, clients);
 
-    /// <summary>A peer that has shown no certificate.</summary>
+    /// <summary>The identity of a peer that presented no certificate.</summary>
     public static CertificateHolder Nobody { get; } = new(null, [], []);
 
-    /// <summary>The servers that it names; one, as a rule.</summary>
+    /// <summary>The servers that the certificate identifies; usually one.</summary>
     public ImmutableArray<HolderName> Servers { get; }
 
-    /// <summary>The clients that it names.</summary>
+    /// <summary>The clients that the certificate identifies.</summary>
     public ImmutableArray<HolderName> Clients { get; }
 
-    /// <summary>Whether it names a server or a client.</summary>
+    /// <summary>Whether the certificate identifies any server or client.</summary>
     public bool HasName => !Servers.IsEmpty || !Clients.IsEmpty;
 
-    /// <summary>Reads a certificate's names.</summary>
+    /// <summary>Extracts the identities from a certificate.</summary>
     /// <param name="certificate">The peer's certificate.</param>
-    /// <param name="listed">Certificates that are some server's by a list, and not by a URI.</param>
+    /// <param name="listed">The certificates that are mapped to servers by configuration rather than by a URI.</param>
     public static CertificateHolder Of(X509Certificate2 certificate, ImmutableArray<ListedCertificate> listed)
     {
-        // A copy: that of the connection goes with it.
+        // Copy the certificate, because the original is disposed with the connection.
         var copy = X509CertificateLoader.LoadCertificate(certificate.RawDataMemory.Span);
         var uris = UrisOf(copy);
         var (servers, clients) = (ImmutableArray.CreateBuilder<HolderName>(), ImmutableArray.CreateBuilder<HolderName>());
@@ -61,7 +63,7 @@ internal sealed class CertificateHolder
         return new CertificateHolder(copy, [.. servers.Distinct()], clients.ToImmutable());
     }
 
-    /// <summary>Whether it is that server's.</summary>
+    /// <summary>Returns whether the certificate identifies the given server of the given group.</summary>
     public bool Is(ReadOnlySpan<byte> group, ReadOnlySpan<byte> server)
     {
         foreach (var own in Servers)
@@ -75,7 +77,7 @@ internal sealed class CertificateHolder
         return false;
     }
 
-    /// <summary>Whether it is that of a server of this id, in whatever group.</summary>
+    /// <summary>Returns whether the certificate identifies a server with this ID in any group.</summary>
     public bool Is(ReadOnlySpan<byte> server)
     {
         foreach (var own in Servers)
@@ -89,7 +91,7 @@ internal sealed class CertificateHolder
         return false;
     }
 
-    /// <summary>Whether it is for a host: a name or an address.</summary>
+    /// <summary>Returns whether the certificate is valid for a host name or IP address.</summary>
     public bool IsFor(string host)
     {
         var bare = host.Trim('[', ']');
@@ -99,7 +101,7 @@ internal sealed class CertificateHolder
         }
         catch (ArgumentException)
         {
-            // A name that is no host's name belongs to no server.
+            // An invalid host name matches no certificate.
             return false;
         }
     }
@@ -113,7 +115,7 @@ internal sealed class CertificateHolder
         _ => "missing",
     };
 
-    /// <summary>The URIs among the alternative names, which .NET does not list.</summary>
+    /// <summary>Parses the URIs in the subject alternative names, for which .NET has no API.</summary>
     private static ImmutableArray<string> UrisOf(X509Certificate2 certificate)
     {
         var uris = ImmutableArray.CreateBuilder<string>();
@@ -137,7 +139,7 @@ internal sealed class CertificateHolder
             }
             catch (AsnContentException)
             {
-                // The authority has signed something that is no list of names. It names no server.
+                // The CA signed a malformed extension. Treat it as containing no URIs.
                 return [];
             }
         }

@@ -3,8 +3,10 @@ using Raft.Actors.Remoting.Sockets.Tls;
 
 namespace Raft.Actors.Remoting.Identity;
 
-/// <summary>The demands of <c>raft.tls</c> on the certificates of peers: the group's own authority, and a name.</summary>
-/// <param name="identity">The section.</param>
+/// <summary>
+/// Enforces <c>raft.tls</c> on peer certificates: they must be issued by the group's own CA and carry an identity.
+/// </summary>
+/// <param name="identity">The <c>raft.tls</c> settings.</param>
 internal sealed class GroupPolicy(IdentitySettings identity) : IPeerPolicy
 {
     /// <inheritdoc />

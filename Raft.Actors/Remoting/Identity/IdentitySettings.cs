@@ -4,44 +4,46 @@ using Hocon = Akka.Configuration.Hocon;
 
 namespace Raft.Actors.Remoting.Identity;
 
-/// <summary>The use that is made of the holder's name in a certificate.</summary>
+/// <summary>Specifies how certificate identities are enforced.</summary>
 internal enum IdentityMode
 {
-    /// <summary>Nothing: any certificate that is accepted may say anything.</summary>
+    /// <summary>Identities are ignored: any peer with an accepted certificate may send any message.</summary>
     Off,
 
-    /// <summary>A message that would be refused is logged and let in.</summary>
+    /// <summary>Violations are logged, but the message is accepted.</summary>
     Log,
 
-    /// <summary>A message that its sender's certificate does not allow is refused.</summary>
+    /// <summary>A message that the sender's certificate does not authorize is rejected.</summary>
     On,
 }
 
-/// <summary>The section <c>raft.tls</c>, and what <c>raft.servers</c> says of addresses.</summary>
+/// <summary>The <c>raft.tls</c> settings, together with the server addresses from <c>raft.servers</c>.</summary>
 internal sealed record IdentitySettings
 {
     private const string Section = "raft.tls";
 
-    /// <summary><c>raft.tls.identities</c>.</summary>
+    /// <summary>The enforcement mode (<c>raft.tls.identities</c>).</summary>
     public required IdentityMode Mode { get; init; }
 
-    /// <summary><c>raft.tls.authority</c>: PEM files; none: what the machine trusts.</summary>
+    /// <summary>
+    /// The PEM files of the trusted CAs (<c>raft.tls.authority</c>); empty to use the machine's trust store.
+    /// </summary>
     public required ImmutableArray<string> AuthorityFiles { get; init; }
 
-    /// <summary><c>raft.tls.clients = named</c>.</summary>
+    /// <summary>Whether client certificates must carry an identity (<c>raft.tls.clients = named</c>).</summary>
     public required bool ClientsNeedNames { get; init; }
 
-    /// <summary><c>raft.tls.clients-in-cluster</c>.</summary>
+    /// <summary>Whether clients may send Akka.Cluster messages (<c>raft.tls.clients-in-cluster</c>).</summary>
     public required bool ClientsInCluster { get; init; }
 
-    /// <summary><c>raft.tls.servers</c>.</summary>
+    /// <summary>The certificates that are explicitly mapped to servers (<c>raft.tls.servers</c>).</summary>
     public required ImmutableArray<ListedCertificate> Listed { get; init; }
 
-    /// <summary><c>raft.servers</c>, of each group of the process: the servers and their addresses.</summary>
+    /// <summary>The servers and addresses in <c>raft.servers</c>, for all groups of this process.</summary>
     public required ImmutableArray<KnownServer> Servers { get; init; }
 
-    /// <summary>Reads the section out of a configuration.</summary>
-    /// <exception cref="RaftConfigurationException">A setting does not make sense; the message names it.</exception>
+    /// <summary>Reads the settings from a configuration.</summary>
+    /// <exception cref="RaftConfigurationException">A setting is invalid; the message names it.</exception>
     public static IdentitySettings Create(Config config)
     {
         var raft = config.WithFallback(RaftSettings.DefaultConfig()).GetConfig("raft");
@@ -79,19 +81,19 @@ internal sealed record IdentitySettings
         };
     }
 
-    /// <summary>Why a certificate does not do at all; null: it does.</summary>
+    /// <summary>Returns the reason why a certificate is unacceptable, or null if it is acceptable.</summary>
     public string? ObjectionTo(CertificateHolder holder) => ClientsNeedNames && !holder.HasName
         ? "names no server and no client (docs/protect.md, Certificates); raft.tls.clients = any takes it for a client's"
         : null;
 
     /// <summary>
-    /// Why a holder of that certificate cannot be at an address; null if it may. The list of <c>raft.servers</c> is from the
-    /// beginning of the group. A server that it does not name may have taken the place of one that it names. A client, or
-    /// another server that it names, has not.
+    /// Returns the reason why a certificate may not be used at an address, or null if it may. <c>raft.servers</c> lists only
+    /// the initial members, so an unlisted server may have replaced a listed one at its address. A client or another listed
+    /// server cannot have.
     /// </summary>
     public string? ObjectionTo(CertificateHolder holder, string host, long port)
     {
-        // A process with several groups has a server of each at its address.
+        // A process that hosts several groups has one server per group at the same address.
         var there = Servers.Where(server =>
             server.Port == port && server.Host.Equals(host, StringComparison.OrdinalIgnoreCase)).ToArray();
         return there.Length == 0
@@ -141,11 +143,11 @@ internal sealed record IdentitySettings
         return listed.ToImmutable();
     }
 
-    /// <summary>A text, or a list of them.</summary>
+    /// <summary>Reads a setting that is either a string or a list of strings.</summary>
     private static ImmutableArray<string> Texts(Hocon.HoconValue? value) => value is null ? []
         : [.. (value.IsArray() ? value.GetStringList() : [value.GetString()])
             .Where(static text => !string.IsNullOrWhiteSpace(text))];
 }
 
-/// <summary>Where a server is, by <c>raft.servers</c>.</summary>
+/// <summary>A server and its address from <c>raft.servers</c>.</summary>
 internal sealed record KnownServer(HolderName Name, string Host, long Port);

@@ -1,11 +1,13 @@
 namespace Raft.Actors.Remoting.Shortcut;
 
 /// <summary>
-/// Which actors the paths in a connection's frames mean. For one thread at a time. It holds so many; a stranger who names ever
-/// new ones empties it.
+/// Caches the actor references for the paths in one connection's frames. Not thread-safe. The cache is cleared when it
+/// reaches its size limit, so a peer that keeps sending new paths cannot exhaust memory.
 /// </summary>
-/// <param name="resolve">Finds the actor of a path.</param>
-/// <param name="groups">How many groups the process has. Each has some actors that another process talks to.</param>
+/// <param name="resolve">Resolves a path to an actor.</param>
+/// <param name="groups">
+/// Returns the number of groups in the process. Each group has a few actors that other processes address.
+/// </param>
 internal sealed class ActorCache(Func<string, IActorRef> resolve, Func<int> groups)
 {
     private const int Least = 1000;
@@ -13,7 +15,7 @@ internal sealed class ActorCache(Func<string, IActorRef> resolve, Func<int> grou
 
     private readonly Dictionary<byte[], IActorRef> _actors = new(BytesComparer.Instance);
 
-    /// <summary>The actor of a path, as UTF-8.</summary>
+    /// <summary>Returns the actor for a UTF-8 path.</summary>
     public IActorRef Find(ReadOnlySpan<byte> path)
     {
         var actors = _actors.GetAlternateLookup<ReadOnlySpan<byte>>();
@@ -30,7 +32,7 @@ internal sealed class ActorCache(Func<string, IActorRef> resolve, Func<int> grou
         return actors[path] = resolve(System.Text.Encoding.UTF8.GetString(path));
     }
 
-    // A path without a number may mean another actor later, of a group that was stopped and started again.
+    // A path without a UID can later refer to a different actor, after its group was stopped and restarted.
     private static bool IsGone(IActorRef actor) =>
 #pragma warning disable CS0618 // Nobody can watch from here, and the answer may be late: then the message is a dead letter.
         actor is IInternalActorRef { IsLocal: true, IsTerminated: true };

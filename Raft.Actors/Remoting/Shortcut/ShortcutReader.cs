@@ -5,8 +5,8 @@ using Raft.Actors.Serialization;
 namespace Raft.Actors.Remoting.Shortcut;
 
 /// <summary>
-/// Reads messages between servers out of a connection's frames, which the door has let in, and gives them to their actors. For
-/// one thread at a time.
+/// Deserializes peer messages from frames that passed the inbound filter, and delivers them directly to their recipients. Not
+/// thread-safe.
 /// </summary>
 internal sealed class ShortcutReader
 {
@@ -24,7 +24,10 @@ internal sealed class ShortcutReader
             () => shortcuts.Groups);
     }
 
-    /// <summary>Gives a frame's message to its actor; false: it holds something else, which Akka.Remote must read.</summary>
+    /// <summary>
+    /// Delivers a frame's peer message. Returns false if the frame contains anything else and must be processed by
+    /// Akka.Remote.
+    /// </summary>
     public bool Deliver(ReadOnlyMemory<byte> frame, in PeerFrame parts)
     {
         if (!frame.Span.Overlaps(parts.Message, out var offset) || !HasSerializer())
@@ -32,7 +35,7 @@ internal sealed class ShortcutReader
             return false;
         }
 
-        // The message refers to the frame's bytes from now on, and so do entries of the log.
+        // The message and its log entries reference the frame's buffer from now on; nothing is copied.
         var read = _serializer!.FromBinary(frame.Slice(offset, parts.Message.Length), MessageTable.TextOf(parts.Manifest));
         var sender = parts.Sender.IsEmpty ? ActorRefs.NoSender : _senders.Find(parts.Sender);
         var letter = new Letter(_recipients.Find(parts.Recipient), read, sender);
@@ -42,7 +45,7 @@ internal sealed class ShortcutReader
 
     private readonly record struct Letter(IActorRef Recipient, object Message, IActorRef? Sender);
 
-    // There is none before RaftExtension has been made.
+    // The serializer is not registered until RaftExtension has been created.
     private bool HasSerializer() =>
         (_serializer ??= _system.Serialization.FindSerializerForType(typeof(IPeerMessage)) as RaftMessageSerializer) is not null;
 }

@@ -4,8 +4,8 @@ using Raft.Actors.Serialization;
 namespace Raft.Actors.Remoting.Shortcut;
 
 /// <summary>
-/// An actor of another system. Messages between servers go to it over an open connection at once. While there is none, and with
-/// any other message, it is Akka.Remote's own reference.
+/// A reference to a remote actor that writes peer messages directly to an open connection. It falls back to Akka.Remote's
+/// reference for other messages, and while no connection is open.
 /// </summary>
 internal sealed class ShortcutRef(IActorRef remote, Shortcuts shortcuts, PayloadCodec codec) : ActorRefBase
 {
@@ -29,7 +29,7 @@ internal sealed class ShortcutRef(IActorRef remote, Shortcuts shortcuts, Payload
     {
         if (_connection is not { IsOpen: true })
         {
-            // A connection that has ended may hold megabytes that it could not send.
+            // Drop the closed connection, which may still hold megabytes of unsent data.
             _connection = shortcuts.To(remote.Path.Address);
             _sender = null;
         }
@@ -39,7 +39,7 @@ internal sealed class ShortcutRef(IActorRef remote, Shortcuts shortcuts, Payload
 
     private bool TrySend(IShortcut connection, object message, IActorRef sender)
     {
-        // The sender is nearly always the same.
+        // The sender rarely changes, so its encoded field is cached.
         if (_sender is not { } known || !ReferenceEquals(known.Actor, sender) || !ReferenceEquals(known.Connection, connection))
         {
             _sender = known = new KnownSender(sender, connection, EnvelopeWriter.SenderField(sender, connection.Self));

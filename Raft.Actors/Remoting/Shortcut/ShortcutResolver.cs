@@ -3,10 +3,10 @@ using Raft.Actors.Serialization;
 
 namespace Raft.Actors.Remoting.Shortcut;
 
-/// <summary>Reaches servers past Akka.Remote's actors where a connection is open.</summary>
-/// <param name="remote">Finds them by Akka.Remote.</param>
+/// <summary>Resolves servers to references that bypass Akka.Remote's actors whenever a connection is open.</summary>
+/// <param name="remote">The underlying Akka.Remote resolver.</param>
 /// <param name="shortcuts">The open connections.</param>
-/// <param name="codec">The codec of the users' objects.</param>
+/// <param name="codec">The codec for application objects.</param>
 internal sealed class ShortcutResolver(IPeerResolver remote, Shortcuts shortcuts, PayloadCodec codec) : IPeerResolver
 {
     /// <inheritdoc />

@@ -3,22 +3,22 @@ using System.Collections.Concurrent;
 namespace Raft.Actors.Remoting.Shortcut;
 
 /// <summary>
-/// The connections over which messages between servers leave past Akka.Remote's own actors. Akka.Remote opens, checks and ends
-/// them. A message that goes through its actors crosses three threads on either side and is copied five times; here it is
-/// written by its sender and read into the mailbox of the node. The bytes on the wire are the same.
+/// The open connections on which peer messages bypass Akka.Remote's actors (the fast path). Akka.Remote still opens, monitors
+/// and closes them. Through its actors, a message crosses three threads on each side and is copied five times; on the fast
+/// path, the sender writes it directly and the reader enqueues it in the node's mailbox. The wire format is the same.
 /// </summary>
 internal sealed class Shortcuts : IExtension
 {
     private readonly ConcurrentDictionary<Address, IShortcut> _open = new();
     private readonly ConcurrentDictionary<string, bool> _groups = new(StringComparer.Ordinal);
 
-    /// <summary>How many groups have used them.</summary>
+    /// <summary>The number of groups that have used the fast path.</summary>
     public int Groups => _groups.Count;
 
-    /// <summary>Those of an actor system.</summary>
+    /// <summary>Returns the instance for an actor system.</summary>
     public static Shortcuts Of(ActorSystem system) => system.WithExtension<Shortcuts, Provider>();
 
-    /// <summary>The same, for a group that is about to use them.</summary>
+    /// <summary>Returns the instance for an actor system, and registers a group as its user.</summary>
     public static Shortcuts Of(ActorSystem system, string group)
     {
         var shortcuts = Of(system);
@@ -26,14 +26,14 @@ internal sealed class Shortcuts : IExtension
         return shortcuts;
     }
 
-    /// <summary>The open connection to another system; null: there is none.</summary>
-    /// <param name="system">The address of its actors.</param>
+    /// <summary>Returns the open connection to a remote actor system, or null if there is none.</summary>
+    /// <param name="system">The address of the remote actor system.</param>
     public IShortcut? To(Address system) => _open.GetValueOrDefault(system);
 
-    /// <summary>Akka.Remote has begun to send messages over a connection.</summary>
+    /// <summary>Registers a connection on which Akka.Remote has started sending messages.</summary>
     public void Opened(IShortcut connection) => _open[connection.System] = connection;
 
-    /// <summary>A connection has ended. Another one to the same system stays.</summary>
+    /// <summary>Unregisters a closed connection, unless another connection to the same system has replaced it.</summary>
     public void Closed(IShortcut connection) =>
         _open.TryRemove(new KeyValuePair<Address, IShortcut>(connection.System, connection));
 
@@ -46,15 +46,17 @@ internal sealed class Shortcuts : IExtension
 /// <summary>A connection over which Akka.Remote sends messages to another actor system.</summary>
 internal interface IShortcut
 {
-    /// <summary>The address of the other system's actors.</summary>
+    /// <summary>The address of the remote actor system.</summary>
     Address System { get; }
 
-    /// <summary>The address of this system's actors, as the other system knows them.</summary>
+    /// <summary>The address of this actor system, as the remote system sees it.</summary>
     Address Self { get; }
 
-    /// <summary>Whether Akka.Remote would send over it now.</summary>
+    /// <summary>Whether Akka.Remote currently uses this connection for sending.</summary>
     bool IsOpen { get; }
 
-    /// <summary>Sends a copy of a frame; false: it was not taken, because too much waits or the connection ends.</summary>
+    /// <summary>
+    /// Copies a frame into the send queue. Returns false if the queue is full or the connection is closing.
+    /// </summary>
     bool Send(ReadOnlySpan<byte> head, ReadOnlySpan<byte> message);
 }

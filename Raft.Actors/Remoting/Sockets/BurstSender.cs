@@ -1,15 +1,16 @@
 namespace Raft.Actors.Remoting.Sockets;
 
 /// <summary>
-/// Sends what a writer leaves to another thread. Nothing else leaves on that connection meanwhile, so a blocked thread pool would
-/// silence it. A thread of its own prevents that.
+/// Performs the sends that writers offload to another thread. A connection sends nothing else in the meantime, so a starved
+/// thread pool would stall it; a dedicated thread prevents that.
 /// </summary>
 internal sealed class BurstSender
 {
     private readonly Queue<IThreadPoolWorkItem> _waiting = new();
     private bool _hasThread;
 
-    /// <param name="hasThread">False: .NET's thread pool sends.</param>
+    /// <summary>Creates the sender.</summary>
+    /// <param name="hasThread">Whether to use a dedicated thread instead of the thread pool.</param>
     public BurstSender(bool hasThread)
     {
         _hasThread = hasThread;
@@ -19,7 +20,7 @@ internal sealed class BurstSender
         }
     }
 
-    /// <summary>Has a connection send. It does not block, and it throws nothing.</summary>
+    /// <summary>Schedules a connection's send. Never blocks or throws.</summary>
     public void Add(IThreadPoolWorkItem connection)
     {
         lock (_waiting)
@@ -35,7 +36,7 @@ internal sealed class BurstSender
         ThreadPool.UnsafeQueueUserWorkItem(connection, preferLocal: false);
     }
 
-    /// <summary>Ends the thread after what waits. The pool does the rest.</summary>
+    /// <summary>Stops the thread once the queue is drained. Later sends run on the thread pool.</summary>
     public void End()
     {
         lock (_waiting)

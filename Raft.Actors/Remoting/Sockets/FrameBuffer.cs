@@ -3,24 +3,27 @@ using Google.Protobuf;
 
 namespace Raft.Actors.Remoting.Sockets;
 
-/// <summary>Cuts a stream into Akka.Remote's frames: four bytes of length, then the payload.</summary>
-/// <param name="maxFrame">A longer frame is refused.</param>
-/// <param name="littleEndian">The order of the length's bytes.</param>
+/// <summary>Splits a byte stream into Akka.Remote frames: a four-byte length prefix followed by the payload.</summary>
+/// <param name="maxFrame">The maximum frame length in bytes.</param>
+/// <param name="littleEndian">The byte order of the length prefix.</param>
 internal sealed class FrameBuffer(int maxFrame, bool littleEndian)
 {
-    /// <summary>The bytes of a frame's length.</summary>
+    /// <summary>The size of the length prefix in bytes.</summary>
     public const int Header = 4;
 
-    /// <summary>Frames from this size on are read into an array of their own, which becomes the payload without a copy.</summary>
+    /// <summary>
+    /// Frames of at least this size are read into a dedicated array, which becomes the payload without copying.
+    /// </summary>
     public const int LargeFrame = 16 * 1024;
 
-    // A connection on which little happens has a small buffer.
+    // The buffer starts small, so a mostly idle connection uses little memory.
     private const int FirstSize = 4 * 1024;
     private const int FullSize = 64 * 1024;
     private const int LeastRoom = 1024;
 
-    // A peer that announces a longer frame gets the rest of its memory as the bytes arrive, and not for the announcement.
-    // Once it has sent long frames, it gets as much at once: arrays that grow take twice the fresh memory.
+    // Beyond this size, a large frame's array grows as bytes arrive, so a peer cannot force an allocation just by announcing
+    // a length. Once the peer has sent frames of some size, that much is allocated up front, because growing an array doubles
+    // the allocations.
     private const int FirstOfLarge = 128 * 1024;
 
     private volatile int _maxFrame = maxFrame;
@@ -32,14 +35,14 @@ internal sealed class FrameBuffer(int maxFrame, bool littleEndian)
     private int _largeEnd;
     private int _longestTaken;
 
-    /// <summary>A longer frame is refused. Any thread may change it.</summary>
+    /// <summary>The maximum frame length in bytes. It may be set from any thread.</summary>
     public int MaxFrame
     {
         get => _maxFrame;
         set => _maxFrame = value;
     }
 
-    /// <summary>Where the next bytes are read to; never empty.</summary>
+    /// <summary>The buffer for the next read; never empty.</summary>
     public Memory<byte> Room
     {
         get
@@ -51,7 +54,7 @@ internal sealed class FrameBuffer(int maxFrame, bool littleEndian)
         }
     }
 
-    /// <summary>Takes up bytes that were read into <see cref="Room"/>.</summary>
+    /// <summary>Advances past the bytes that were read into <see cref="Room"/>.</summary>
     public void Read(int count)
     {
         if (_large is null)
@@ -64,8 +67,8 @@ internal sealed class FrameBuffer(int maxFrame, bool littleEndian)
         }
     }
 
-    /// <summary>Takes the next frame if all of it is there.</summary>
-    /// <exception cref="InvalidDataException">The bytes are no frame, or the frame is too long.</exception>
+    /// <summary>Removes the next frame, if it has been received completely.</summary>
+    /// <exception cref="InvalidDataException">The length prefix is negative or exceeds the limit.</exception>
     public bool TryTake(out ByteString payload)
     {
         payload = ByteString.Empty;
@@ -103,7 +106,7 @@ internal sealed class FrameBuffer(int maxFrame, bool littleEndian)
         return true;
     }
 
-    /// <summary>Writes a frame's length.</summary>
+    /// <summary>Writes a frame's length prefix.</summary>
     public static void WriteHeader(Span<byte> header, int length, bool littleEndian)
     {
         if (littleEndian)
@@ -153,7 +156,8 @@ internal sealed class FrameBuffer(int maxFrame, bool littleEndian)
             return;
         }
 
-        // The waiting bytes are the beginning of a frame below LargeFrame, so it fits into the full size with room to spare.
+        // The buffered bytes are the start of a frame below the large-frame threshold, so the whole frame fits into a
+        // full-size buffer.
         var isSmall = _end == _bytes.Length || waiting > FirstSize / 2;
         var bytes = isSmall && _bytes.Length < FullSize ? new byte[FullSize] : _bytes;
         _bytes.AsSpan(_start, waiting).CopyTo(bytes);

@@ -2,14 +2,22 @@ using Akka.Remote.Transport;
 
 namespace Raft.Actors.Remoting.Sockets;
 
-/// <summary>A reader of a <see cref="SocketConnection"/> that handles in one go what has come together.</summary>
+/// <summary>
+/// A listener of a <see cref="SocketConnection"/> that processes all frames from one socket read as a batch.
+/// </summary>
 public interface IBatchListener : IHandleEventListener
 {
-    /// <summary>Several frames may have come.</summary>
-    /// <param name="notifyOfEach">Calls <see cref="IHandleEventListener.Notify"/> for each of them. Call it once, before this
-    /// returns.</param>
-    /// <param name="replaceThread">Has another thread read the connection from now on, so that this one may block. Any thread may
-    /// call it, once, after <paramref name="notifyOfEach"/> has returned. Null: this is a thread of .NET's pool.</param>
-    /// <returns>Whether this thread goes on reading: false if <paramref name="replaceThread"/> is called.</returns>
+    /// <summary>Processes the frames that one socket read completed.</summary>
+    /// <param name="notifyOfEach">
+    /// Calls <see cref="IHandleEventListener.Notify"/> for each frame. Invoke it exactly once before returning.
+    /// </param>
+    /// <param name="replaceThread">
+    /// Moves reading of the connection to another thread, so that the current thread may block. It may be invoked once, from
+    /// any thread, after <paramref name="notifyOfEach"/> has returned. It is <see langword="null"/> on a thread pool thread.
+    /// </param>
+    /// <returns>
+    /// <see langword="true"/> if the current thread should keep reading; <see langword="false"/> if
+    /// <paramref name="replaceThread"/> is invoked.
+    /// </returns>
     bool NotifyOfAll(Action notifyOfEach, Action? replaceThread);
 }

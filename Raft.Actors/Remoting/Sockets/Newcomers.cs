@@ -3,13 +3,12 @@ using System.Net.Sockets;
 namespace Raft.Actors.Remoting.Sockets;
 
 /// <summary>
-/// The connections that others have opened and that Akka.Remote has not answered yet, those in a TLS handshake among them. There
-/// are at most so many: a newer one takes the place of the oldest, so that those who say nothing, or nothing that makes sense,
-/// keep nobody out.
+/// Tracks inbound connections to which Akka.Remote has not yet responded, including those in a TLS handshake. When the limit
+/// is reached, the oldest is evicted, so idle or misbehaving peers cannot lock others out.
 /// </summary>
 internal sealed class Newcomers
 {
-    /// <summary>How many there may be at a time.</summary>
+    /// <summary>The maximum number of pending connections.</summary>
     public const int Most = 1000;
 
     private readonly Lock _gate = new();
@@ -17,7 +16,7 @@ internal sealed class Newcomers
     private readonly Dictionary<Socket, LinkedListNode<Socket>> _places =
         new(ReferenceEqualityComparer.Instance);
 
-    /// <summary>Takes up a connection. Answers the one that has to go for it; null: none.</summary>
+    /// <summary>Adds a connection. Returns the connection that was evicted to make room, or null.</summary>
     public Socket? Add(Socket connection)
     {
         lock (_gate)
@@ -34,7 +33,7 @@ internal sealed class Newcomers
         }
     }
 
-    /// <summary>A connection has been answered, or has ended.</summary>
+    /// <summary>Removes a connection that has completed its handshake or has closed.</summary>
     public void Remove(Socket connection)
     {
         lock (_gate)

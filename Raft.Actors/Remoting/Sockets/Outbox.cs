@@ -2,25 +2,28 @@ using System.Buffers;
 
 namespace Raft.Actors.Remoting.Sockets;
 
-/// <summary>The fate of a payload that was put into an <see cref="Outbox"/>.</summary>
+/// <summary>The result of posting a payload to an <see cref="Outbox"/>.</summary>
 internal enum Posting
 {
-    /// <summary>Too much waits, or the connection ends.</summary>
+    /// <summary>The payload was rejected, because the queue is full or the connection is closing.</summary>
     Refused,
 
-    /// <summary>The thread that is sending takes it along.</summary>
+    /// <summary>The payload was queued, and the thread that is currently sending will send it.</summary>
     Taken,
 
-    /// <summary>Nobody is sending: the caller must, until <see cref="Outbox.TryTake"/> has no more.</summary>
+    /// <summary>
+    /// The payload was queued and no thread is sending. The caller must send until <see cref="Outbox.TryTake"/> returns
+    /// false.
+    /// </summary>
     SendNow,
 }
 
 /// <summary>
-/// The frames that a connection has yet to send. Any thread may post. One at a time sends; frames that are posted meanwhile leave
-/// together. Frames wait in arrays of the pool: fresh memory costs many times more than a copy.
+/// The queue of a connection's unsent frames. Any thread may post, but only one sends at a time; frames posted meanwhile are
+/// sent as a batch. Frames are copied into pooled arrays, because allocating costs far more than copying.
 /// </summary>
-/// <param name="maxBytes">So much may wait; then payloads are refused.</param>
-/// <param name="littleEndian">The order of the bytes of a frame's length.</param>
+/// <param name="maxBytes">The queue size in bytes above which payloads are rejected.</param>
+/// <param name="littleEndian">The byte order of the length prefix.</param>
 internal sealed class Outbox(long maxBytes, bool littleEndian)
 {
     private const int BatchBytes = 64 * 1024;
@@ -33,10 +36,10 @@ internal sealed class Outbox(long maxBytes, bool littleEndian)
     private bool _isClosed;
     private bool _isSending;
 
-    /// <summary>Whether it is closed, and all that was in it has been sent.</summary>
+    /// <summary>Whether the outbox is closed and all its frames have been sent.</summary>
     public bool IsOver { get; private set; }
 
-    /// <summary>Puts a copy of a payload in, which lies in two places.</summary>
+    /// <summary>Enqueues a copy of a payload that is given in two parts.</summary>
     public Posting Post(ReadOnlySpan<byte> head, ReadOnlySpan<byte> rest)
     {
         lock (_gate)
@@ -60,7 +63,9 @@ internal sealed class Outbox(long maxBytes, bool littleEndian)
         }
     }
 
-    /// <summary>Takes nothing more. Answers whether nobody is sending, so that all has been sent.</summary>
+    /// <summary>
+    /// Stops accepting payloads. Returns true if this call closed the outbox and everything has already been sent.
+    /// </summary>
     public bool Close()
     {
         lock (_gate)
@@ -77,8 +82,8 @@ internal sealed class Outbox(long maxBytes, bool littleEndian)
     }
 
     /// <summary>
-    /// Takes the next frames to send. They are valid until the next call. False: there are none, and the next payload is answered
-    /// <see cref="Posting.SendNow"/>.
+    /// Dequeues the next batch of frames, which is valid until the next call. Returns false if the queue is empty; the next
+    /// post then returns <see cref="Posting.SendNow"/>.
     /// </summary>
     public bool TryTake(out ReadOnlyMemory<byte> bytes)
     {
@@ -98,7 +103,7 @@ internal sealed class Outbox(long maxBytes, bool littleEndian)
             bytes = _leaving;
             if (bytes.IsEmpty)
             {
-                // Where all is over nobody is to send again.
+                // Once the outbox is closed and drained, it stays marked as sending so that no thread starts sending again.
                 IsOver = _isClosed;
                 _isSending = _isClosed;
             }
@@ -107,7 +112,7 @@ internal sealed class Outbox(long maxBytes, bool littleEndian)
         }
     }
 
-    /// <summary>Room for a frame, behind all others.</summary>
+    /// <summary>Reserves space for a frame at the end of the queue.</summary>
     private Span<byte> Reserve(int length)
     {
         if (_filling.Array is { } last && last.Length - _filling.Count < length)

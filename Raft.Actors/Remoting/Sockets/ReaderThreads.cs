@@ -1,25 +1,27 @@
 namespace Raft.Actors.Remoting.Sockets;
 
 /// <summary>
-/// The threads that read connections. Others open a connection to send over it, so a thread for each such connection costs
-/// little, and the kernel wakes it when something comes. .NET's thread pool reads the rest; there, each arrival wakes the pool's
-/// event loop and then one of its threads, which looks for more work for a while before it sleeps again.
+/// Limits and starts dedicated threads for reading connections. Peers open a connection in order to send on it, so a thread
+/// per inbound connection is well used, and the kernel wakes it directly when data arrives. Other connections are read on the
+/// thread pool, where each arrival wakes the event loop and then a worker, which spins for a while before it sleeps again.
 /// </summary>
-/// <param name="most">There are at most so many.</param>
+/// <param name="most">The maximum number of threads.</param>
 internal sealed class ReaderThreads(int most)
 {
-    /// <summary>A connection on which nothing comes for so long gives its thread back.</summary>
+    /// <summary>The idle time after which a connection releases its thread.</summary>
     public static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
 
-    /// <summary>One that has not finished Akka.Remote's handshake keeps its thread for so long.</summary>
+    /// <summary>How long a connection may keep its thread without completing Akka.Remote's handshake.</summary>
     public static readonly TimeSpan PatienceWithStrangers = TimeSpan.FromSeconds(1);
 
     private int _count;
 
-    /// <summary>Has a thread of its own do some work, if there may be another one.</summary>
+    /// <summary>Runs work on a dedicated thread. Returns false if no thread is available.</summary>
     /// <param name="name">The thread's name.</param>
-    /// <param name="work">The work.</param>
-    /// <param name="isReplacement">Whether it takes the place of one that is blocked, and ends when it goes on.</param>
+    /// <param name="work">The work to run.</param>
+    /// <param name="isReplacement">
+    /// Whether the thread replaces a blocked one, which exits when it unblocks. Replacements may exceed the limit.
+    /// </param>
     public bool TryStart(string name, Action work, bool isReplacement)
     {
         if (Interlocked.Increment(ref _count) > most && !isReplacement)
@@ -43,7 +45,7 @@ internal sealed class ReaderThreads(int most)
         }
         catch (OutOfMemoryException)
         {
-            // So the runtime says that the system gives it no thread.
+            // The runtime throws this exception when the operating system cannot create a thread.
             Interlocked.Decrement(ref _count);
             return false;
         }

@@ -4,7 +4,7 @@ using Akka.Remote.Transport;
 
 namespace Raft.Actors.Remoting.Sockets;
 
-// Which thread reads the connection, and how frames come to its listener.
+// The read side of a connection: chooses the reading thread and delivers frames to the listener.
 public sealed partial class SocketConnection
 {
     private void Read(IHandleEventListener listener, bool isReplacement = false)
@@ -16,19 +16,23 @@ public sealed partial class SocketConnection
             return;
         }
 
-        // A stream with TLS may hold what the socket no longer has, so that nobody can wait at the socket for it.
+        // A TLS stream may have buffered data that is no longer in the socket, so polling the socket would miss it.
         if (IsOutgoing
             || _stream is not NetworkStream
             || !_transport.Readers.TryStart($"reads {RemoteAddress}", () => ReadOnThread(listener), isReplacement))
         {
-            // Not here: bytes may be waiting, and a caller that replaces a thread has others to look after.
+            // Do not read inline: data may already be available, and a caller that is replacing a blocked thread has other
+            // threads to monitor.
 #pragma warning disable RS0030 // The transport decides nothing, and does not run in the simulation.
             _ = Task.Run(() => ReadAsync(listener));
 #pragma warning restore RS0030
         }
     }
 
-    /// <summary>Tells the reader, once. The reader and the end may come at the same moment, and in either order.</summary>
+    /// <summary>
+    /// Notifies the listener of the disassociation exactly once. Registering the listener and closing the connection may
+    /// race.
+    /// </summary>
     private void TellOfEnd()
     {
         if (_end is { } end && _listener is { } listener && Interlocked.Exchange(ref _isTold, 1) == 0)
@@ -67,8 +71,8 @@ public sealed partial class SocketConnection
     }
 
     /// <summary>
-    /// Waits for the next bytes. False: the thread is for others, because nothing comes, or because a stranger has not finished
-    /// the handshake in time.
+    /// Waits for data. Returns false if the thread should be released, because the connection is idle or the peer did not
+    /// complete the handshake in time.
     /// </summary>
     private bool IsThreadWorthwhile(long began)
     {
@@ -106,7 +110,9 @@ public sealed partial class SocketConnection
         }
     }
 
-    /// <summary>Gives the listener the frames that are whole now. False: another thread reads from now on.</summary>
+    /// <summary>
+    /// Delivers all complete frames to the listener. Returns false if another thread has taken over reading.
+    /// </summary>
     private bool Take(int read, IHandleEventListener listener, Action? replaceThread)
     {
         if (!_hasHeard)
@@ -129,7 +135,8 @@ public sealed partial class SocketConnection
     {
         while (_frames.TryTake(out var payload))
         {
-            // Bytes that come after our own end are still read, so that the peer's writes are not answered by a reset.
+            // Data that arrives after a local close is read and discarded, so that the peer's writes do not trigger a TCP
+            // reset.
             if (!_isClosing && payload.Length > 0)
             {
                 listener.Notify(new InboundPayload(payload));

@@ -8,19 +8,20 @@ using Raft.Actors.Remoting.Sockets.Troubles;
 namespace Raft.Actors.Remoting.Sockets;
 
 /// <summary>
-/// A connection with another actor system. A message that is written while nothing is on its way is sent at once, on the
-/// writer's own thread. Frames that are written meanwhile leave together.
+/// A TCP connection to another actor system, optionally secured by TLS. A frame written to an idle connection is sent
+/// immediately on the caller's thread; frames written during a send are batched. Any thread may write.
 /// </summary>
 public sealed partial class SocketConnection : AssociationHandle, IThreadPoolWorkItem
 {
-    // A message that follows the last one so closely is seldom the last: it waits for another thread, and those after it
-    // go along. One system call for each would take longer.
+    // A write this soon after the previous send is usually part of a burst. It is offloaded to another thread and batched
+    // with the writes that follow, which is faster than one system call each.
     private static readonly long Burst = Stopwatch.Frequency / 50_000;
 
-    // Before this side has answered, only Akka.Remote's handshake comes, which is short. A stranger can have so much kept.
+    // Until this side responds, only Akka.Remote's short handshake is expected. This bounds the memory that an unknown peer
+    // can hold.
     private const int MaxGreeting = 16 * 1024;
 
-    // After so many batches the thread goes back to the actor that only wanted to send a message.
+    // After this many batches, sending is offloaded so that the writing actor gets its thread back.
     private const int MaxBatchesOfWriter = 16;
 
     private readonly SocketTransport _transport;
@@ -56,36 +57,44 @@ public sealed partial class SocketConnection : AssociationHandle, IThreadPoolWor
     }
 
     /// <summary>
-    /// Whose certificate the peer has shown, by the application's <see cref="Tls.IPeerPolicy"/>; null without one.
+    /// The peer's identity, as determined from its certificate by the application's <see cref="Tls.IPeerPolicy"/>;
+    /// <see langword="null"/> if there is no policy.
     /// </summary>
     public object? Peer { get; init; }
 
-    /// <summary>Whether this side has connected.</summary>
+    /// <summary>Whether this side initiated the connection.</summary>
     internal bool IsOutgoing { get; }
 
-    /// <summary>Whether anything has come from the peer.</summary>
+    /// <summary>Whether any data has been received from the peer.</summary>
     internal bool HasHeard => _hasHeard;
 
-    /// <summary>Its socket.</summary>
+    /// <summary>The underlying socket.</summary>
     internal Socket Socket => _socket;
 
-    /// <summary>Done when the connection has ended.</summary>
+    /// <summary>Completes when the connection has closed.</summary>
     internal Task Ended => _ended.Task;
 
-    /// <summary>False: too much waits to be sent. Akka.Remote keeps the message and tries again a little later.</summary>
+    /// <summary>Queues a payload for sending.</summary>
+    /// <param name="payload">The payload of one frame.</param>
+    /// <returns>
+    /// <see langword="false"/> if the send queue is full or the connection is closing. Akka.Remote then buffers the message
+    /// and retries shortly.
+    /// </returns>
     public override bool Write(ByteString payload)
     {
         ArgumentNullException.ThrowIfNull(payload);
         return Write([], payload.Span);
     }
 
-    /// <summary>Writes a payload that lies in two places. It copies them, so both are the caller's again afterwards.</summary>
-    /// <returns>False: too much waits to be sent, or the connection ends.</returns>
+    /// <summary>Queues a payload that is given in two parts. Both are copied, so the caller may reuse its buffers.</summary>
+    /// <param name="head">The first part of the payload.</param>
+    /// <param name="rest">The second part of the payload.</param>
+    /// <returns><see langword="false"/> if the send queue is full or the connection is closing.</returns>
     public bool Write(ReadOnlySpan<byte> head, ReadOnlySpan<byte> rest)
     {
         if (!_hasAnswered)
         {
-            // Akka.Remote answers a handshake, and nobody else. The limit is lifted before the peer can know.
+            // Akka.Remote responds only to a valid handshake. Raise the frame limit before the peer can see the response.
             _hasAnswered = true;
             _frames.MaxFrame = _settings.MaxFrame;
             _transport.Answers(this);
@@ -107,13 +116,13 @@ public sealed partial class SocketConnection : AssociationHandle, IThreadPoolWor
         return posting != Posting.Refused;
     }
 
-    /// <summary>Ends the connection after what has been written.</summary>
+    /// <summary>Closes the connection gracefully, after sending the queued frames.</summary>
     [Obsolete("As in the base class.")]
     public override void Disassociate() => Close();
 
     void IThreadPoolWorkItem.Execute() => _ = SendAsync();
 
-    /// <summary>Ends the connection after what has been written, or when the peer has not taken it in time.</summary>
+    /// <summary>Closes the connection after sending the queued frames, or aborts it after the flush timeout.</summary>
     internal void Close()
     {
         _isClosing = true;
@@ -128,7 +137,7 @@ public sealed partial class SocketConnection : AssociationHandle, IThreadPoolWor
         }
     }
 
-    /// <summary>Ends it at once.</summary>
+    /// <summary>Closes the connection immediately.</summary>
     internal void Abort(DisassociateInfo why)
     {
         if (Interlocked.CompareExchange(ref _end, new Disassociated(why), null) is not null)
@@ -177,12 +186,12 @@ public sealed partial class SocketConnection : AssociationHandle, IThreadPoolWor
     }
 
     /// <summary>
-    /// Half a close, and then the peer's. A whole one would have the system answer the peer's next bytes by a reset, which may
-    /// take from the peer what was sent last: Akka's reason for the end.
+    /// Half-closes the connection and waits for the peer to close. After a full close, the OS would respond to further data
+    /// with a reset, which could make the peer lose the last frame: Akka's disassociation reason.
     /// </summary>
     private async Task EndAsync()
     {
-        // The one that has sent the last, and the one that closes, may both find that all is over.
+        // Both the last sender and the closing thread may see that the outbox is drained.
         if (Interlocked.Exchange(ref _isHalfClosed, 1) != 0)
         {
             return;
@@ -215,7 +224,8 @@ public sealed partial class SocketConnection : AssociationHandle, IThreadPoolWor
     }
 
     /// <summary>
-    /// The meaning of the peer's end of a connection, if it has one. It comes before the abort, which ends the rest.
+    /// Reports a close or failure that this side did not initiate. Must be called before the abort, which marks the
+    /// connection as closing.
     /// </summary>
     private void Explain(Exception? failure)
     {

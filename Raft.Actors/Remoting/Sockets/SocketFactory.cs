@@ -3,20 +3,21 @@ using System.Net.Sockets;
 
 namespace Raft.Actors.Remoting.Sockets;
 
-/// <summary>Makes the sockets of a transport: where they lead to, and with which options.</summary>
-/// <param name="settings">The options.</param>
+/// <summary>Resolves host names, and creates and configures a transport's sockets.</summary>
+/// <param name="settings">The socket options.</param>
 internal sealed class SocketFactory(SocketSettings settings)
 {
-    /// <summary>A host as it stands in an address of Akka's: IPv6 in brackets.</summary>
-    /// <param name="ip">Where the socket is.</param>
-    /// <param name="host">The name to use instead; null or empty for its own number.</param>
+    /// <summary>Formats a host for an Akka address, with IPv6 addresses in brackets.</summary>
+    /// <param name="ip">The socket's IP address.</param>
+    /// <param name="host">The host name to use instead; null or empty to use the IP address.</param>
     public static string HostOf(IPAddress ip, string? host) =>
         string.IsNullOrEmpty(host) ? Text(ip) : IPAddress.TryParse(host, out var number) ? Text(number) : host;
 
     /// <summary>
-    /// A socket that is yet to be bound. By itself .NET lets it have a port whose last connections the kernel still remembers,
-    /// as after a kill. With "reuse address", which Akka.NET's transport sets, it would also share the port with another process
-    /// that listens there (SO_REUSEPORT), and the kernel would give connections now to one and now to the other.
+    /// Creates an unbound server socket. By default, .NET lets it bind a port whose old connections still linger in the
+    /// kernel, such as after a kill. The "reuse address" option that Akka.NET's transport sets is deliberately not used: it
+    /// would also share the port with another listening process (SO_REUSEPORT), and the kernel would distribute connections
+    /// between the two.
     /// </summary>
     public Socket MakeServer(IPEndPoint endpoint)
     {
@@ -33,10 +34,10 @@ internal sealed class SocketFactory(SocketSettings settings)
         }
     }
 
-    /// <summary>Connects to a peer. One that is said to be at every address of a machine is looked for on this one.</summary>
-    /// <returns>The socket, which the caller disposes.</returns>
-    /// <exception cref="SocketException">Nobody answers there, or the name means nothing.</exception>
-    /// <exception cref="OperationCanceledException">Patience came to its end.</exception>
+    /// <summary>Connects to a peer. A wildcard address is treated as loopback.</summary>
+    /// <returns>The connected socket, which the caller must dispose.</returns>
+    /// <exception cref="SocketException">The connection failed, or the host name could not be resolved.</exception>
+    /// <exception cref="OperationCanceledException">The attempt timed out.</exception>
     public async Task<Socket> ConnectAsync(string host, int port, CancellationToken patience)
     {
         var endpoint = await ResolveAsync(host, port, patience).ConfigureAwait(false);
@@ -62,8 +63,8 @@ internal sealed class SocketFactory(SocketSettings settings)
         }
     }
 
-    /// <summary>Where a name leads to.</summary>
-    /// <exception cref="SocketException">Nowhere, with the wanted family of addresses.</exception>
+    /// <summary>Resolves a host name to an endpoint.</summary>
+    /// <exception cref="SocketException">The host has no address in the configured address family.</exception>
     public async Task<IPEndPoint> ResolveAsync(string host, int port, CancellationToken patience)
     {
         if (IPAddress.TryParse(host, out var ip))
@@ -76,11 +77,13 @@ internal sealed class SocketFactory(SocketSettings settings)
         return new IPEndPoint(Best(found) ?? throw new SocketException((int)SocketError.HostNotFound), port);
     }
 
-    /// <summary>As Akka chooses it: the first one, rather none that is only of this link; null for none.</summary>
+    /// <summary>
+    /// Selects an address as Akka does: the first one that is not link-local, otherwise the first; null if there are none.
+    /// </summary>
     public static IPAddress? Best(IReadOnlyCollection<IPAddress> found) =>
         found.FirstOrDefault(static address => !IsOfLink(address)) ?? found.FirstOrDefault();
 
-    /// <summary>Sets what concerns the flow of a connection.</summary>
+    /// <summary>Applies the no-delay and keep-alive options to a connection.</summary>
     public void Configure(Socket socket)
     {
         socket.NoDelay = settings.NoDelay;
@@ -89,7 +92,7 @@ internal sealed class SocketFactory(SocketSettings settings)
 
     private void SetBuffers(Socket socket)
     {
-        // Linux no longer adapts a size that was set, even to what it was.
+        // Set buffer sizes only if configured: setting one, even to its current value, disables Linux's auto-tuning.
         if (settings.SendBuffer is { } send)
         {
             socket.SendBufferSize = send;

@@ -23,17 +23,17 @@ internal sealed record SocketSettings
 
     public required bool LittleEndian { get; init; }
 
-    /// <summary>How many bytes may wait to be sent on a connection.</summary>
+    /// <summary>The maximum size of a connection's send queue in bytes.</summary>
     public required long MaxQueuedBytes { get; init; }
 
     public required int? SendBuffer { get; init; }
 
     public required int? ReceiveBuffer { get; init; }
 
-    /// <summary>How long connecting may take, with the TLS handshake.</summary>
+    /// <summary>The timeout for connecting, including the TLS handshake.</summary>
     public required TimeSpan ConnectTimeout { get; init; }
 
-    /// <summary>How long a connection waits for its peer's end of it.</summary>
+    /// <summary>How long a graceful close waits for the peer to close its side.</summary>
     public required TimeSpan FlushWait { get; init; }
 
     public required int Backlog { get; init; }
@@ -44,14 +44,16 @@ internal sealed record SocketSettings
 
     public required bool PreferIPv6 { get; init; }
 
-    /// <summary>How many connections may have a thread that reads them; see <see cref="Sockets.ReaderThreads"/>.</summary>
+    /// <summary>
+    /// The maximum number of connections with a dedicated reader thread; see <see cref="Sockets.ReaderThreads"/>.
+    /// </summary>
     public required int ReaderThreads { get; init; }
 
-    /// <summary>Whether the <see cref="BurstSender"/> has a thread of its own.</summary>
+    /// <summary>Whether the <see cref="BurstSender"/> uses a dedicated thread.</summary>
     public bool HasSenderThread { get; init; }
 
     /// <summary>Reads the settings.</summary>
-    /// <exception cref="ConfigurationException">One does not make sense; the message names it.</exception>
+    /// <exception cref="ConfigurationException">A setting is invalid; the message names it.</exception>
     public static SocketSettings Create(ActorSystem system, Config config)
     {
         var hostname = Text(config, "hostname", IPAddress.Any.ToString());

@@ -14,12 +14,16 @@ using Raft.Actors.Remoting.Sockets.Troubles;
 namespace Raft.Actors.Remoting.Sockets;
 
 /// <summary>
-/// A transport of Akka.Remote over <see cref="Socket"/>s, with the same bytes on the wire as Akka's own. It reads the same
-/// settings: <c>akka.remote.dot-netty.tcp.transport-class = "Raft.Actors.Remoting.Sockets.SocketTransport, Raft.Actors"</c>.
-/// With <c>enable-ssl</c> a peer whose handshake fails is that peer's affair: the attempt ends with the reason in words, and
-/// Akka.Remote gates the address and tries again. (The transport of Akka 1.5.74 runs CoordinatedShutdown then.) Certificates
-/// are read again when their files change.
+/// An Akka.Remote transport built on <see cref="Socket"/>. It is wire-compatible with Akka's own TCP transport and reads the
+/// same settings.
 /// </summary>
+/// <remarks>
+/// To use it, set <c>akka.remote.dot-netty.tcp.transport-class = "Raft.Actors.Remoting.Sockets.SocketTransport,
+/// Raft.Actors"</c>.
+/// <para>With <c>enable-ssl</c>, a failed TLS handshake affects only that peer: the attempt fails with a descriptive reason,
+/// and Akka.Remote gates the address and retries. (The transport of Akka 1.5.74 runs CoordinatedShutdown instead.)
+/// Certificates are reloaded when their files change.</para>
+/// </remarks>
 [SuppressMessage("Design", "CA1001", Justification = "Akka.Remote ends a transport by Shutdown, which disposes all.")]
 public sealed class SocketTransport : Transport
 {
@@ -27,7 +31,7 @@ public sealed class SocketTransport : Transport
 
     private readonly TaskCompletionSource<IAssociationEventListener> _listener =
         new(TaskCreationOptions.RunContinuationsAsynchronously);
-    // By reference: handles are equal by their addresses.
+    // Compared by reference, because association handles with the same addresses are equal.
     private readonly ConcurrentDictionary<SocketConnection, bool> _connections = new(ReferenceEqualityComparer.Instance);
     private readonly Newcomers _newcomers = new();
     private readonly LineLimit<(string Peer, string Reason)> _warnings = new(TimeProvider.System);
@@ -37,20 +41,20 @@ public sealed class SocketTransport : Transport
     private Socket? _server;
     private volatile bool _isShutDown;
 
-    /// <summary>Called by Akka.Remote.</summary>
+    /// <summary>Creates the transport. Called by Akka.Remote.</summary>
     /// <param name="system">The actor system.</param>
-    /// <param name="config">The section <c>akka.remote.dot-netty.tcp</c>.</param>
-    /// <exception cref="ConfigurationException">A setting cannot be used; the message names it and says why.</exception>
+    /// <param name="config">The <c>akka.remote.dot-netty.tcp</c> section.</param>
+    /// <exception cref="ConfigurationException">A setting is invalid; the message names it and gives the reason.</exception>
     public SocketTransport(ActorSystem system, Config config)
         : this(system, config, policy: null)
     {
     }
 
-    /// <summary>For an application that asks more of its peers' certificates.</summary>
+    /// <summary>Creates the transport with additional requirements for peer certificates.</summary>
     /// <param name="system">The actor system.</param>
-    /// <param name="config">The section <c>akka.remote.dot-netty.tcp</c>.</param>
-    /// <param name="policy">Its demands; null: none.</param>
-    /// <exception cref="ConfigurationException">A setting cannot be used; the message names it and says why.</exception>
+    /// <param name="config">The <c>akka.remote.dot-netty.tcp</c> section.</param>
+    /// <param name="policy">The additional requirements, or <see langword="null"/> for none.</param>
+    /// <exception cref="ConfigurationException">A setting is invalid; the message names it and gives the reason.</exception>
     public SocketTransport(ActorSystem system, Config config, IPeerPolicy? policy)
     {
         ArgumentNullException.ThrowIfNull(system);
@@ -67,7 +71,7 @@ public sealed class SocketTransport : Transport
         MaximumPayloadBytes = Settings.MaxFrame;
     }
 
-    /// <summary>Whether each peer's certificate must name the host that is connected to.</summary>
+    /// <summary>Whether a peer's certificate must match the host name that this side connects to.</summary>
     public bool ChecksHosts => _tls is { Settings.ChecksHosts: true };
 
     internal SocketSettings Settings { get; }
@@ -77,20 +81,26 @@ public sealed class SocketTransport : Transport
     internal BurstSender Bursts { get; }
 
     /// <summary>
-    /// Reads the certificate file that <c>akka.remote.dot-netty.tcp.ssl.certificate</c> names, so that a mistake is found before
-    /// anything starts.
+    /// Loads the certificate file configured in <c>akka.remote.dot-netty.tcp.ssl.certificate</c>, to detect errors before
+    /// startup.
     /// </summary>
-    /// <param name="section">The section <c>ssl.certificate</c>.</param>
-    /// <returns>The certificate with its key.</returns>
-    /// <exception cref="ConfigurationException">It cannot be used; the message names the setting and the reason.</exception>
+    /// <param name="section">The <c>ssl.certificate</c> section.</param>
+    /// <returns>The certificate, including its private key.</returns>
+    /// <exception cref="ConfigurationException">
+    /// The certificate cannot be loaded; the message names the setting and the reason.
+    /// </exception>
     public static X509Certificate2 ReadCertificate(Config section)
     {
         ArgumentNullException.ThrowIfNull(section);
         return TlsSettings.FileOf(section).Read().Context.TargetCertificate;
     }
 
-    /// <summary>Reads the authorities of a policy, for the same reason.</summary>
-    /// <exception cref="ConfigurationException">One cannot be used; the message names the setting and the reason.</exception>
+    /// <summary>Loads a policy's trusted CA certificates, to detect errors before startup.</summary>
+    /// <param name="policy">The policy that lists the PEM files.</param>
+    /// <returns>The CA certificates.</returns>
+    /// <exception cref="ConfigurationException">
+    /// A file cannot be loaded; the message names the setting and the reason.
+    /// </exception>
     public static X509Certificate2Collection ReadAuthorities(IPeerPolicy policy)
     {
         ArgumentNullException.ThrowIfNull(policy);
@@ -111,7 +121,7 @@ public sealed class SocketTransport : Transport
             server.Bind(endpoint);
             server.Listen(Settings.Backlog);
 
-            // Nobody is accepted before there is somebody to be told of it.
+            // Start accepting connections only once there is a listener to notify.
             _ = _listener.Task.ContinueWith(
                 listener => _ = AcceptAsync(server, listener.Result),
                 CancellationToken.None,
@@ -148,7 +158,7 @@ public sealed class SocketTransport : Transport
         }
         catch (Exception failure) when (ConnectionTrouble.IsOfConnection(failure))
         {
-            // Without an inner exception Akka.Remote treats it as an address that does not answer, which it is.
+            // Without an inner exception, Akka.Remote treats the address as unreachable, which is correct here.
             throw new InvalidAssociationException(failure is OperationCanceledException
                 ? $"no connection to {NameOf(remoteAddress)} within {Settings.ConnectTimeout.TotalSeconds:0.#} s"
                 : $"{failure.Message} {NameOf(remoteAddress)}");
@@ -200,19 +210,21 @@ public sealed class SocketTransport : Transport
         return isInTime;
     }
 
-    /// <summary>A connection has ended.</summary>
+    /// <summary>Stops tracking a closed connection.</summary>
     internal void Forget(SocketConnection connection)
     {
         _connections.TryRemove(connection, out _);
         _newcomers.Remove(connection.Socket);
     }
 
-    /// <summary>Akka.Remote sends something over a connection, and so takes its peer for another system.</summary>
+    /// <summary>
+    /// Called on Akka.Remote's first write to a connection, which shows that it has accepted the peer's handshake.
+    /// </summary>
     internal void Answers(SocketConnection connection) => _newcomers.Remove(connection.Socket);
 
     /// <summary>
-    /// A connection carries something from its peer. With TLS 1.3 a handshake is done at the side that has connected before the
-    /// other side has looked at its certificate; now both have.
+    /// Called when a connection first receives data. With TLS 1.3, the client's handshake completes before the server has
+    /// validated the client's certificate, so only received data proves that both sides accepted.
     /// </summary>
     internal void Works(SocketConnection connection)
     {
@@ -224,8 +236,8 @@ public sealed class SocketTransport : Transport
     }
 
     /// <summary>
-    /// A connection broke, or the peer ended it (without a failure). With TLS 1.3 it is only here that a client learns that its
-    /// certificate was refused; by an alert, or, as from .NET on Linux, by an end before anything was said.
+    /// Called when a connection fails, or the peer closes it (without a failure). With TLS 1.3, a client learns only here
+    /// that its certificate was rejected: through an alert or, from .NET on Linux, through a close before any data.
     /// </summary>
     internal void Broke(SocketConnection connection, Exception? failure)
     {
@@ -240,13 +252,14 @@ public sealed class SocketTransport : Transport
         }
         else if (failure is InvalidDataException)
         {
-            // A peer that sends no frames may come again and again, from ever new ports and with ever new lengths.
+            // A peer that sends invalid frames may keep reconnecting with different ports and lengths, so neither is part of
+            // the rate limit key.
             var peer = connection.IsOutgoing ? remote.ToString() : $"from {remote.Host}";
             Tell(peer, $"the connection with {NameOf(remote)} is given up: {failure.Message}", kind: "no frames");
         }
     }
 
-    /// <summary>Something happened that should not have.</summary>
+    /// <summary>Logs an unexpected exception on a connection.</summary>
     internal void Report(Exception failure, Address remote) =>
         _log.Error(failure, "the connection with {0} failed", NameOf(remote));
 
@@ -264,7 +277,7 @@ public sealed class SocketTransport : Transport
             }
             catch (SocketException failure)
             {
-                // Out of descriptors, or who knocked has gone again.
+                // The process is out of file descriptors, or the peer has already disconnected.
                 Tell("accept", $"could not accept a connection: {failure.Message}");
                 await Task.Delay(PauseAfterFailedAccept).ConfigureAwait(false);
             }
@@ -345,7 +358,7 @@ public sealed class SocketTransport : Transport
         return connection;
     }
 
-    // As an application writes it: Akka.Remote puts its own protocol in front.
+    // Formats the address as applications write it, with the protocol prefix that Akka.Remote adds.
     private static string NameOf(Address remote) => $"akka.{remote}";
 
     private Address AddressOf(IPEndPoint endpoint, string? host, int? port) =>

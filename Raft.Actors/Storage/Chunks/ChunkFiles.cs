@@ -4,16 +4,14 @@ using Raft.Actors.Storage.Files;
 
 namespace Raft.Actors.Storage.Chunks;
 
-/// <summary>Snapshots in a folder of files.</summary>
-/// <param name="directory">The server's directory.</param>
-/// <param name="persistenceId">The server's persistence id.</param>
+/// <summary>Stores a server's snapshots as chunk files in a subdirectory.</summary>
 internal sealed class ChunkFiles(string directory, string persistenceId) : ISnapshotFiles
 {
     private const string Folder = "snapshots";
 
     private readonly string _folder = Path.Combine(directory, Folder);
 
-    /// <summary>Whether a server's directory has such a folder.</summary>
+    /// <summary>Returns whether a server's directory has the subdirectory for chunk files.</summary>
     public static bool AreIn(string directory) => Directory.Exists(Path.Combine(directory, Folder));
 
     /// <inheritdoc />

@@ -5,23 +5,23 @@ using Raft.Actors.Storage.Files;
 
 namespace Raft.Actors.Storage.Chunks;
 
-/// <summary>A stored object: which serializer reads it, and its bytes.</summary>
-/// <param name="Serializer">The serializer's number in Akka.</param>
-/// <param name="Manifest">The name that the serializer gets beside the bytes.</param>
-/// <param name="Bytes">The object.</param>
+/// <summary>A serialized object with the metadata needed to deserialize it.</summary>
+/// <param name="Serializer">The Akka serializer id.</param>
+/// <param name="Manifest">The serializer's manifest.</param>
+/// <param name="Bytes">The serialized object.</param>
 internal readonly record struct StoredObject(int Serializer, string Manifest, ReadOnlyMemory<byte> Bytes);
 
 /// <summary>
-/// A folder with a file for each chunk of a snapshot, named by its sequence number. A file is there as a whole or not at all,
-/// and begins with a checksum of the rest.
+/// A directory with one file per snapshot chunk, named by its sequence number. Each file is written atomically and starts
+/// with a checksum of its content.
 /// </summary>
 internal sealed class ChunkFolder(string path)
 {
     private const string Ending = ".chunk";
     private const int HeadHint = 64;
 
-    /// <summary>Stores one durably; an earlier one of that number is replaced.</summary>
-    /// <exception cref="IOException">It may not be on the disk.</exception>
+    /// <summary>Stores a chunk durably, replacing any chunk with the same sequence number.</summary>
+    /// <exception cref="IOException">The write failed, and the chunk may not be durable.</exception>
     public void Save(long sequenceNr, StoredObject stored)
     {
         var head = new WireWriter(HeadHint);
@@ -34,7 +34,7 @@ internal sealed class ChunkFolder(string path)
         stored.Bytes.Span.CopyTo(content.AsSpan(sizeof(uint) + start.Length));
         BinaryPrimitives.WriteUInt32LittleEndian(content, Crc32C.Of(content.AsSpan(sizeof(uint))));
 
-        // Somebody may have removed the folder from under a running server. A later read misses its content.
+        // The directory may have been deleted while the server was running. A later read detects the missing chunks.
         if (!Directory.Exists(path))
         {
             Directory.CreateDirectory(path);
@@ -44,14 +44,15 @@ internal sealed class ChunkFolder(string path)
         NewFile.Replace(FileOf(sequenceNr), _ => content, isDurable: true);
     }
 
-    /// <summary>The highest number at or below one; null if there is none.</summary>
+    /// <summary>Returns the highest stored sequence number at or below the given one, or null if there is none.</summary>
     public long? FindAtOrBelow(long sequenceNr) =>
         File.Exists(FileOf(sequenceNr)) ? sequenceNr
         : Directory.Exists(path) ? SequenceNrs().Where(found => found <= sequenceNr).Select(static found => (long?)found).Max()
         : null;
 
-    /// <exception cref="MalformedMessageException">It is damaged.</exception>
-    /// <exception cref="IOException">It cannot be read.</exception>
+    /// <summary>Reads a chunk and verifies its checksum.</summary>
+    /// <exception cref="MalformedMessageException">The file is damaged.</exception>
+    /// <exception cref="IOException">The file cannot be read.</exception>
     public StoredObject Read(long sequenceNr)
     {
         var content = File.ReadAllBytes(FileOf(sequenceNr));
@@ -65,7 +66,9 @@ internal sealed class ChunkFolder(string path)
         return new StoredObject(reader.SignedInt(), reader.Text(), reader.Bytes());
     }
 
-    /// <summary>Deletes one, if it is there. That need not survive a power failure: nobody counts on its being gone.</summary>
+    /// <summary>
+    /// Deletes a chunk if it exists. The deletion is not synced, because nothing depends on its durability.
+    /// </summary>
     public void Delete(long sequenceNr)
     {
         if (Directory.Exists(path))
@@ -74,7 +77,7 @@ internal sealed class ChunkFolder(string path)
         }
     }
 
-    /// <summary>Removes what a crash left of files that were being written.</summary>
+    /// <summary>Deletes temporary files left by a crash.</summary>
     public void ClearUp()
     {
         foreach (var file in Directory.GetFiles(path, "*.new"))
@@ -83,7 +86,7 @@ internal sealed class ChunkFolder(string path)
         }
     }
 
-    /// <summary>The numbers of all that are there.</summary>
+    /// <summary>Enumerates the sequence numbers of all stored chunks.</summary>
     public IEnumerable<long> SequenceNrs()
     {
         foreach (var file in Directory.EnumerateFiles(path, "*" + Ending))

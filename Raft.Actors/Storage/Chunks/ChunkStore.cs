@@ -4,15 +4,15 @@ using Akka.Persistence;
 namespace Raft.Actors.Storage.Chunks;
 
 /// <summary>
-/// The snapshot store plugin for a <see cref="ChunkFolder"/>. It answers Akka.Persistence's protocol itself, on a thread of its
-/// own: a disk that hangs holds up this server's snapshots, and nobody else's.
+/// The snapshot store plugin for a <see cref="ChunkFolder"/>. It implements the Akka.Persistence protocol directly and runs
+/// on its own thread, so that a hung disk blocks only this server's snapshots.
 /// </summary>
 internal sealed class ChunkStore : UntypedActor
 {
     private readonly ChunkFolder _folder;
     private readonly string _owner;
 
-    /// <summary>Made by Akka.Persistence, with the plugin's section.</summary>
+    /// <summary>Called by Akka.Persistence with the plugin's configuration section.</summary>
     public ChunkStore(Config config)
     {
         _folder = new ChunkFolder(config.GetString("directory"));
@@ -64,7 +64,7 @@ internal sealed class ChunkStore : UntypedActor
         }
         catch (Exception cause)
         {
-            // The asker decides what a failure means.
+            // The requester decides how to handle the failure.
             answer = failure(cause);
         }
 
@@ -73,7 +73,7 @@ internal sealed class ChunkStore : UntypedActor
 
     private SelectedSnapshot? Load(LoadSnapshot load)
     {
-        // Akka.Persistence asks for a snapshot of every actor that keeps its events in the journal; those have none here.
+        // Akka.Persistence requests a snapshot for every persistent actor that recovers. Only the owner's id has data here.
         if (load.PersistenceId != _owner || _folder.FindAtOrBelow(load.Criteria.MaxSequenceNr) is not { } sequenceNr)
         {
             return null;

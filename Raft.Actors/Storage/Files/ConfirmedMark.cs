@@ -6,13 +6,13 @@ using Raft.Actors.Serialization;
 namespace Raft.Actors.Storage.Files;
 
 /// <summary>
-/// The file <c>confirmed</c>: at least up to this event the server has confirmed what is in its journal. In a journal, a write
-/// that a crash tore and a confirmed write whose bytes are gone look alike; this file tells them apart. It may be older than
-/// the journal: it is written about once a second without a sync of its own, and synced when the server stops.
+/// Maintains the <c>confirmed</c> file, a lower bound on the last journal event that the server acknowledged. In the journal,
+/// a torn write looks the same as an acknowledged write whose data was lost; this file distinguishes them. It may lag behind
+/// the journal: it is written about once per second without fsync, and synced at shutdown.
 /// </summary>
 /// <remarks>
-/// Two places of a sector each are written in turn, so that a crash in the middle of one leaves the other. The mark never says
-/// more than the journal has confirmed: the number is written when the event is durable.
+/// Two sector-sized slots are written alternately, so that a crash during one write leaves the other intact. A sequence
+/// number is recorded only after its event is durable.
 /// </remarks>
 internal sealed class ConfirmedMark : IDisposable
 {
@@ -36,7 +36,7 @@ internal sealed class ConfirmedMark : IDisposable
         _file = File.OpenHandle(path, FileMode.Open, FileAccess.Write, FileShare.ReadWrite | FileShare.Delete);
     }
 
-    /// <summary>The number in a directory's mark; 0 if there is none, or none that can be read.</summary>
+    /// <summary>Returns the sequence number recorded in a directory, or 0 if the file is missing or invalid.</summary>
     public static long Read(string directory, string persistenceId)
     {
         var path = Path.Combine(directory, FileName);
@@ -53,11 +53,11 @@ internal sealed class ConfirmedMark : IDisposable
             .Max(place => Decode(bytes.AsSpan(place * PlaceBytes, PlaceBytes), persistenceId)) ?? 0;
     }
 
-    /// <summary>Begins to mark, durably, from what is known to be confirmed now.</summary>
+    /// <summary>Durably creates the file with the last sequence number that is known to be acknowledged.</summary>
     public static ConfirmedMark Begin(string directory, string persistenceId, long last) =>
         new(Path.Combine(directory, FileName), persistenceId, last);
 
-    /// <summary>The events up to one are confirmed. Nothing waits for the disk.</summary>
+    /// <summary>Records that the events up to a sequence number are acknowledged. Does not fsync.</summary>
     public void Note(long last)
     {
         if (last > _last)
@@ -68,7 +68,7 @@ internal sealed class ConfirmedMark : IDisposable
         }
     }
 
-    /// <summary>The same, and it is on the disk when this returns.</summary>
+    /// <summary>Records that the events up to a sequence number are acknowledged, and syncs the file.</summary>
     public void Seal(long last)
     {
         Note(last);
@@ -77,7 +77,7 @@ internal sealed class ConfirmedMark : IDisposable
 
     public void Dispose() => _file.Dispose();
 
-    /// <summary>The error of a server whose journal has less than that.</summary>
+    /// <summary>Returns the error message for a journal that ends before the recorded sequence number.</summary>
     public static string Lost(string place, long last, long confirmed) =>
         $"{place} ends with event {last}, and this server has confirmed event {confirmed} (the file '{FileName}' says so): "
         + "what it has confirmed since is lost";
@@ -99,7 +99,7 @@ internal sealed class ConfirmedMark : IDisposable
             : null;
     }
 
-    // With the owner in its checksum: another server's mark says nothing here.
+    // The checksum covers the persistence id, so that another server's file is ignored.
     private static string Text(long last, string persistenceId)
     {
         var owned = string.Create(CultureInfo.InvariantCulture, $"{last} {persistenceId}");

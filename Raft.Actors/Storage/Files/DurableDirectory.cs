@@ -4,13 +4,13 @@ using System.Text;
 
 namespace Raft.Actors.Storage.Files;
 
-/// <summary>Makes directories that are still there after a power failure.</summary>
+/// <summary>Creates and syncs directories so that they survive a power failure.</summary>
 internal static class DurableDirectory
 {
     /// <summary>
-    /// Makes the directory <c>{root}/{group}/{server}</c> and the missing ones above it, and fsyncs the parent of each: a file
-    /// is only as durable as the names that lead to it. (SQLite does as much for the directory its files are in, not for those
-    /// above.)
+    /// Creates <c>{root}/{group}/{server}</c> and any missing ancestors, and fsyncs the parent of each: a file is durable
+    /// only if every directory entry on its path is. SQLite syncs the directory that contains its files, but not the
+    /// ancestors.
     /// </summary>
     public static string Create(string root, string group, string server)
     {
@@ -33,8 +33,8 @@ internal static class DurableDirectory
         return path;
     }
 
-    // .NET opens no directories, and its own Flush(true) returns normally where fsync has failed. Windows has no fsync
-    // of a directory; NTFS keeps its own log of names.
+    // Uses libc because .NET cannot open a directory, and its Flush(true) ignores fsync errors. Windows cannot fsync a
+    // directory; NTFS journals directory changes itself.
     public static void Sync(string directory)
     {
         if (OperatingSystem.IsWindows())

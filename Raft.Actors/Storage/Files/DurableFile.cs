@@ -5,14 +5,17 @@ using Microsoft.Win32.SafeHandles;
 namespace Raft.Actors.Storage.Files;
 
 /// <summary>
-/// Has the operating system put a file's bytes on the disk, and says so when it could not. .NET's own
-/// <c>RandomAccess.FlushToDisk</c> and <c>FileStream.Flush(true)</c> return normally where fsync has failed.
+/// Flushes a file to disk and reports failures. .NET's <c>RandomAccess.FlushToDisk</c> and <c>FileStream.Flush(true)</c>
+/// return normally when fsync fails.
 /// </summary>
 internal static class DurableFile
 {
-    private const int FullSync = 51; // F_FULLFSYNC of macOS, where fsync stops at the drive's cache.
+    private const int FullSync = 51; // F_FULLFSYNC on macOS, where fsync does not flush the drive's cache.
 
-    /// <exception cref="IOException">The bytes may not be on the disk, and no later call will tell.</exception>
+    /// <summary>Flushes the file's data to disk.</summary>
+    /// <exception cref="IOException">
+    /// The sync failed. The data may not be durable, and a later sync will not report the error again.
+    /// </exception>
     public static void Sync(SafeFileHandle file, string path)
     {
         var isDone = OperatingSystem.IsWindows() ? FlushFileBuffers(file)

@@ -5,11 +5,11 @@ using System.Text;
 namespace Raft.Actors.Storage.Files;
 
 /// <summary>
-/// A file's owner and permissions. An administrator may run a command as root, and the server must be able to
-/// write what that has made.
+/// A file's owner and permissions. An administrator may run a command as root, and the server must still be able to write the
+/// files that the command creates.
 /// </summary>
-/// <param name="User">The user's number; null where only Linux would tell it.</param>
-/// <param name="Group">The group's number.</param>
+/// <param name="User">The user id, or null if statx is unavailable, as on any system but Linux.</param>
+/// <param name="Group">The group id.</param>
 /// <param name="Mode">The permissions.</param>
 internal readonly record struct FileOwner(uint? User, uint Group, UnixFileMode Mode)
 {
@@ -18,7 +18,7 @@ internal readonly record struct FileOwner(uint? User, uint Group, UnixFileMode M
     private const UnixFileMode ReadAndWrite = (UnixFileMode)0b110_110_110;
     private const uint OwnerAndMode = 0x1A; // STATX_MODE | STATX_UID | STATX_GID
 
-    /// <summary>The owner of a file or directory; null if it is not there, or on Windows.</summary>
+    /// <summary>Returns the owner of a file or directory, or null if it does not exist or on Windows.</summary>
     public static FileOwner? Of(string path)
     {
         if (OperatingSystem.IsWindows() || !Path.Exists(path))
@@ -35,16 +35,16 @@ internal readonly record struct FileOwner(uint? User, uint Group, UnixFileMode M
         }
         catch (EntryPointNotFoundException)
         {
-            // A C library from before statx.
+            // The C library predates statx.
             return new FileOwner(null, 0, File.GetUnixFileMode(path));
         }
     }
 
     /// <summary>
-    /// Gives a new file this owner and mode, and a new directory this owner. Only root can give anything away, so that what
-    /// somebody else makes stays theirs.
+    /// Applies this owner and mode to a new file, or this owner to a new directory. Only root can change ownership, so a file
+    /// created by any other user is left unchanged.
     /// </summary>
-    /// <exception cref="IOException">The file system refuses it.</exception>
+    /// <exception cref="IOException">The file system rejected the change.</exception>
     public void GiveTo(string path)
     {
         if (OperatingSystem.IsWindows() || Of(path) is not { } now || now == this)
@@ -69,7 +69,7 @@ internal readonly record struct FileOwner(uint? User, uint Group, UnixFileMode M
 
         if (File.Exists(path))
         {
-            // None of the files can be executed; a directory, which may be the model, can.
+            // Drop the execute bits, which are set if the mode was taken from a directory.
             File.SetUnixFileMode(path, Mode & ReadAndWrite);
         }
     }
@@ -84,7 +84,7 @@ internal readonly record struct FileOwner(uint? User, uint Group, UnixFileMode M
     [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
     private static extern int statx(int directory, byte[] path, int flags, uint mask, out FileStatus status);
 
-    // struct statx of Linux, the same on every processor.
+    // Linux's struct statx, whose layout is the same on all architectures.
     [StructLayout(LayoutKind.Explicit, Size = 256)]
     private readonly struct FileStatus
     {

@@ -1,17 +1,17 @@
 namespace Raft.Actors.Storage.Files;
 
 /// <summary>
-/// Sees to it that what a command makes in a stopped server's directory belongs to whom the journal belongs, so that the server
-/// can write it.
+/// Tracks the files that a command creates in a stopped server's directory, and assigns them to the journal's owner so that
+/// the server can write them.
 /// </summary>
-/// <param name="directory">The server's directory, before the command.</param>
-/// <param name="owner">Whose the journal is; null on Windows.</param>
+/// <param name="directory">The server's directory. Its current content is recorded on construction.</param>
+/// <param name="owner">The owner of the journal, or null on Windows.</param>
 internal sealed class FilesMade(string directory, FileOwner? owner)
 {
     private readonly HashSet<string> _before = [.. In(directory)];
 
-    /// <summary>Gives away what is new in the directory.</summary>
-    /// <exception cref="IOException">The file system refuses it.</exception>
+    /// <summary>Applies the owner to every file and directory created since construction.</summary>
+    /// <exception cref="IOException">The file system rejected the change.</exception>
     public void GiveAway()
     {
         foreach (var made in In(directory).Where(path => !_before.Contains(path)))

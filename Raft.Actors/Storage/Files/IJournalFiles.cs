@@ -1,31 +1,33 @@
 namespace Raft.Actors.Storage.Files;
 
-/// <summary>The journal in a server's directory, whatever kind it is.</summary>
+/// <summary>A journal of any kind in a server's directory.</summary>
 internal interface IJournalFiles : IDisposable
 {
-    /// <summary>Where it is.</summary>
+    /// <summary>The journal's path, for messages.</summary>
     string Place { get; }
 
-    /// <summary>Prepares a plugin of Akka.Persistence for it.</summary>
-    /// <param name="pluginId">The path of the plugin's section.</param>
-    /// <param name="sharesThreads">Whether the process has too many groups for threads of their own.</param>
-    /// <returns>The section's settings.</returns>
+    /// <summary>Sets up an Akka.Persistence plugin for the journal.</summary>
+    /// <param name="pluginId">The path of the plugin's configuration section.</param>
+    /// <param name="sharesThreads">
+    /// Whether to use shared threads, because the process has too many groups for dedicated ones.
+    /// </param>
+    /// <returns>The HOCON body of the section.</returns>
     string SetUp(string pluginId, bool sharesThreads);
 
-    /// <summary>The problem of the journal as a whole; null if nothing was found.</summary>
+    /// <summary>Returns a description of damage to the journal as a whole, or null if none was found.</summary>
     string? Damage();
 
-    /// <summary>A server is about to write to it.</summary>
+    /// <summary>Prepares the journal for writing by a server.</summary>
     void Begin();
 
-    /// <summary>The last event, deleted or not; 0 if there was none.</summary>
+    /// <summary>Returns the highest sequence number, including deleted events, or 0 if no event was ever written.</summary>
     long LastSequenceNr();
 
-    /// <summary>Its rows in their order, read one by one and only read.</summary>
+    /// <summary>Lazily reads the rows in order, without modifying the journal.</summary>
     IEnumerable<JournalRow> Read();
 
-    /// <summary>Makes it from another journal's rows, in an empty directory. The caller syncs the files.</summary>
-    /// <param name="deletedTo">The last event that was deleted; 0 if there is none.</param>
-    /// <param name="rows">The events after it.</param>
+    /// <summary>Creates the journal in an empty directory from another journal's rows. The caller syncs the files.</summary>
+    /// <param name="deletedTo">The sequence number of the last deleted event, or 0 if there is none.</param>
+    /// <param name="rows">The events after <paramref name="deletedTo"/>.</param>
     void Write(long deletedTo, IEnumerable<JournalRow> rows);
 }

@@ -8,11 +8,11 @@ internal interface ISnapshotFiles : IDisposable
     /// <inheritdoc cref="IJournalFiles.SetUp"/>
     string SetUp(string pluginId, bool sharesThreads);
 
-    /// <summary>Makes sure that they can be read, if there are any. Nothing is made.</summary>
-    /// <exception cref="RaftConfigurationException">They cannot.</exception>
+    /// <summary>Verifies that any existing snapshots are accessible, without creating anything.</summary>
+    /// <exception cref="RaftConfigurationException">The snapshots cannot be read.</exception>
     void Check();
 
-    /// <summary>A server is about to write some.</summary>
-    /// <exception cref="RaftConfigurationException">It could not.</exception>
+    /// <summary>Prepares the snapshot store for writing by a server.</summary>
+    /// <exception cref="RaftConfigurationException">The store is not writable.</exception>
     void Begin();
 }

@@ -3,20 +3,22 @@ using Raft.Actors.Settings;
 namespace Raft.Actors.Storage.Files;
 
 /// <summary>
-/// Writes a whole file under a temporary name and then renames it, so that a reader finds all of it or nothing. A symbolic link
-/// under either name is not followed: the link is replaced, and its target stays as it is.
+/// Writes a file atomically, by writing a temporary file and renaming it. A symbolic link under either name is replaced
+/// rather than followed, so its target is not modified.
 /// </summary>
 internal static class NewFile
 {
-    /// <summary>Makes or replaces a file.</summary>
-    /// <param name="path">The file; the temporary name has <c>.new</c> appended.</param>
-    /// <param name="content">Its bytes, made when the temporary file is there.</param>
-    /// <param name="isDurable">Whether it must survive a power failure.</param>
-    /// <param name="mode">
-    /// The permissions of a new file, from its first moment on; null: the process's default. A file that is replaced keeps its
-    /// owner and its mode. Windows has no such modes.
+    /// <summary>Atomically creates or replaces a file.</summary>
+    /// <param name="path">The file's path. The temporary file has <c>.new</c> appended.</param>
+    /// <param name="content">
+    /// Produces the content. It is called with the temporary file's path after that file is created.
     /// </param>
-    /// <exception cref="IOException">It could not be written, or another process makes it at the same moment.</exception>
+    /// <param name="isDurable">Whether to fsync the file and its directory.</param>
+    /// <param name="mode">
+    /// The permissions with which a new file is created, or null for the process default. A replaced file keeps its owner and
+    /// mode. Ignored on Windows.
+    /// </param>
+    /// <exception cref="IOException">The write failed, or another process is creating the file concurrently.</exception>
     public static void Replace(string path, Func<string, byte[]> content, bool isDurable, UnixFileMode? mode = null)
     {
         var options = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write };
@@ -27,7 +29,7 @@ internal static class NewFile
 
         var next = path + ".new";
 
-        // An earlier life may have left one. Of a link this takes the link away.
+        // A crash may have left a temporary file. If it is a symbolic link, this deletes only the link.
         File.Delete(next);
         using (var file = new FileStream(next, options))
         {
@@ -47,8 +49,8 @@ internal static class NewFile
         }
     }
 
-    /// <summary>Refuses a name of ours that is a symbolic link: we would open a file somewhere else.</summary>
-    /// <exception cref="RaftConfigurationException">It is one.</exception>
+    /// <summary>Rejects a path that is a symbolic link, which would redirect the server to a file elsewhere.</summary>
+    /// <exception cref="RaftConfigurationException">The path is a symbolic link.</exception>
     public static void RefuseLink(string path)
     {
         if (new FileInfo(path).LinkTarget is { } target)

@@ -2,13 +2,15 @@ using Raft.Actors.Dispatch;
 
 namespace Raft.Actors.Storage.Files;
 
-/// <summary>Helps to write the settings of plugins.</summary>
+/// <summary>Builds HOCON fragments for plugin configuration.</summary>
 internal static class PluginText
 {
-    /// <summary>A class as Akka.NET finds it by name.</summary>
+    /// <summary>Returns the assembly-qualified name by which Akka.NET loads a type.</summary>
     public static string NameOf(Type type) => $"{type.FullName}, {type.Assembly.GetName().Name}";
 
-    /// <summary>Runs a plugin on a thread of its own, with these settings of <c>dedicated-threads</c>.</summary>
+    /// <summary>
+    /// Returns HOCON that runs a plugin on a dedicated thread, with the given <c>dedicated-threads</c> settings.
+    /// </summary>
     public static string OwnThread(string pluginId, string settings) => $$"""
         plugin-dispatcher = "{{pluginId}}.dispatcher"
         dispatcher {
@@ -19,6 +21,8 @@ internal static class PluginText
         }
         """;
 
-    /// <summary>Runs a plugin on the threads that all of its kind share: journal or snapshot.</summary>
+    /// <summary>
+    /// Returns HOCON that runs a plugin on the shared dispatcher of its kind, <c>journal</c> or <c>snapshot</c>.
+    /// </summary>
     public static string SharedThreads(string kind) => $"plugin-dispatcher = raft-shared-storage.{kind}-dispatcher";
 }

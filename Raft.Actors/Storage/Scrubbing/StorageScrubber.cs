@@ -7,19 +7,26 @@ using Raft.Actors.Storage.Segments;
 
 namespace Raft.Actors.Storage.Scrubbing;
 
-/// <summary>From the node: verify these snapshots and the journal's segments, then send <see cref="ScrubEnded"/>.</summary>
+/// <summary>
+/// Instructs the scrubber to verify these snapshots and the journal's segments, and then to send <see cref="ScrubEnded"/>.
+/// </summary>
 internal sealed record BeginScrub(ImmutableArray<StoredSnapshot> Snapshots);
 
-/// <summary>To the node: the pass is complete.</summary>
+/// <summary>Notifies the node that the scrub pass is complete.</summary>
 internal sealed record ScrubEnded;
 
-/// <summary>To the node: a snapshot is damaged, or it was deleted during the pass. Only the node knows which.</summary>
+/// <summary>Notifies the node that a snapshot is damaged or was deleted during the pass. The node determines which.</summary>
 internal sealed record SnapshotUnreadable(StoredSnapshot Snapshot, string Reason);
 
-/// <summary>To the node: a segment is damaged and sealed. Deleting the events up to its last one removes the file.</summary>
+/// <summary>
+/// Notifies the node that a segment is damaged and was sealed. Deleting the events up to its last one removes the file.
+/// </summary>
 internal sealed record SegmentDamaged(string Path, long LastSequenceNr, string Reason);
 
-/// <summary>From the node: delete a replaced snapshot. <see cref="SnapshotSweep"/> skips one that it cannot read.</summary>
+/// <summary>
+/// Instructs the scrubber to delete a damaged snapshot that was replaced. <see cref="SnapshotSweep"/> skips unreadable
+/// snapshots.
+/// </summary>
 internal sealed record DeleteDamagedSnapshot(StoredSnapshot Snapshot);
 
 /// <summary>
@@ -193,7 +200,7 @@ internal sealed class StorageScrubber(RaftSettings settings, IActorRef store, Sn
         }
         catch (Exception error) when (IsDamage(error))
         {
-            // Compaction may have deleted the file since it was listed. Only the journal knows.
+            // Compaction may have deleted the file since it was listed, so ask the journal.
             _segmentError = error.Message;
             _journal!.Tell(new SealSegment(segment.Path), Self);
             return;

@@ -3,15 +3,14 @@ using Raft.Actors.Serialization;
 namespace Raft.Actors.Storage.Segments;
 
 /// <summary>
-/// A record's body in its two parts, which stand one after the other in the file: what tells how to read the event, and the
-/// event itself. Joining them first would be a copy of every command.
+/// The body of a segment record, as two buffers that are written consecutively. Concatenating them would copy every command.
 /// </summary>
-/// <param name="Head">The first bytes.</param>
-/// <param name="Event">The rest.</param>
+/// <param name="Head">The serialization metadata.</param>
+/// <param name="Event">The serialized event.</param>
 internal readonly record struct EventBody(ReadOnlyMemory<byte> Head, ReadOnlyMemory<byte> Event)
 {
     public int Length => Head.Length + Event.Length;
 
-    /// <summary>Where the event's bytes are, if they are the pool's.</summary>
+    /// <summary>The pooled buffer that backs <see cref="Event"/>, if any.</summary>
     public PooledBytes Pooled { get; init; }
 }

@@ -4,12 +4,14 @@ using Raft.Actors.Storage.Files;
 
 namespace Raft.Actors.Storage.Segments;
 
-/// <summary>Writes and reads a record's body: serializer id, manifest, writer, and the event by its own serializer.</summary>
+/// <summary>Encodes and decodes a record's body: the serializer id, manifest, writer GUID and serialized event.</summary>
 internal sealed class EventCodec(ExtendedActorSystem system)
 {
     private const int HeadHint = 128;
 
-    /// <summary>Writes an event. Call <see cref="PooledBytes.Return"/> of its bytes when they are stored.</summary>
+    /// <summary>
+    /// Encodes an event. After the write, call <see cref="PooledBytes.Return"/> on the result's pooled buffer.
+    /// </summary>
     public EventBody Encode(IPersistentRepresentation persistent)
     {
         var serializer = system.Serialization.FindSerializerFor(persistent.Payload);
@@ -25,14 +27,14 @@ internal sealed class EventCodec(ExtendedActorSystem system)
         return Body(serializer.Identifier, manifest, persistent.WriterGuid ?? string.Empty, payload);
     }
 
-    /// <summary>The body of a row that another journal has stored.</summary>
+    /// <summary>Encodes a row from another journal as a record body.</summary>
     public static EventBody WriteRow(JournalRow row) => Body(
         row.Serializer ?? throw new InvalidDataException($"event {row.SequenceNr} does not say which serializer wrote it"),
         row.Manifest,
         row.Writer,
         row.Bytes);
 
-    /// <summary>A record's body as it is stored, its event unread.</summary>
+    /// <summary>Decodes a record body into a row, without deserializing the event.</summary>
     public static JournalRow ReadRow(long sequenceNr, ReadOnlyMemory<byte> body)
     {
         var reader = new WireReader(body);

@@ -3,35 +3,35 @@ using Raft.Actors.Serialization;
 
 namespace Raft.Actors.Storage.Segments;
 
-/// <summary>The kind of a segment's record. The numbers are part of the file format.</summary>
+/// <summary>The kind of a segment record. The numeric values are part of the file format.</summary>
 internal enum RecordKind : byte
 {
     /// <summary>A persisted event.</summary>
     Event = 1,
 
-    /// <summary>Events up to the record's sequence number are deleted.</summary>
+    /// <summary>A marker that deletes the events up to the record's sequence number.</summary>
     Deletion = 2,
 }
 
 /// <summary>
-/// The 24 bytes before a record's body, little-endian: the body's length, a CRC-32C of all that follows it, the kind,
-/// the record's place in the write that it came with, its sequence number.
+/// The 24-byte, little-endian header of a segment record: the body length, a CRC-32C of the rest of the record, the kind, the
+/// position within the write batch, and the sequence number.
 /// </summary>
-/// <param name="Kind">Its kind.</param>
+/// <param name="Kind">The kind of record.</param>
 /// <param name="Length">The body's length in bytes.</param>
-/// <param name="Place">How many records were written before it in the same write.</param>
-/// <param name="SequenceNr">Akka.Persistence's sequence number.</param>
+/// <param name="Place">The number of records that precede this one in the same write.</param>
+/// <param name="SequenceNr">The Akka.Persistence sequence number.</param>
 internal readonly record struct RecordHeader(RecordKind Kind, int Length, int Place, long SequenceNr)
 {
     public const int Size = 24;
 
     private const int ChecksumFrom = 8;
 
-    /// <summary>The bytes that the record takes in a file.</summary>
+    /// <summary>The size of the header and body, in bytes.</summary>
     public int TotalLength => Size + Length;
 
-    /// <summary>Writes the header before a body that is already in its place.</summary>
-    /// <param name="record">Header and body.</param>
+    /// <summary>Writes the header and checksum into a record buffer that already contains the body.</summary>
+    /// <param name="record">The buffer for the header and body.</param>
     public void Seal(Span<byte> record)
     {
         BinaryPrimitives.WriteInt32LittleEndian(record, Length);
@@ -42,8 +42,8 @@ internal readonly record struct RecordHeader(RecordKind Kind, int Length, int Pl
         BinaryPrimitives.WriteUInt32LittleEndian(record[4..], Checksum(record));
     }
 
-    /// <summary>Reads what stands at the beginning of some bytes; whether it is a record says <see cref="IsIntact"/>.</summary>
-    /// <returns>False if it cannot be the beginning of one.</returns>
+    /// <summary>Parses a header without verifying the checksum, which <see cref="IsIntact"/> does.</summary>
+    /// <returns><see langword="false"/> if the bytes cannot be the start of a record.</returns>
     public static bool TryRead(ReadOnlySpan<byte> bytes, out RecordHeader header)
     {
         header = default;
@@ -60,11 +60,12 @@ internal readonly record struct RecordHeader(RecordKind Kind, int Length, int Pl
         return header is { Kind: RecordKind.Event or RecordKind.Deletion, Length: >= 0, Place: >= 0, SequenceNr: >= 0 };
     }
 
-    /// <summary>Whether header and body are what was written.</summary>
-    /// <param name="record">Header and body.</param>
+    /// <summary>Returns whether a record's checksum is valid.</summary>
+    /// <param name="record">The header and body.</param>
     public static bool IsIntact(ReadOnlySpan<byte> record) =>
         BinaryPrimitives.ReadUInt32LittleEndian(record[4..]) == Checksum(record);
 
-    // The length is outside of it: a wrong one makes the checksum cover other bytes than were written.
+    // The checksum excludes the length field. A corrupt length is still detected, because it changes the range that is
+    // checksummed.
     private static uint Checksum(ReadOnlySpan<byte> record) => Crc32C.Of(record[ChecksumFrom..]);
 }

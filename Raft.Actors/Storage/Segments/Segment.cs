@@ -6,10 +6,11 @@ namespace Raft.Actors.Storage.Segments;
 /// <summary>One file of a <see cref="SegmentedLog"/>.</summary>
 internal sealed class Segment : IDisposable
 {
-    /// <summary>The pattern of the files' names.</summary>
+    /// <summary>The search pattern for segment files.</summary>
     public const string Pattern = "journal-*.seg";
 
-    // A file that grows with each write has its new length synced too, which costs about as much again as its bytes.
+    // Preallocate in steps: if every write extended the file, each fsync would also flush the new length, which about doubles
+    // its cost.
     private const int GrowBy = 256 * 1024;
 
     private static readonly byte[] Zeros = new byte[GrowBy];
@@ -27,30 +28,32 @@ internal sealed class Segment : IDisposable
 
     public string Path { get; }
 
-    /// <summary>Its place among the segments.</summary>
+    /// <summary>The segment's position in the sequence of segment files.</summary>
     public long Ordinal { get; }
 
     public SegmentHeader Header { get; }
 
-    /// <summary>The last event in it; the one before its first if there is none.</summary>
+    /// <summary>
+    /// The sequence number of the last event. If the segment is empty, one less than its first sequence number.
+    /// </summary>
     public long LastSequenceNr { get; private set; }
 
-    /// <summary>Up to here it says that events are deleted.</summary>
+    /// <summary>The sequence number up to which this segment records events as deleted.</summary>
     public long DeletedTo { get; private set; }
 
-    /// <summary>How many of its bytes are used.</summary>
+    /// <summary>The offset after the last record.</summary>
     public long End { get; private set; }
 
-    /// <summary>Begins a new file, durably.</summary>
+    /// <summary>Durably creates a new segment file.</summary>
     /// <exception cref="IOException">
-    /// It could not be made, or something of that name is there that may not be removed.
+    /// The file could not be created, or a file with that name exists and may contain data.
     /// </exception>
     public static Segment Create(string directory, long ordinal, SegmentHeader header)
     {
         var path = System.IO.Path.Combine(directory, NameOf(ordinal));
         if (File.Exists(path) && IsUnfinished(path, header.PersistenceId))
         {
-            // An attempt before this one failed.
+            // Remove the file left by an earlier failed attempt.
             File.Delete(path);
         }
 
@@ -75,12 +78,12 @@ internal sealed class Segment : IDisposable
         }
     }
 
-    /// <summary>Opens a segment and reads all of it. The file stays as it is.</summary>
-    /// <param name="path">The file.</param>
-    /// <param name="ordinal">Its place among the segments.</param>
-    /// <param name="isLast">Whether none follows it: a crash may have torn its last write.</param>
-    /// <param name="isReadOnly">Whether it will never be written to.</param>
-    /// <exception cref="InvalidDataException">It is damaged.</exception>
+    /// <summary>Opens a segment and verifies all its records, without modifying the file.</summary>
+    /// <param name="path">The file's path.</param>
+    /// <param name="ordinal">The segment's position in the sequence of segment files.</param>
+    /// <param name="isLast">Whether this is the newest segment, whose last write may have been torn by a crash.</param>
+    /// <param name="isReadOnly">Whether to open the file only for reading.</param>
+    /// <exception cref="InvalidDataException">The segment is damaged.</exception>
     public static Segment Open(string path, long ordinal, bool isLast, bool isReadOnly)
     {
         var bytes = ReadWhole(path);
@@ -114,8 +117,8 @@ internal sealed class Segment : IDisposable
     }
 
     /// <summary>
-    /// Whether a crash came in the making of a file. Its header is synced before its first event is written: a file that is
-    /// longer than a header may hold confirmed events, whatever stands in it.
+    /// Returns whether a crash interrupted the file's creation. The header is synced before the first event is written, so a
+    /// file longer than a header may contain acknowledged events, regardless of its content.
     /// </summary>
     public static bool IsUnfinished(string path, string persistenceId) =>
         new FileInfo(path) is { LinkTarget: null } file
@@ -124,18 +127,18 @@ internal sealed class Segment : IDisposable
 
     public static string NameOf(long ordinal) => $"journal-{ordinal:D20}.seg";
 
-    /// <summary>Writes records after the last one and syncs them: they are durable when this returns.</summary>
-    /// <param name="records">Whole records, one after the other.</param>
-    /// <param name="offsets">Where in them each event begins.</param>
-    /// <param name="lastSequenceNr">The last event among them, or the last before them.</param>
-    /// <param name="deletedTo">The number up to which they say that events are deleted.</param>
+    /// <summary>Appends records and syncs the file. The records are durable when the method returns.</summary>
+    /// <param name="records">The encoded records.</param>
+    /// <param name="offsets">The offset of each event within <paramref name="records"/>.</param>
+    /// <param name="lastSequenceNr">The sequence number of the last event after this write.</param>
+    /// <param name="deletedTo">The sequence number up to which events are deleted after this write.</param>
     public void Append(ReadOnlySpan<byte> records, ReadOnlySpan<SegmentMark> offsets, long lastSequenceNr, long deletedTo)
     {
         RandomAccess.Write(_file, records, End);
         var end = End + records.Length;
         if (end > _allocatedTo)
         {
-            // Small writes find the next ones' place in the file already; large ones grow it by themselves.
+            // Preallocate space after a small write. Large writes extend the file themselves.
             if (records.Length < GrowBy / 8)
             {
                 RandomAccess.Write(_file, Zeros, end);
@@ -155,7 +158,10 @@ internal sealed class Segment : IDisposable
         (LastSequenceNr, DeletedTo) = (lastSequenceNr, deletedTo);
     }
 
-    /// <summary>Cuts off what a torn write left, which must not be taken for a record once others stand before it.</summary>
+    /// <summary>
+    /// Truncates the file after the last record, so that the remains of a torn write cannot be mistaken for a record after
+    /// later appends.
+    /// </summary>
     public void CutTail()
     {
         if (End < _allocatedTo)
@@ -166,15 +172,15 @@ internal sealed class Segment : IDisposable
         }
     }
 
-    /// <summary>Events from a sequence number on count no more: a later segment has them anew.</summary>
+    /// <summary>Ignores the events from a sequence number on, because a later segment supersedes them.</summary>
     public void CutFrom(long sequenceNr)
     {
         LastSequenceNr = Math.Min(LastSequenceNr, sequenceNr - 1);
         _marks.RemoveAll(mark => mark.SequenceNr >= sequenceNr);
     }
 
-    /// <summary>Reads its events from a sequence number on, a bounded part at a time.</summary>
-    /// <exception cref="InvalidDataException">A record is not what was written.</exception>
+    /// <summary>Lazily reads the events from a sequence number on, one record at a time.</summary>
+    /// <exception cref="InvalidDataException">A record is corrupt.</exception>
     public IEnumerable<(long SequenceNr, ReadOnlyMemory<byte> Body)> Read(long from)
     {
         if (LastSequenceNr < from || LastSequenceNr < Header.FirstSequenceNr)
@@ -205,7 +211,7 @@ internal sealed class Segment : IDisposable
 
     private static byte[] ReadWhole(string path)
     {
-        // Neither a setting nor a single write makes a longer one.
+        // Neither the maximum segment size nor a single write can produce a file that exceeds the maximum array length.
         var length = new FileInfo(path).Length;
         return length <= Array.MaxLength
             ? File.ReadAllBytes(path)

@@ -4,18 +4,20 @@ using System.Runtime.CompilerServices;
 
 namespace Raft.Actors.Storage.Segments;
 
-/// <summary>The synced bytes of a segment. They never change, so another thread can verify them beside later writes.</summary>
-/// <param name="Path">The file.</param>
-/// <param name="Header">Its header.</param>
-/// <param name="End">The offset after its last synced record.</param>
+/// <summary>
+/// The synced prefix of a segment. It is immutable, so another thread can verify it concurrently with later writes.
+/// </summary>
+/// <param name="Path">The file's path.</param>
+/// <param name="Header">The segment's header.</param>
+/// <param name="End">The offset after the last synced record.</param>
 internal sealed record SegmentExtent(string Path, SegmentHeader Header, long End)
 {
     private const int BufferBytes = 64 * 1024;
     private const int StepBytes = 256 * 1024;
 
     /// <summary>Verifies the header and each record, in steps of about 256 KiB.</summary>
-    /// <returns>The number of bytes that each step has read.</returns>
-    /// <exception cref="InvalidDataException">The bytes are not those that were written.</exception>
+    /// <returns>The number of bytes read in each step.</returns>
+    /// <exception cref="InvalidDataException">The header or a record is corrupt.</exception>
     /// <exception cref="IOException">The file is missing, too short or unreadable.</exception>
     public IEnumerable<long> Verify()
     {
@@ -42,7 +44,9 @@ internal sealed record SegmentExtent(string Path, SegmentHeader Header, long End
         yield return End - reported;
     }
 
-    /// <returns>The sequence number of the next event.</returns>
+    /// <summary>
+    /// Verifies the record at the stream's position, and returns the expected sequence number of the next event.
+    /// </summary>
     private long VerifyRecord(FileStream file, long sequenceNr)
     {
         var offset = file.Position;
@@ -65,7 +69,10 @@ internal sealed record SegmentExtent(string Path, SegmentHeader Header, long End
     }
 }
 
-/// <summary>Finds a node's <see cref="SegmentJournal"/>. Other journal plugins do not know the scrubber's requests.</summary>
+/// <summary>
+/// A registry of the running <see cref="SegmentJournal"/> actors. Other journal plugins do not support the scrubber's
+/// requests.
+/// </summary>
 internal static class SegmentJournals
 {
     private static readonly ConditionalWeakTable<ActorSystem, ConcurrentDictionary<string, IActorRef>> BySystem = [];
@@ -77,11 +84,14 @@ internal static class SegmentJournals
 /// <summary>Asks a <see cref="SegmentJournal"/> for <see cref="SegmentsListed"/>.</summary>
 internal sealed record ListSegments;
 
-/// <summary>The journal's segments, the oldest first.</summary>
+/// <summary>The response to <see cref="ListSegments"/>: the journal's segments, oldest first.</summary>
 internal sealed record SegmentsListed(ImmutableArray<SegmentExtent> Segments);
 
 /// <summary>Closes a segment for further events. The response is <see cref="SegmentSealed"/>.</summary>
 internal sealed record SealSegment(string Path);
 
-/// <summary>The sequence number of the segment's last event; null if compaction has deleted the segment.</summary>
+/// <summary>
+/// The response to <see cref="SealSegment"/>: the sequence number of the segment's last event, or null if compaction has
+/// deleted the segment.
+/// </summary>
 internal sealed record SegmentSealed(long? LastSequenceNr);

@@ -3,15 +3,15 @@ using Raft.Actors.Storage.Files;
 
 namespace Raft.Actors.Storage.Segments;
 
-/// <summary>A journal in segments.</summary>
+/// <summary>A journal that is stored in segment files.</summary>
 /// <param name="directory">The server's directory.</param>
-/// <param name="persistenceId">Whose events they are.</param>
-/// <param name="segmentSize">A segment that has this many bytes gets no more.</param>
+/// <param name="persistenceId">The persistence id that owns the events.</param>
+/// <param name="segmentSize">The size in bytes at which a new segment is started.</param>
 internal sealed class SegmentFiles(string directory, string persistenceId, long segmentSize) : IJournalFiles
 {
     private const int BytesPerWrite = 4 * 1024 * 1024;
 
-    // The node hears of a write on the thread that has done it, before the next one begins.
+    // With chaining, the node handles a completed write on the journal's thread, before the next write starts.
     private const string Chained = "chained = on, borrow-below = 1ms";
 
     /// <inheritdoc />
@@ -26,7 +26,7 @@ internal sealed class SegmentFiles(string directory, string persistenceId, long 
         segment-size = {{segmentSize}}B
         """;
 
-    /// <summary>Null: the plugin reads all of it when it opens it, and so does every other reader here.</summary>
+    /// <summary>Always returns null: segments are fully verified whenever they are opened.</summary>
     public string? Damage() => null;
 
     /// <inheritdoc />

@@ -4,18 +4,19 @@ using Raft.Actors.Serialization;
 
 namespace Raft.Actors.Storage.Segments;
 
-/// <summary>The beginning of each segment file: its owner, and the event at which it goes on.</summary>
-/// <param name="PersistenceId">Whose events they are.</param>
-/// <param name="FirstSequenceNr">The sequence number of its first event. Events of earlier segments from there on are
-/// void.</param>
-/// <param name="DeletedTo">Events up to here were deleted when it was made.</param>
+/// <summary>The header at the start of each segment file.</summary>
+/// <param name="PersistenceId">The persistence id that owns the events.</param>
+/// <param name="FirstSequenceNr">
+/// The sequence number of the segment's first event. It supersedes events of earlier segments from this number on.
+/// </param>
+/// <param name="DeletedTo">The sequence number up to which events were deleted when the segment was created.</param>
 internal sealed record SegmentHeader(string PersistenceId, long FirstSequenceNr, long DeletedTo)
 {
     private const int FixedLength = 32;
 
     private static ReadOnlySpan<byte> Magic => "RAFTSEG1"u8;
 
-    /// <summary>How long the header of a persistence id's segments is.</summary>
+    /// <summary>Returns the header length in bytes for a persistence id.</summary>
     public static int LengthFor(string persistenceId) => FixedLength + Encoding.UTF8.GetByteCount(persistenceId);
 
     public byte[] Encode()
@@ -31,7 +32,7 @@ internal sealed record SegmentHeader(string PersistenceId, long FirstSequenceNr,
         return bytes;
     }
 
-    /// <summary>Reads a header; null if the bytes are none, or not all of one.</summary>
+    /// <summary>Decodes a header, or returns null if it is invalid or incomplete.</summary>
     public static SegmentHeader? TryDecode(ReadOnlySpan<byte> bytes, out int length)
     {
         length = 0;

@@ -7,13 +7,13 @@ using Raft.Actors.Storage.Files;
 namespace Raft.Actors.Storage.Segments;
 
 /// <summary>
-/// A journal plugin that keeps one persistence id's events in append-only files (<see cref="SegmentedLog"/>): one write and one
-/// fdatasync for all that comes together.
+/// A journal plugin that stores one persistence id's events in append-only files (<see cref="SegmentedLog"/>), with one write
+/// and one fdatasync per batch.
 /// </summary>
 /// <remarks>
-/// It answers Akka.Persistence's protocol itself, on its own thread. AsyncWriteJournal would go through tasks and a circuit
-/// breaker. So a disk that hangs holds a write up for as long as it hangs; the node has <c>raft.journal.stall-timeout</c> for
-/// that. A journal that cannot be opened is tried again at each request.
+/// It implements the Akka.Persistence protocol directly on its own thread, which avoids the tasks and circuit breaker of
+/// AsyncWriteJournal. A hung disk therefore blocks a write indefinitely; the node handles that with
+/// <c>raft.journal.stall-timeout</c>. If the journal cannot be opened, each request retries opening it.
 /// </remarks>
 internal sealed class SegmentJournal : WriteJournalBase, IWithTimers
 {
@@ -28,7 +28,7 @@ internal sealed class SegmentJournal : WriteJournalBase, IWithTimers
     private ConfirmedMark? _mark;
     private bool _isMarkDue;
 
-    /// <summary>Made by Akka.Persistence, with the plugin's section.</summary>
+    /// <summary>Called by Akka.Persistence with the plugin's configuration section.</summary>
     public SegmentJournal(Config config)
     {
         _directory = config.GetString("directory");
@@ -118,7 +118,7 @@ internal sealed class SegmentJournal : WriteJournalBase, IWithTimers
         }
         catch (Exception unfit)
         {
-            // Nothing was written: an event that cannot be serialized is rejected, and those that came with it.
+            // An event cannot be serialized, so reject the whole batch. Nothing was written.
             Answer(
                 write,
                 persistent => new WriteMessageRejected(persistent, unfit, write.ActorInstanceId),
@@ -158,7 +158,10 @@ internal sealed class SegmentJournal : WriteJournalBase, IWithTimers
         }
     }
 
-    /// <summary>A confirmation holds even if it cannot be noted: then less is noticed later.</summary>
+    /// <summary>
+    /// Updates the <see cref="ConfirmedMark"/>. A failure is only logged: the events remain durable, and only later detection
+    /// of data loss is weakened.
+    /// </summary>
     private void Mark(Action<ConfirmedMark> write)
     {
         try

@@ -1,20 +1,22 @@
 namespace Raft.Actors.Storage.Segments;
 
-/// <summary>The content of a segment's bytes, read from their beginning to the first one that is no record's.</summary>
-/// <param name="LastSequenceNr">The sequence number of the last event; the one before the first if there is none.</param>
-/// <param name="DeletedTo">Events up to here are deleted.</param>
-/// <param name="End">Where the next record goes.</param>
-/// <param name="Marks">Where some of the events stand, in order, so that a reader need not begin at the beginning.</param>
-/// <param name="Tail">The bytes after the end.</param>
+/// <summary>The result of scanning a segment from its start up to the first invalid record.</summary>
+/// <param name="LastSequenceNr">
+/// The sequence number of the last event. If there is none, one less than the segment's first sequence number.
+/// </param>
+/// <param name="DeletedTo">The sequence number up to which events are deleted.</param>
+/// <param name="End">The offset after the last valid record.</param>
+/// <param name="Marks">A sparse, ordered index of event offsets, which lets a reader seek.</param>
+/// <param name="Tail">The classification of the bytes after the last valid record.</param>
 internal sealed record SegmentScan(long LastSequenceNr, long DeletedTo, long End, List<SegmentMark> Marks, SegmentTail Tail)
 {
-    /// <summary>The place of an event is kept about once in this many bytes.</summary>
+    /// <summary>The approximate distance between entries of the sparse index, in bytes.</summary>
     public const int MarkEvery = 64 * 1024;
 
-    /// <summary>Reads a whole segment.</summary>
-    /// <param name="bytes">The file's bytes.</param>
-    /// <param name="header">Its header.</param>
-    /// <param name="from">Where the records begin.</param>
+    /// <summary>Scans a whole segment.</summary>
+    /// <param name="bytes">The file's content.</param>
+    /// <param name="header">The segment's header.</param>
+    /// <param name="from">The offset of the first record.</param>
     public static SegmentScan Of(ReadOnlySpan<byte> bytes, SegmentHeader header, int from)
     {
         var (last, deletedTo, at) = (header.FirstSequenceNr - 1, header.DeletedTo, from);
@@ -42,12 +44,12 @@ internal sealed record SegmentScan(long LastSequenceNr, long DeletedTo, long End
     }
 
     /// <summary>
-    /// Whether an intact event of a later write stands somewhere after the end. Writes are synced one by one, so a crash can
-    /// only have torn the last one. Within that write, later records may have reached the disk before earlier ones.
+    /// Returns whether an intact event of a later write follows the last valid record. Each write is synced before the next,
+    /// so a crash can tear only the last one. Within that write, records may have reached the disk out of order.
     /// </summary>
     private static bool IsFollowedByLaterWrite(ReadOnlySpan<byte> bytes, long last)
     {
-        // No event is shorter than its header; a sequence number far beyond what fits is a body's byte pattern.
+        // Every event is at least as long as its header, so a higher sequence number is just a byte pattern inside a body.
         var most = last + 1 + (bytes.Length / RecordHeader.Size);
         for (var at = 1; at + RecordHeader.Size <= bytes.Length; at++)
         {
@@ -70,23 +72,25 @@ internal sealed record SegmentScan(long LastSequenceNr, long DeletedTo, long End
         && RecordHeader.IsIntact(bytes[..header.TotalLength]);
 }
 
-/// <summary>The kind of bytes after the end of a segment.</summary>
+/// <summary>Classifies the bytes after a segment's last valid record.</summary>
 internal enum SegmentTail : byte
 {
-    /// <summary>Nothing, or the rest of a write that a crash tore and that was never confirmed.</summary>
+    /// <summary>Unused space, or the remains of a torn write that was never acknowledged.</summary>
     Free = 0,
 
-    /// <summary>A record that no crash can have left as it is: it was damaged, and may have been confirmed.</summary>
+    /// <summary>A corrupt record that a crash cannot explain, and that may have been acknowledged.</summary>
     Damaged = 1,
 
-    /// <summary>A later write stands after it, so what was before had been made durable.</summary>
+    /// <summary>A corrupt record that is followed by a later write, which proves that the record had been durable.</summary>
     Followed = 2,
 }
 
-/// <summary>Where an event stands in its segment.</summary>
+/// <summary>An entry of a segment's sparse index: an event's sequence number and file offset.</summary>
 internal readonly record struct SegmentMark(long SequenceNr, long Offset)
 {
-    /// <summary>Keeps an event's place, if the last that was kept is far enough away.</summary>
+    /// <summary>
+    /// Adds an index entry, unless the previous entry is closer than <see cref="SegmentScan.MarkEvery"/> bytes.
+    /// </summary>
     public static void Add(List<SegmentMark> marks, long sequenceNr, long offset)
     {
         if (marks.Count == 0 || offset - marks[^1].Offset >= SegmentScan.MarkEvery)

@@ -5,14 +5,14 @@ using Raft.Actors.Storage.Files;
 namespace Raft.Actors.Storage.Segments;
 
 /// <summary>
-/// A persistence id's events in append-only files: each write goes to the end of the newest one and is synced before it
-/// counts; deleted events go a whole file at a time. Used by one thread.
+/// Stores one persistence id's events in append-only segment files. Each write is appended to the newest segment and synced
+/// before it is acknowledged. Deletion reclaims space one whole segment at a time. Not thread-safe.
 /// </summary>
 /// <remarks>
-/// <para>A crash can only tear the last write, which was not confirmed: opening cuts it off. Damage anywhere else is an
-/// error.</para>
-/// <para>After a write or a sync that failed nobody knows what the disk holds of it. The next write then begins a new file,
-/// whose header says from which event on the earlier ones are void.</para>
+/// A crash can tear only the last write, which was not acknowledged, and opening the log truncates it. Damage anywhere else
+/// is an error.
+/// <para>After a failed write or sync, the content on disk is unknown. The next write therefore starts a new segment, whose
+/// header supersedes the uncertain events.</para>
 /// </remarks>
 internal sealed class SegmentedLog : IDisposable
 {
@@ -30,37 +30,44 @@ internal sealed class SegmentedLog : IDisposable
         (_directory, _persistenceId, _segmentSize) = (directory, persistenceId, segmentSize);
     }
 
-    /// <summary>The last event; 0 if there was never one. It stays when events are deleted.</summary>
+    /// <summary>The highest sequence number, including deleted events, or 0 if no event was ever written.</summary>
     public long LastSequenceNr { get; private set; }
 
-    /// <summary>Events up to here are deleted.</summary>
+    /// <summary>The sequence number up to which events are deleted.</summary>
     public long DeletedTo { get; private set; }
 
-    /// <summary>How many files there are.</summary>
+    /// <summary>The number of segment files.</summary>
     public int Segments => _segments.Count;
 
     /// <summary>
-    /// Opens the log in a directory, which exists, and reads all of it. Only when all of it is found to be well is anything
-    /// changed: the rest of a torn write is cut off, and a file goes whose making a crash interrupted.
+    /// Opens the log in an existing directory and verifies all segments. Only if they are intact does it truncate a torn
+    /// write and delete a partially created segment.
     /// </summary>
-    /// <param name="directory">Where the files are.</param>
-    /// <param name="persistenceId">Whose events they are.</param>
-    /// <param name="segmentSize">A file that has this many bytes gets no more.</param>
-    /// <param name="confirmed">At least up to this event the log must go (<see cref="ConfirmedMark"/>).</param>
-    /// <exception cref="InvalidDataException">A file is missing, damaged or another's. Nothing was changed.</exception>
+    /// <param name="directory">The directory that contains the segments.</param>
+    /// <param name="persistenceId">The persistence id that owns the events.</param>
+    /// <param name="segmentSize">The size in bytes at which a new segment is started.</param>
+    /// <param name="confirmed">
+    /// The sequence number that the log must at least reach (see <see cref="ConfirmedMark"/>).
+    /// </param>
+    /// <exception cref="InvalidDataException">
+    /// A segment is missing, damaged or owned by another persistence id. No file was modified.
+    /// </exception>
     public static SegmentedLog Open(string directory, string persistenceId, long segmentSize, long confirmed) =>
         Open(new SegmentedLog(directory, persistenceId, segmentSize), confirmed);
 
-    /// <summary>Opens the log only to read it: nothing is written, cut or deleted. It is refused where the other is.</summary>
-    /// <inheritdoc cref="Open(string, string, long, long)"/>
+    /// <summary>
+    /// Opens and verifies the log like <see cref="Open(string, string, long, long)"/>, but never writes, truncates or deletes
+    /// a file.
+    /// </summary>
+    /// <exception cref="InvalidDataException">A segment is missing, damaged or owned by another persistence id.</exception>
     public static SegmentedLog OpenReadOnly(string directory, string persistenceId, long confirmed) =>
         Open(new SegmentedLog(directory, persistenceId, 0) { _isReadOnly = true }, confirmed);
 
-    /// <summary>Begins a log in an empty directory, behind events that are deleted.</summary>
-    /// <param name="directory">Where the files will be.</param>
-    /// <param name="persistenceId">Whose events they are.</param>
-    /// <param name="segmentSize">A file that has this many bytes gets no more.</param>
-    /// <param name="deletedTo">The last of the deleted events; 0 if there are none.</param>
+    /// <summary>Creates a log in an empty directory, starting after a range of deleted events.</summary>
+    /// <param name="directory">The directory for the segments.</param>
+    /// <param name="persistenceId">The persistence id that owns the events.</param>
+    /// <param name="segmentSize">The size in bytes at which a new segment is started.</param>
+    /// <param name="deletedTo">The sequence number of the last deleted event, or 0 if there is none.</param>
     public static SegmentedLog Begin(string directory, string persistenceId, long segmentSize, long deletedTo)
     {
         var log = new SegmentedLog(directory, persistenceId, segmentSize) { LastSequenceNr = deletedTo, DeletedTo = deletedTo };
@@ -91,11 +98,17 @@ internal sealed class SegmentedLog : IDisposable
         }
     }
 
-    /// <summary>Makes events durable.</summary>
-    /// <param name="firstSequenceNr">The first one's sequence number, which must be the next.</param>
-    /// <param name="bodies">The events.</param>
-    /// <exception cref="InvalidOperationException">It is not the next: another writer has been here.</exception>
-    /// <exception cref="IOException">Whether they are on the disk is not known; for this log they are not.</exception>
+    /// <summary>Appends events and makes them durable.</summary>
+    /// <param name="firstSequenceNr">
+    /// The sequence number of the first event, which must follow <see cref="LastSequenceNr"/>.
+    /// </param>
+    /// <param name="bodies">The encoded events.</param>
+    /// <exception cref="InvalidOperationException">
+    /// The sequence number is not the next one, which indicates another writer.
+    /// </exception>
+    /// <exception cref="IOException">
+    /// The write failed. The events may be on disk, but this instance treats them as not written.
+    /// </exception>
     public void Append(long firstSequenceNr, IReadOnlyList<EventBody> bodies)
     {
         if (firstSequenceNr != LastSequenceNr + 1)
@@ -116,7 +129,10 @@ internal sealed class SegmentedLog : IDisposable
         Write(LastSequenceNr + bodies.Count, DeletedTo);
     }
 
-    /// <summary>Deletes events up to one of them, durably. Files that hold nothing else go; the newest stays.</summary>
+    /// <summary>
+    /// Durably deletes the events up to a sequence number, and removes segments that contain only deleted events. The newest
+    /// segment is always kept.
+    /// </summary>
     public void DeleteTo(long sequenceNr)
     {
         sequenceNr = Math.Min(sequenceNr, LastSequenceNr);
@@ -157,7 +173,7 @@ internal sealed class SegmentedLog : IDisposable
         return segment?.LastSequenceNr;
     }
 
-    /// <summary>Reads the events of a range that are not deleted, in their order.</summary>
+    /// <summary>Reads the events in an inclusive range of sequence numbers in order, skipping deleted events.</summary>
     public IEnumerable<(long SequenceNr, ReadOnlyMemory<byte> Body)> Read(long from, long to)
     {
         from = Math.Max(from, DeletedTo + 1);

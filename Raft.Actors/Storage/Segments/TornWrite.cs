@@ -4,18 +4,19 @@ using Raft.Actors.Serialization;
 namespace Raft.Actors.Storage.Segments;
 
 /// <summary>
-/// Whether the bytes after a segment's last intact record can be the rest of a write that a crash interrupted and that was
-/// never confirmed. A disk writes whole sectors; the unwritten part of a file is zeros, or the file is shorter. So a torn
-/// write lacks at least one sector. A damaged record that lacks none was damaged afterwards, and may have been confirmed.
+/// Distinguishes a torn write, which was never acknowledged, from corruption. A disk writes whole sectors, and unwritten
+/// sectors read as zeros or lie beyond the end of the file, so a torn write is missing at least one sector. An invalid record
+/// with no missing sector was corrupted later, and may have been acknowledged.
 /// </summary>
 internal static class TornWrite
 {
-    /// <summary>The least that a disk writes at once, bytes.</summary>
+    /// <summary>The disk's atomic write unit, in bytes.</summary>
     public const int Sector = 512;
 
-    /// <param name="file">All of the file.</param>
-    /// <param name="end">Where the next record would begin.</param>
-    /// <param name="last">The last event before it.</param>
+    /// <summary>Returns whether the bytes after a segment's last intact record could be a torn write.</summary>
+    /// <param name="file">The whole content of the segment.</param>
+    /// <param name="end">The offset after the last intact record.</param>
+    /// <param name="last">The sequence number of the last intact event.</param>
     public static bool CanBe(ReadOnlySpan<byte> file, int end, long last)
     {
         var rest = file[end..];
@@ -59,7 +60,8 @@ internal static class TornWrite
         return false;
     }
 
-    // The length is outside of the checksum: with another one the record may be what was written.
+    // The checksum excludes the length field. If it matches for some length, the record was written completely and only its
+    // length is corrupt.
     private static bool IsWholeBesideItsLength(ReadOnlySpan<byte> rest)
     {
         var wanted = BinaryPrimitives.ReadUInt32LittleEndian(rest[4..]);

@@ -2,7 +2,7 @@ using Raft.Tests.Architecture.Fixtures.Kinds;
 
 namespace Raft.Tests.Architecture.Fixtures;
 
-/// <summary>Uses each type of a folder in one way of its own.</summary>
+/// <summary>References each type of the <c>Kinds</c> folder in a different way.</summary>
 [UsedAs]
 internal sealed class User : UsedAsBase, IUsedAsInterface
 {

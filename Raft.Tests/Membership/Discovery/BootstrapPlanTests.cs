@@ -24,7 +24,7 @@ public sealed class BootstrapPlanTests
             plan.Configuration);
         Assert.Equal(new ServerId("n1"), plan.Coordinator);
 
-        // One that expects nobody waits to be added, and is not in the way.
+        // A server without bootstrap-expect waits to be added, and does not block the bootstrap.
         Assert.Equal(
             plan.Configuration,
             BootstrapPlan.Make(3, View(1, 2, 3, 4), [Seen(1), Seen(2), Seen(3), Seen(4, expect: 0)]).Configuration);
@@ -64,7 +64,7 @@ public sealed class BootstrapPlanTests
         var seen = Assert.Single(sightings.Seen(13 * Second));
         Assert.Equal((3 * Second, false), (seen.SeenFor, seen.IsEmpty));
 
-        // Another one there begins anew, and so does one that was silent or cut off.
+        // A different server at the same address starts over, and a silent or unreachable server is dropped.
         sightings.Add(description with { ServerId = new ServerId("n5") }, view, 14 * Second);
         Assert.Equal(TimeSpan.Zero, Assert.Single(sightings.Seen(14 * Second)).SeenFor);
         sightings.Update(view, 18 * Second);

@@ -5,7 +5,7 @@ using Raft.Actors.Settings;
 
 namespace Raft.Tests.Membership.Discovery;
 
-/// <summary>Where messages go to a server that the log has at one address and discovery sees at another.</summary>
+/// <summary>Tests where messages are sent when the log and discovery have different addresses for a server.</summary>
 public sealed class DiscoveredPeerResolverTests : Akka.TestKit.Xunit2.TestKit
 {
     private static readonly Server Before = new(new ServerId("n1"), "akka.tcp://raft@127.0.0.1:1", Suffrage.Voter);
@@ -31,7 +31,7 @@ public sealed class DiscoveredPeerResolverTests : Akka.TestKit.Xunit2.TestKit
         await ArrivesAsync(peer, Before);
     }
 
-    /// <summary>The server was asked seconds ago, at its old address; it has ended and come back elsewhere since.</summary>
+    /// <summary>The server was discovered seconds ago at its old address, and has since restarted at a new one.</summary>
     [Fact]
     public async Task A_new_address_in_the_configuration_counts_more_than_what_was_seen_before()
     {

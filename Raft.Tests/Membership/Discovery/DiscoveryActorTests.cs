@@ -5,7 +5,7 @@ using Raft.Actors.Settings;
 
 namespace Raft.Tests.Membership.Discovery;
 
-/// <summary>What a discovery asks its node for, it asks for once.</summary>
+/// <summary>Tests that the discovery actor does not send the same request to its node twice.</summary>
 public sealed class DiscoveryActorTests : Akka.TestKit.Xunit2.TestKit
 {
     private const string First = "akka.tcp://raft@127.0.0.1:1";
@@ -20,7 +20,7 @@ public sealed class DiscoveryActorTests : Akka.TestKit.Xunit2.TestKit
         var node = CreateTestProbe();
         node.SetAutoPilot(new DelegateAutoPilot((sender, message) =>
         {
-            // The configuration is answered as it was: a new one is on its way.
+            // Respond with the old configuration, as if the new one were still in flight.
             if (message is GetStatus)
             {
                 sender.Tell(Status(RaftRole.Leader, before));
@@ -81,7 +81,7 @@ public sealed class DiscoveryActorTests : Akka.TestKit.Xunit2.TestKit
         }
     }
 
-    /// <summary>The other server is in sight from now on, and empty.</summary>
+    /// <summary>Repeatedly announces the other server to the discovery actor, as an empty server.</summary>
     private void IsSeen(IActorRef discovery, int expect) => Sys.Scheduler.ScheduleTellRepeatedly(
         TimeSpan.Zero, TimeSpan.FromMilliseconds(50), discovery,
         new ServerDescription(new ServerId("n2"), Second, expect, IsEmpty: true, Configuration.Empty), ActorRefs.NoSender);

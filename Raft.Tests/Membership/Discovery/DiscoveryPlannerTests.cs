@@ -19,11 +19,11 @@ public sealed class DiscoveryPlannerTests
     private static SeenServer Seen(int number, string? address = null, int seconds = 10) =>
         new(Id(number), address ?? Address(number), seconds * Second, IsEmpty: true, Configuration.Empty);
 
-    /// <summary>One that has a log, of a group of these.</summary>
+    /// <summary>Gives the server a log, with the given voters as its configuration.</summary>
     private static SeenServer WithState(SeenServer server, params int[] group) =>
         server with { IsEmpty = false, Configuration = Voters(group) };
 
-    /// <summary>Members and for how many seconds they have been silent.</summary>
+    /// <summary>Creates contacts from server numbers and the seconds since each last responded.</summary>
     private static ImmutableArray<MemberContact> Silent(params (int Number, int Seconds)[] members) =>
         [.. members.Select(static member => new MemberContact(Id(member.Number), member.Seconds * Second))];
 
@@ -59,7 +59,8 @@ public sealed class DiscoveryPlannerTests
         var moved = WithState(Seen(2, Address(9)), 1, 2, 3);
         Assert.Equal(new AddNonvoter(Id(2), Address(9)) { PreviousIndex = 7 }, Next(Voters(1, 2, 3), [moved], contacts));
 
-        // Too short a time; with an empty disk; at another's address; at both.
+        // No change if the server was discovered too recently, has an empty disk, has another member's address, or is at both
+        // addresses.
         Assert.Null(Next(Voters(1, 2, 3), [moved with { SeenFor = Second }], contacts));
         Assert.Null(Next(Voters(1, 2, 3), [Seen(2, Address(9))], contacts));
         Assert.Null(Next(Voters(1, 2, 3), [moved with { Address = Address(3) }], contacts));
@@ -82,11 +83,12 @@ public sealed class DiscoveryPlannerTests
         Assert.Null(Next(Voters(1, 2, 3), [Seen(4)], contacts, Policy with { JoinAs = JoinPolicy.None }));
         Assert.Null(Next(Voters(1, 2, 3), [WithState(Seen(4), 1, 2, 3, 4)], contacts));
 
-        // One that may be about to begin a group with another, and one that has left it to this group's.
+        // A server whose bootstrap vote went to an outsider may be about to form another group. A vote for a member of this
+        // group is harmless.
         Assert.Null(Next(Voters(1, 2, 3), [Seen(4) with { PledgedTo = Id(9) }], contacts));
         Assert.NotNull(Next(Voters(1, 2, 3), [Seen(4) with { PledgedTo = Id(1) }], contacts));
 
-        // While a second group of this name is in sight, neither fills anybody.
+        // While a second group with the same name is visible, neither group adds servers.
         var foreign = WithState(Seen(7), 7, 8, 9);
         Assert.Null(Next(Voters(1, 2, 3), [Seen(4), foreign], contacts));
         Assert.Equal(Id(7), DiscoveryPlanner.ForeignGroup(Voters(1, 2, 3), [Seen(4), foreign])!.Id);
@@ -111,7 +113,8 @@ public sealed class DiscoveryPlannerTests
             new RemoveServer(Id(5)) { PreviousIndex = 7 },
             Next(Voters(1, 2, 3, 4, 5), four, Silent((1, 0), (2, 0), (3, 0), (4, 0), (5, 60))));
 
-        // Not long enough; still seen; never by a setting; no quorum is healthy; too few would stay.
+        // No removal if the member has not been silent long enough, is still discovered, removal is disabled, there is no
+        // healthy quorum, or too few voters would remain.
         Assert.Null(Next(Voters(1, 2, 3, 4, 5), four, Silent((1, 0), (2, 0), (3, 0), (4, 0), (5, 59))));
         Assert.Null(Next(Voters(1, 2, 3, 4, 5), [.. four, Seen(5)], Silent((1, 0), (2, 0), (3, 0), (4, 0), (5, 60))));
         Assert.Null(Next(

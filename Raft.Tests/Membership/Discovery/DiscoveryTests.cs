@@ -8,8 +8,8 @@ using Raft.Tests.Infrastructure;
 namespace Raft.Tests.Membership.Discovery;
 
 /// <summary>
-/// Servers in actor systems of their own that find one another through a real Akka.Cluster, with storage in SQLite. Nobody is
-/// told an address but the first.
+/// Tests servers in separate actor systems that discover each other through a real Akka.Cluster, with SQLite storage. Each is
+/// given only one contact address.
 /// </summary>
 public sealed class DiscoveryTests : IAsyncLifetime, IDisposable
 {
@@ -37,7 +37,7 @@ public sealed class DiscoveryTests : IAsyncLifetime, IDisposable
         await Converged("n1 n2 n3");
         await Apply(5);
 
-        // It expects nobody, and is added as a nonvoter that becomes a voter.
+        // This server has no bootstrap-expect. It is added as a nonvoter and then promoted.
         Start(4, expect: 0);
         await Converged("n1 n2 n3 n4");
         await Apply(7);
@@ -97,7 +97,7 @@ public sealed class DiscoveryTests : IAsyncLifetime, IDisposable
         await system.Terminate();
     }
 
-    /// <summary>Starts a server at a port that it never had, and has it join the cluster of those that run.</summary>
+    /// <summary>Starts a server on a new port, and joins it to the cluster of the running servers.</summary>
     private void Start(int number, int expect = 3)
     {
         var config = ConfigurationFactory.ParseString($$"""
@@ -141,9 +141,7 @@ public sealed class DiscoveryTests : IAsyncLifetime, IDisposable
 
     private Task<RaftStatus> StatusOf(int number) => _servers[number].Raft.Ask<RaftStatus>(new GetStatus(), Patience);
 
-    /// <summary>
-    /// Waits until all servers know the same leader and this configuration of voters, each at the address where it runs.
-    /// </summary>
+    /// <summary>Waits until all servers agree on the leader and have these voters, each at its current address.</summary>
     private Task Converged(string voters) => Eventually(async () =>
     {
         var leaders = new HashSet<ServerId>();

@@ -2,7 +2,7 @@ using Raft.Actors.Membership.Discovery;
 
 namespace Raft.Tests.Membership.Discovery;
 
-/// <summary>At which addresses a server looks for the others.</summary>
+/// <summary>Tests which addresses a server probes to find the other members.</summary>
 public sealed class ListedServersTests
 {
     private static readonly Configuration Listed = At(1, 2, 3);
@@ -24,7 +24,7 @@ public sealed class ListedServersTests
         Assert.Equal([1, 13], Look(At(1, 2, 13), new ServerId("n3"), 13));
     }
 
-    /// <summary>Else the leader would undo what the operator has just told it.</summary>
+    /// <summary>Otherwise the leader would revert an address change that the operator just made.</summary>
     [Fact]
     public void An_address_that_a_member_was_given_since_the_start_is_newer_than_the_settings()
     {

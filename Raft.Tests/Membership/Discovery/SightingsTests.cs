@@ -9,7 +9,7 @@ public sealed class SightingsTests
 
     private static readonly ServerId Id = new("n1");
 
-    /// <summary>Else a leader takes the address back that an operator has just given a server.</summary>
+    /// <summary>Otherwise the leader would revert an address change that an operator just made.</summary>
     [Theory]
     [InlineData(OldAddress, NewAddress, OldAddress, false)]
     [InlineData(OldAddress, NewAddress, NewAddress, true)]

@@ -14,14 +14,15 @@ using static Raft.Tests.Infrastructure.LogBuilder;
 namespace Raft.Tests.Node.Parts;
 
 /// <summary>
-/// The state of server n1 with the parts that others stand on. The test is its clock, its journal and its node.
+/// The state of server n1 and the node components that the others depend on, without actors. The test plays the clock, the
+/// journal and the node.
 /// </summary>
 internal sealed class Bench
 {
     private long _sequenceNr;
 
-    /// <param name="settings">Settings below <c>raft</c>.</param>
-    /// <param name="isEmpty">False: it is in term 2 of a group of three, with the group's first entry.</param>
+    /// <param name="settings">HOCON settings, relative to <c>raft</c>.</param>
+    /// <param name="isEmpty">If false, the server is in term 2 of a group of three, and has the group's first entry.</param>
     public Bench(string settings = "", bool isEmpty = false)
     {
         var read = RaftSettings.Create($"raft {{ group = g, server-id = n1, snapshots.plugin = store\n{settings} }}");
@@ -86,7 +87,7 @@ internal sealed class Bench
 
     public MachineFaults Faults(FailedEntries? before = null) => new(State, Outbox, Machine, new LastWords(Outbox), before);
 
-    /// <summary>Makes all that has gathered durable.</summary>
+    /// <summary>Makes all pending journal events durable, and returns them.</summary>
     public ImmutableArray<IJournalEvent> Write()
     {
         if (State.Journal.TryBegin(Now, out var events))
@@ -102,7 +103,7 @@ internal sealed class Bench
         return events;
     }
 
-    /// <summary>Fills the log with durable commands.</summary>
+    /// <summary>Appends durable commands up to an index.</summary>
     public void AppendUpTo(long index)
     {
         while (State.Log.LastIndex < index)

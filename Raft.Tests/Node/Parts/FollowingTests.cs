@@ -5,7 +5,7 @@ using static Raft.Tests.Infrastructure.LogBuilder;
 
 namespace Raft.Tests.Node.Parts;
 
-/// <summary>The parts of a follower of n2.</summary>
+/// <summary>Tests the components of a follower whose leader is n2.</summary>
 public sealed class FollowingTests
 {
     private readonly Bench _bench = new("apply-on-follower = forward");

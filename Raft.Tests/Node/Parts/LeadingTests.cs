@@ -10,7 +10,7 @@ using static Raft.Tests.Infrastructure.LogBuilder;
 
 namespace Raft.Tests.Node.Parts;
 
-/// <summary>The parts of a leader that has committed entry 2, the first of its term.</summary>
+/// <summary>Tests the components of a leader that has committed entry 2, the first entry of its term.</summary>
 public sealed class LeadingTests
 {
     private readonly Bench _bench = new();

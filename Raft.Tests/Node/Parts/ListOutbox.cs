@@ -4,7 +4,7 @@ using Raft.Actors.Node.State;
 
 namespace Raft.Tests.Node.Parts;
 
-/// <summary>An outbox without actors: it lists what the parts send, start, stop and log.</summary>
+/// <summary>An outbox without actors that records what the node's components send, start, stop and log.</summary>
 internal sealed class ListOutbox(NodeState state) : Outbox(state), ITimerScheduler
 {
     private readonly List<(string To, object Message)> _sent = [];
@@ -38,7 +38,9 @@ internal sealed class ListOutbox(NodeState state) : Outbox(state), ITimerSchedul
 
     public IReadOnlyCollection<object> ActiveTimers => _timers;
 
-    /// <summary>Takes the messages of a type off the list, for all receivers whose name begins so.</summary>
+    /// <summary>
+    /// Removes and returns the messages of a type that were sent to receivers whose name starts with a prefix.
+    /// </summary>
     public T[] Take<T>(string to = "")
     {
         var taken = _sent.FindAll(Fits);
@@ -48,7 +50,7 @@ internal sealed class ListOutbox(NodeState state) : Outbox(state), ITimerSchedul
         bool Fits((string To, object Message) sent) => sent.Message is T && sent.To.StartsWith(to, StringComparison.Ordinal);
     }
 
-    /// <summary>Takes the only message of a type off the list.</summary>
+    /// <summary>Removes and returns the single message of a type, and fails unless there is exactly one.</summary>
     public T One<T>(string to = "") => Assert.Single(Take<T>(to));
 
     public IActorRef Address(string name) => _addresses.GetValueOrDefault(name) ?? (_addresses[name] = new Receiver(name, _sent));

@@ -7,7 +7,7 @@ using static Raft.Tests.Infrastructure.LogBuilder;
 
 namespace Raft.Tests.Node.Parts;
 
-/// <summary>The parts that take, receive, load and remove snapshots.</summary>
+/// <summary>Tests the components that take, install, load and delete snapshots.</summary>
 public sealed class SnapshottingTests
 {
     private readonly Bench _bench = new("snapshots { trailing-entries = 0, retain = 2 }");
@@ -118,7 +118,9 @@ public sealed class SnapshottingTests
         return snapshot;
     }
 
-    /// <summary>The numbers that a sweep spares; null where none is due.</summary>
+    /// <summary>
+    /// Runs snapshot cleanup, and returns the numbers of the retained snapshots, or null if no cleanup is due.
+    /// </summary>
     private long[]? Sweep()
     {
         _sweeping.SweepIfDue([]);

@@ -9,7 +9,7 @@ using static Raft.Tests.Infrastructure.LogBuilder;
 
 namespace Raft.Tests.Node.Parts;
 
-/// <summary>The state of figure 3.1, its recovery, and the parts that guard it and tell of it.</summary>
+/// <summary>Tests the Raft state of figure 3.1, its recovery, and the components that protect and report it.</summary>
 public sealed class StateTests
 {
     private readonly Bench _bench = new("shutdown-on-remove = on");

@@ -64,7 +64,7 @@ public sealed class LostMessagesTests : Akka.TestKit.Xunit2.TestKit
         Lose(new ViewTaken(1, 1, 1, [], [], view), elsewhere);
         Lose(new Shutdown(), _node);
 
-        // An answer to any of them would have come before this.
+        // A response to any of these messages would have arrived before this marker.
         TestActor.Tell("the end");
         ExpectMsg("the end");
         Assert.Equal(0, view.Disposals);

@@ -40,7 +40,7 @@ public sealed class EntityBackupTests
         await using LoneServer half = new();
         await half.ApplyAsync(new RestoreItems(Guid.NewGuid(), 0, [new RestoredEntity("a", 0, 0)], [], [], -1));
 
-        // A query that another thread answers makes the server commit.
+        // A query that runs on a background thread forces the server to commit its state.
         await Assert.ThrowsAsync<RaftPersistenceException>(
             () => half.System.Groups.All[0].ReadAsync<EntityPage>(new ReadEntities(0, 1024)));
 
@@ -69,7 +69,7 @@ public sealed class EntityBackupTests
         await Assert.ThrowsAsync<InvalidDataException>(() => EntityBackup.RestoreAsync(fresh.System, damaged));
         Assert.Equal(written, await EntityBackup.RestoreAsync(fresh.System, file));
 
-        // Both go on alike, and a second restore takes nothing back.
+        // Both groups continue identically, and a second restore does not roll anything back.
         await Task.WhenAll(old.ApplyAsync(Append("gone", 5, 1)), fresh.ApplyAsync(Append("gone", 5, 1)));
         await EntityBackup.RestoreAsync(fresh.System, file);
         Assert.True(EntityModel.AreEqual(await old.EventsAsync(), await fresh.EventsAsync()));

@@ -8,7 +8,9 @@ using Raft.Tests.Persistence.Plugin;
 
 namespace Raft.Tests.Persistence.Migration;
 
-/// <summary>Offsets across an import: the source's are refused, and a projection's stored one can be carried over.</summary>
+/// <summary>
+/// Tests offsets across an import: the source's offsets are rejected, and a projection's stored offset can be carried over.
+/// </summary>
 public sealed class ImportedOffsetTests : IAsyncLifetime, IDisposable
 {
     private const string Tag = "order";
@@ -70,7 +72,7 @@ public sealed class ImportedOffsetTests : IAsyncLifetime, IDisposable
             () => JournalImport.CarryOverAsync(target.System, early, projection));
         Assert.Contains("has not read event 3 of 'orders'", refusal.Message, StringComparison.Ordinal);
 
-        // The application starts too early, and the operator runs the import again to get its report.
+        // The application starts too early, and the operator reruns the import to get its report.
         await StoreAsync(2);
         await JournalImport.CopyAsync(groups[0][0], groups[1][0]);
         await WriteOrdersAsync(groups[1], 100);

@@ -15,7 +15,7 @@ using Raft.Tests.Persistence.Store;
 
 namespace Raft.Tests.Persistence.Migration;
 
-/// <summary>From the real Akka.Persistence.Sql, on SQLite.</summary>
+/// <summary>Tests importing from a real Akka.Persistence.Sql journal on SQLite.</summary>
 public sealed class JournalImportTests
 {
     private const string Journal = "akka.persistence.journal.sql";
@@ -42,13 +42,13 @@ public sealed class JournalImportTests
             MoreEntities = JournalImport.UnlistedSqlEntities(database),
         };
 
-        // One entity has written before the import, so the group's offsets overlap the source's.
+        // One entity wrote events before the import, so the group's offsets overlap the source's.
         var overlap = await Assert.ThrowsAsync<RaftPersistenceException>(() => JournalImport.RunAsync(system, options));
         Assert.Contains(nameof(options.AllowOverlappingOffsets), overlap.Message, StringComparison.Ordinal);
         options = options with { AllowOverlappingOffsets = true };
         await Assert.ThrowsAsync<ArgumentException>(() => JournalImport.RunAsync(system, options with { Journal = "adapted" }));
 
-        // The last event has tags that are too long, so the first run breaks off within its entity.
+        // The last event's tags are too long, so the first run fails partway through that entity.
         using var spoil = new SqliteCommand("UPDATE tags SET tag = hex(zeroblob(512)) || tag WHERE sequence_nr = 525", database);
         using var mend = new SqliteCommand("UPDATE tags SET tag = ltrim(tag, '0')", database);
         await spoil.ExecuteNonQueryAsync();
@@ -57,7 +57,7 @@ public sealed class JournalImportTests
         Assert.Contains("'long'", failure.Message, StringComparison.Ordinal);
         await mend.ExecuteNonQueryAsync();
 
-        // Its two snapshots have come before its events.
+        // The entity's two snapshots were imported before its events.
         var missing = 525 - await server.HighestAsync("long");
         Assert.InRange(missing, 1, 18);
         Assert.Equal(new ImportReport(3, 0, 0, 1, missing, 1, 519), await JournalImport.RunAsync(system, options));

@@ -6,7 +6,9 @@ using Raft.Tests.Processes;
 
 namespace Raft.Tests.Persistence.Migration;
 
-/// <summary>A new group of one server. Its pages are small, so that all goes in several commands.</summary>
+/// <summary>
+/// A new single-server entity group. Its page size is small, so that every bulk operation needs several commands.
+/// </summary>
 internal sealed class LoneServer : IAsyncDisposable
 {
     public LoneServer() => System = Start(Directory.Path, $"127.0.0.1:{HostGroup.FreePorts(1)[0]}");

@@ -10,7 +10,9 @@ using Raft.Tests.Persistence.Plugin;
 
 namespace Raft.Tests.Persistence.Migration;
 
-/// <summary>Queries of a process that keeps running while its servers are replaced by ones that restore a backup.</summary>
+/// <summary>
+/// Tests the queries of a client process that keeps running while its servers are wiped and restored from a backup.
+/// </summary>
 public sealed class RestoredGroupQueryTests
 {
     [Theory]
@@ -37,7 +39,7 @@ public sealed class RestoredGroupQueryTests
             await OpenAsync(queries.PersistenceIds(), 1),
         ];
 
-        // This one has no demand until the new group has more events than the old one had.
+        // This stream has no demand until the new group has more events than the old one had.
         var backpressured = await OpenAsync(queries.EventsByPersistenceId("order", 0, long.MaxValue), 1);
 
         await group[0].DisposeAsync();
@@ -66,7 +68,9 @@ public sealed class RestoredGroupQueryTests
         }
     }
 
-    /// <summary>The new group has overtaken the old one before the query reads again, so only its identity differs.</summary>
+    /// <summary>
+    /// The new group overtakes the old one before the query reads again, so only the group identity reveals the change.
+    /// </summary>
     [Theory]
     [InlineData(0)]
     [InlineData(2)]

@@ -8,11 +8,11 @@ using Raft.Tests.Persistence.Plugin;
 
 namespace Raft.Tests.Persistence.Partitions;
 
-/// <summary>Four servers with four partitions of three replicas, beneath entities and a projection.</summary>
+/// <summary>Tests entities and a projection on four servers, with four partitions of three replicas each.</summary>
 [Trait("Category", SlowTest.Category)]
 public sealed class MovingEntitiesTests : IAsyncLifetime, IDisposable
 {
-    // The logs are so short that a new replica needs the state.
+    // The logs are compacted so aggressively that a new replica needs a state transfer.
     private readonly EntityGroup _group = new(
         4,
         """
@@ -44,14 +44,14 @@ public sealed class MovingEntitiesTests : IAsyncLifetime, IDisposable
             && map.FindServer("1")!.Discards.IsEmpty);
         Assert.Equal((false, true), (HasState(1), HasState(0)));
 
-        // The members that the planner reads from here on come from the bookmarks and the streams.
+        // After this restart, the membership that the planner reads comes from bookmarks and state transfers.
         await Task.WhenAll(Enumerable.Range(0, 4).Select(server => _group[server].DisposeAsync().AsTask()));
         Array.ForEach([0, 1, 2, 3], _group.Start);
         await client.Partitions.SetUseAsync("1", ServerUse.Full);
         await client.Partitions.SetUseAsync("0", ServerUse.None);
         await WriteUntilAsync(static map => map.Partitions.All(static one => !one.Replicas.Contains("0")));
 
-        // Server 1 has got all by a stream, and each write needs it now.
+        // Server 1 received all its state by state transfer, and is now needed for every quorum.
         await _group[2].DisposeAsync();
         var last = rounds + 5;
         await WriteUntilAsync(_ => rounds >= last);
@@ -98,7 +98,7 @@ public sealed class MovingEntitiesTests : IAsyncLifetime, IDisposable
         var waiting = await Task.WhenAll(IdsOf(lost).Take(8).Select(id => _group.Application.StartAsync(id)));
         await Task.WhenAll(stopped.Select(server => _group[server[0] - '0'].DisposeAsync().AsTask()));
 
-        // The map's group has lost its majority too.
+        // The map's group has also lost its majority.
         var writes = Task.WhenAll(waiting[1..].Select(static entity => entity.WriteAsync(new string('w', 140_000))));
         var other = await _group.Application.StartAsync(IdsOf(living).First());
         await Task.WhenAll(waiting[1..].Select(static entity => entity.Actor.Ask(new Identify(0), EntityGroup.Patience)));
@@ -116,7 +116,10 @@ public sealed class MovingEntitiesTests : IAsyncLifetime, IDisposable
 
     private static string EventOf(int round) => $"{round} {new string('e', 200)}";
 
-    /// <summary>The map in which each partition lacks another server. One that answers late gets its replicas later.</summary>
+    /// <summary>
+    /// Waits for a balanced map, in which each partition omits a different server. A server that responds late gets its
+    /// replicas later.
+    /// </summary>
     private async Task<PartitionMap> EvenMapAsync()
     {
         using var patience = new CancellationTokenSource(EntityGroup.Patience);

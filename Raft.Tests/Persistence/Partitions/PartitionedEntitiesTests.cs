@@ -15,7 +15,7 @@ using Raft.Tests.Persistence.Plugin;
 
 namespace Raft.Tests.Persistence.Partitions;
 
-/// <summary>Three partitions on one server. Three, because their slots do not come out even.</summary>
+/// <summary>A fixture with three partitions on one server. The slots do not divide evenly by three.</summary>
 public sealed class ThreePartitions : IAsyncLifetime, IDisposable
 {
     public const string Settings = "partitions.interval = 100ms";
@@ -29,7 +29,7 @@ public sealed class ThreePartitions : IAsyncLifetime, IDisposable
     public void Dispose() => Group.Dispose();
 }
 
-/// <summary>Entities, queries, backups and copies with <c>AddPersistence(partitions: …)</c>.</summary>
+/// <summary>Tests entities, queries, backups and copies with <c>AddPersistence(partitions: …)</c>.</summary>
 public sealed class PartitionedEntitiesTests(ThreePartitions partitions) : IClassFixture<ThreePartitions>
 {
     private readonly EntityGroup _group = partitions.Group;
@@ -52,7 +52,7 @@ public sealed class PartitionedEntitiesTests(ThreePartitions partitions) : IClas
     [Fact]
     public async Task An_entity_lives_in_the_partition_of_its_slot_alone()
     {
-        // Its slot is 982.
+        // This id maps to slot 982.
         var apples = await _application.StartAsync("apples");
         await apples.WriteAsync("a", "b");
         await apples.SaveAsync(new string('s', 10_000));
@@ -144,7 +144,7 @@ public sealed class PartitionedEntitiesTests(ThreePartitions partitions) : IClas
         Assert.DoesNotContain("pears", await _application.AllAsync(_application.Queries.CurrentPersistenceIds()));
     }
 
-    /// <summary>In one group, only the server without partitions would store the events that all acknowledge.</summary>
+    /// <summary>If they formed one group, all would acknowledge events that only the unpartitioned server stores.</summary>
     [Fact]
     [Trait("Category", LongTest.Category)]
     public async Task Servers_that_differ_in_their_partitions_form_no_group()
@@ -267,7 +267,7 @@ public sealed class PartitionedEntitiesTests(ThreePartitions partitions) : IClas
         return group;
     }
 
-    /// <summary>Two new entities for each of three partitions write three events with a tag.</summary>
+    /// <summary>Starts two new entities in each of three partitions, and writes three tagged events for each.</summary>
     private static async Task<string[]> WriteAsync(Application application, string tag)
     {
         var ids = Enumerable.Range(0, 3).SelectMany(static place => Enumerable.InfiniteSequence(0, 1)

@@ -8,7 +8,7 @@ using Akka.Util;
 
 namespace Raft.Tests.Persistence.Plugin;
 
-/// <summary>What Akka builds on a journal works on this one.</summary>
+/// <summary>Tests that the Akka features built on persistence work with the Raft journal.</summary>
 [Collection(SharedEntityGroup.Name)]
 public sealed class AkkaFeatureTests(EntityGroup group)
 {
@@ -97,7 +97,7 @@ public sealed class AkkaFeatureTests(EntityGroup group)
     [Fact]
     public async Task The_durable_queue_of_reliable_delivery_outlives_its_producer()
     {
-        _ = _application.Plugins; // It brings the settings of the queue.
+        _ = _application.Plugins; // Starting the persistence extension loads the durable queue's settings.
         var first = StartProducer(_told);
         var stored = new Letters(_application);
         (await _told.NextAsync<ProducerController.RequestNext<string>>())
@@ -193,7 +193,7 @@ public sealed class AkkaFeatureTests(EntityGroup group)
             PersistenceId = id;
             Command<string>(command => Persist(command, async stored =>
             {
-                // The handler must still be running when Akka checks it. After Task.Yield it has ended by then.
+                // The handler must still be running when Akka checks it. With Task.Yield it would already have completed.
                 await Task.Delay(10);
                 Sender.Tell(stored);
             }));

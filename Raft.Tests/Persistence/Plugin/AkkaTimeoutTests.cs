@@ -13,7 +13,7 @@ using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Persistence.Plugin;
 
-/// <summary>Akka's own timeouts must not end a write or a recovery that still waits for an election.</summary>
+/// <summary>Tests that Akka's own timeouts do not abort a write or a recovery that is waiting for an election.</summary>
 public sealed class AkkaTimeoutTests
 {
     private const string Sharding = "akka.cluster.sharding.updating-state-timeout";

@@ -14,7 +14,7 @@ using Raft.Persistence.Query;
 
 namespace Raft.Tests.Persistence.Plugin;
 
-/// <summary>An actor system whose entities live in a group.</summary>
+/// <summary>An application's actor system, whose persistent actors are stored in a Raft group.</summary>
 internal sealed class Application(ActorSystem system) : IAsyncDisposable
 {
     private static readonly string Settings = $$"""
@@ -38,19 +38,19 @@ internal sealed class Application(ActorSystem system) : IAsyncDisposable
 
     private readonly EntityProcess? _own;
 
-    /// <summary>Starts one beside a running process.</summary>
+    /// <summary>Starts an application that uses the runtime of a running process.</summary>
     public Application(EntityProcess entities, string hocon = "")
         : this(Create(entities.Runtime, hocon))
     {
     }
 
-    /// <summary>Starts one whose plugins use a store with injected faults.</summary>
+    /// <summary>Starts an application whose plugins use a store with injected faults.</summary>
     public Application(EntityStore store)
         : this(Create(new EntityStore.Override(store), string.Empty))
     {
     }
 
-    /// <summary>Starts one with a runtime of its own, which the HOCON configures.</summary>
+    /// <summary>Starts an application with its own runtime, configured by HOCON.</summary>
     public Application(string runtime, string hocon = "")
         : this(EntityProcess.Start(runtime), hocon, isOwner: true)
     {
@@ -75,7 +75,7 @@ internal sealed class Application(ActorSystem system) : IAsyncDisposable
         return entity;
     }
 
-    /// <summary>What a new incarnation recovers.</summary>
+    /// <summary>Starts a new incarnation of an entity, and returns its recovered state.</summary>
     public async Task<object[]> RecoverAsync(string id) => await (await StartAsync(id)).StateAsync();
 
     public Task<IImmutableList<T>> AllAsync<T>(Source<T, NotUsed> query) =>
@@ -96,7 +96,7 @@ internal sealed class Application(ActorSystem system) : IAsyncDisposable
     }
 }
 
-/// <summary>An actor that keeps what it is told.</summary>
+/// <summary>An actor that queues the messages it receives, for a test to read.</summary>
 internal sealed class Letters
 {
     private readonly Channel<object> _told = Channel.CreateUnbounded<object>();
@@ -122,7 +122,7 @@ internal sealed record Words(string Text);
 
 internal sealed record WithActor(IActorRef Actor);
 
-/// <summary>What it reads shows the manifest that it was given.</summary>
+/// <summary>A serializer whose deserialized values include the manifest that it was given.</summary>
 internal sealed class NamedSerializer(ExtendedActorSystem system) : SerializerWithStringManifest(system)
 {
     public override int Identifier => 7001;
@@ -137,7 +137,7 @@ internal sealed class NamedSerializer(ExtendedActorSystem system) : SerializerWi
         : new Named($"{manifest} {Encoding.UTF8.GetString(bytes)}");
 }
 
-/// <summary>What it reads shows the type that it was given.</summary>
+/// <summary>A serializer whose deserialized values include the name of the type that it was given.</summary>
 internal sealed class TypedSerializer(ExtendedActorSystem system) : Serializer(system)
 {
     public override int Identifier => -7002;

@@ -4,7 +4,9 @@ using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Persistence.Plugin;
 
-/// <summary>The entities' server lives in the application's process, whatever that does to .NET's thread pool.</summary>
+/// <summary>
+/// Tests that an entity server in the application's process keeps working when the application starves the .NET thread pool.
+/// </summary>
 [Collection(Alone.Name)]
 [Trait("Category", LongTest.Category)]
 public sealed class BusyApplicationTests(EntityGroup group) : IClassFixture<EntityGroup>
@@ -19,7 +21,7 @@ public sealed class BusyApplicationTests(EntityGroup group) : IClassFixture<Enti
         var servers = await Task.WhenAll(
             systems.Select(static one => one.ActorSelection(Server).ResolveOne(EntityGroup.Patience)));
 
-        // Connections are made on the pool, so all must stand.
+        // Connections are established on the thread pool, so all of them must exist before it is blocked.
         await Task.WhenAll(
             from system in systems
             from address in @group.Addresses
@@ -27,19 +29,19 @@ public sealed class BusyApplicationTests(EntityGroup group) : IClassFixture<Enti
         await Task.WhenAll(Enumerable.Range(0, 3).Select(
             server => group[server].Groups.All[0].ReadAsync<EntityStatistics>(new ReadStatistics())));
 
-        // Longer than any election timeout, so the heartbeats' timers must have fired too.
+        // Longer than any election timeout, so the heartbeat timers must also have kept firing.
         using var blocked = new BlockedPool();
         blocked.KeepFor(TimeSpan.FromSeconds(3));
         for (var round = 0; round < 50; round++)
         {
-            // From a thread that is in no chain, so that the server needs one of its own.
+            // Send from a thread outside any dispatcher chain, so that the server needs a thread of its own.
             Array.ForEach(servers, server => server.Tell(new ApplyBarrier(), new Listener(answered)));
             var answers = servers.Select(_ => answered.TryTake(out var answer, 10_000) ? answer : "no answer").ToList();
             Assert.Contains(answers, static answer => answer is Applied);
         }
     }
 
-    /// <summary>An actor would need the pool.</summary>
+    /// <summary>Collects responses without an actor, which would need the thread pool.</summary>
     private sealed class Listener(BlockingCollection<object> answered) : ActorRefBase
     {
         public override ActorPath Path => ActorRefs.Nobody.Path;

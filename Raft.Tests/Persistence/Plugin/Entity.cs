@@ -3,16 +3,16 @@ using Raft.Persistence.Client;
 
 namespace Raft.Tests.Persistence.Plugin;
 
-/// <summary>A test's handle of a <see cref="ListActor"/>.</summary>
+/// <summary>A test's handle to a <see cref="ListActor"/>.</summary>
 internal sealed record Entity(IActorRef Actor)
 {
-    /// <summary>Has the actor do something, and returns the first thing that it tells then.</summary>
+    /// <summary>Runs an action inside the actor, and returns the actor's first response.</summary>
     public async Task<T> DoAsync<T>(Action<ListActor> work) =>
         Assert.IsAssignableFrom<T>(await Actor.Ask(work, EntityGroup.Patience));
 
     public Task<object[]> StateAsync() => DoAsync<object[]>(static actor => actor.Reply(actor.State.ToArray()));
 
-    /// <summary>One <c>PersistAll</c>; returns its last number.</summary>
+    /// <summary>Persists events with one <c>PersistAll</c>, and returns the last sequence number.</summary>
     public Task<long> WriteAsync(params object[] events) => DoAsync<long>(actor => actor.Write(events));
 
     public Task<Rejected> RejectedAsync(params object[] events) => DoAsync<Rejected>(actor => actor.Write(events));
@@ -29,7 +29,9 @@ internal sealed record Rejected(Exception Cause);
 
 internal sealed record Failed(Exception Cause);
 
-/// <summary>A persistent actor whose state is its snapshot and its events, and that does what it is sent.</summary>
+/// <summary>
+/// A persistent actor whose state is a list of its snapshot and events, and which runs the actions sent to it.
+/// </summary>
 internal sealed class ListActor(string id, Recovery recovery) : UntypedPersistentActor
 {
     private IActorRef _asker = ActorRefs.Nobody;

@@ -5,19 +5,23 @@ using Raft.Tests.Processes;
 
 namespace Raft.Tests.Persistence.Plugin;
 
-/// <summary>The tests that share one group. They run one after the other, so each sees only its own new events.</summary>
+/// <summary>
+/// The collection of tests that share one group. They run sequentially, so each sees only its own new events.
+/// </summary>
 [CollectionDefinition(Name)]
 public sealed class SharedEntityGroup : ICollectionFixture<EntityGroup>
 {
     public const string Name = "entities";
 }
 
-/// <summary>Real servers in this process, with sockets and files, and an application beside the first.</summary>
+/// <summary>
+/// A fixture with real in-process servers, using sockets and files, and an application attached to the first server.
+/// </summary>
 public sealed class EntityGroup : IAsyncLifetime, IDisposable
 {
     public static readonly TimeSpan Patience = TimeSpan.FromSeconds(90);
 
-    // Small pages, so that nearly every read has several.
+    // The page size is small, so that nearly every read spans several pages.
     private const string Common = """
         akka { loglevel = OFF, stdout-loglevel = OFF }
         raft.persistence { page-bytes = 4KiB, write-timeout = 80s, read-timeout = 80s }
@@ -32,9 +36,9 @@ public sealed class EntityGroup : IAsyncLifetime, IDisposable
     {
     }
 
-    /// <param name="servers">How many servers it has.</param>
-    /// <param name="settings">Settings below <c>raft</c>.</param>
-    /// <param name="partitions">The number of partitions; 0: one group.</param>
+    /// <param name="servers">The number of servers.</param>
+    /// <param name="settings">HOCON settings, relative to <c>raft</c>.</param>
+    /// <param name="partitions">The number of partitions, or 0 for a single unpartitioned group.</param>
     internal EntityGroup(int servers, string settings, int partitions = 0)
     {
         _servers = new EntityProcess[servers];
@@ -44,7 +48,7 @@ public sealed class EntityGroup : IAsyncLifetime, IDisposable
 
     public IReadOnlyList<string> Addresses { get; }
 
-    /// <summary>The configuration of a process without a server.</summary>
+    /// <summary>The configuration of a client-only process.</summary>
     public string Contacts => $$"""
         {{_settings}}
         raft { client-only = on, servers = [{{Servers}}] }
@@ -79,7 +83,7 @@ public sealed class EntityGroup : IAsyncLifetime, IDisposable
 
     public void Start(int server) => _servers[server] = EntityProcess.Start(ConfigOf(server));
 
-    /// <summary>Deletes the data of a server that has stopped.</summary>
+    /// <summary>Deletes the data of a stopped server.</summary>
     public void Wipe(int server) => Directory.Delete(_directory[$"{server}"], recursive: true);
 
     public async Task InitializeAsync()

@@ -7,7 +7,9 @@ using Raft.Persistence.Client;
 
 namespace Raft.Tests.Persistence.Plugin;
 
-/// <summary>A runtime with only entities. The test-only key <c>test.partitions</c> gives the number of partitions.</summary>
+/// <summary>
+/// A runtime that hosts only entities. The test-only key <c>test.partitions</c> sets the number of partitions.
+/// </summary>
 public sealed class EntityProcess(RaftRuntime runtime) : IAsyncDisposable
 {
     public RaftRuntime Runtime => runtime;
@@ -29,13 +31,13 @@ public sealed class EntityProcess(RaftRuntime runtime) : IAsyncDisposable
 
     public ValueTask DisposeAsync() => runtime.DisposeAsync();
 
-    /// <summary>Returns the settings of this process with other values below <c>raft.persistence</c>.</summary>
+    /// <summary>Returns this process's settings, with overrides relative to <c>raft.persistence</c>.</summary>
     internal EntitySettings SettingsWith(string hocon) => new(
         ConfigurationFactory.ParseString($"raft.client-only = on\nraft.persistence {{\n{hocon}\n}}")
             .WithFallback(runtime.Settings.Config),
         "entities",
         partitions: 0);
 
-    /// <summary>Returns a store with another client of the group, through which a test injects faults.</summary>
+    /// <summary>Returns a store that uses a different client, through which a test injects faults.</summary>
     internal EntityStore With(EntityClient entities) => new(Client, new EntityGroups([entities], null));
 }

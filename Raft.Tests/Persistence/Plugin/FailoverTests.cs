@@ -5,7 +5,7 @@ using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Persistence.Plugin;
 
-/// <summary>Servers of a group of its own stop and start beneath entities and a projection.</summary>
+/// <summary>Tests entities and a projection while the servers of a dedicated group stop and restart.</summary>
 public sealed class FailoverTests(EntityGroup group) : IClassFixture<EntityGroup>
 {
     [Fact]
@@ -43,7 +43,7 @@ public sealed class FailoverTests(EntityGroup group) : IClassFixture<EntityGroup
             seen.GroupBy(static one => one.PersistenceId, static one => (int)one.SequenceNr),
             static numbers => Assert.Equal(Enumerable.Range(1, 80), numbers));
 
-        // The server that was away knows the same offsets.
+        // The server that was down serves the same offsets.
         await using var again = new Application(group[leader]);
         var rest = await again.AllAsync(again.Queries.CurrentAllEvents(Offset.Sequence(100)));
         Assert.Equal(seen.Skip(100).Select(static one => $"{one}"), rest.Select(static one => $"{one}"));

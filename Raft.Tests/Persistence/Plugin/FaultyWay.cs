@@ -6,14 +6,16 @@ using Raft.Persistence.Messages;
 
 namespace Raft.Tests.Persistence.Plugin;
 
-/// <summary>An application whose requests to the real group can be lost, held back, and delivered late.</summary>
+/// <summary>
+/// A proxy between an application and a real group that can drop requests, lose responses, and deliver commands late.
+/// </summary>
 internal sealed class FaultyWay : IAsyncDisposable
 {
     private readonly EntityGroup _group;
     private readonly RaftClient _client;
 
-    /// <param name="group">The group.</param>
-    /// <param name="settings">Settings of <c>raft.persistence</c>.</param>
+    /// <param name="group">The group to forward requests to.</param>
+    /// <param name="settings">HOCON settings, relative to <c>raft.persistence</c>.</param>
     public FaultyWay(EntityGroup group, string settings = "")
     {
         _group = group;
@@ -33,19 +35,19 @@ internal sealed class FaultyWay : IAsyncDisposable
 
     public Application Application { get; }
 
-    /// <summary>Every copy of a command that the application has sent.</summary>
+    /// <summary>The commands that the application has sent, including retries.</summary>
     public ConcurrentQueue<EntityCommand> Commands { get; } = new();
 
-    /// <summary>The queries that the application has sent, each once.</summary>
+    /// <summary>The queries that the application has sent, without retries.</summary>
     public ConcurrentDictionary<object, EntityQuery> Queries { get; } = new(ReferenceEqualityComparer.Instance);
 
-    /// <summary>Which commands and queries do not reach the group.</summary>
+    /// <summary>Selects the commands and queries to drop before they reach the group.</summary>
     public Predicate<object> Drops { get; set; } = static _ => false;
 
-    /// <summary>Whether commands are applied, and their answers are lost.</summary>
+    /// <summary>Whether commands are applied but their responses are dropped.</summary>
     public bool LosesAnswers { get; set; }
 
-    /// <summary>Whether a <see cref="ReadVersioned"/> gets the response of a server of 0.1.0.</summary>
+    /// <summary>Whether a <see cref="ReadVersioned"/> gets the rejection that a 0.1.0 server would send.</summary>
     public bool RefusesVersionedReads { get; init; }
 
     public ConcurrentQueue<object> LostAnswers { get; } = new();
@@ -54,7 +56,7 @@ internal sealed class FaultyWay : IAsyncDisposable
 
     public void Heal() => (Drops, LosesAnswers) = (static _ => false, false);
 
-    /// <summary>Every command so far reaches the group now, for the first time or again.</summary>
+    /// <summary>Delivers all recorded commands to the group, whether or not they were delivered before.</summary>
     public async Task DeliverLateAsync()
     {
         Assert.NotEmpty(Commands);

@@ -3,7 +3,10 @@ using Raft.Persistence.Messages;
 
 namespace Raft.Tests.Persistence.Plugin;
 
-/// <summary>What Akka's specs lack: holes, second incarnations, and commands that are lost, late or repeated.</summary>
+/// <summary>
+/// Tests cases that Akka's specs do not cover: sequence number gaps, concurrent incarnations, and lost, delayed or duplicated
+/// commands.
+/// </summary>
 [Collection(SharedEntityGroup.Name)]
 public sealed class IncarnationTests(EntityGroup group)
 {
@@ -64,7 +67,7 @@ public sealed class IncarnationTests(EntityGroup group)
         await first.DeleteAsync(kind == "all deleted" ? long.MaxValue : 0);
         if (kind == "snapshot ahead")
         {
-            // As after an import from another journal.
+            // This can happen after an import from another journal.
             var save = new SaveSnapshot(new SnapshotMetadata(_id, 4, DateTime.UnixEpoch), "abc");
             await _application.Plugins.SnapshotStoreFor(null).Ask<SaveSnapshotSuccess>(save, EntityGroup.Patience);
         }
@@ -104,7 +107,8 @@ public sealed class IncarnationTests(EntityGroup group)
         var innocent = await Task.WhenAll(Enumerable.Range(0, 50).Select(number => _application.StartAsync($"{_id}-{number}")));
         await twins[0].WriteAsync("wins");
 
-        // First in a row, which opens Akka's breaker. Then in the same commands as the innocent.
+        // First, consecutive conflicts, which would open Akka's circuit breaker. Then conflicts batched into the same
+        // commands as the unrelated entities' writes.
         await Task.WhenAll(twins[1..16].Select(static twin => twin.FailedAsync("loses")));
         await Task.WhenAll(innocent.Select((entity, number) =>
             Task.WhenAll(entity.WriteAsync("mine"), number < 15 ? twins[16 + number].FailedAsync("loses") : Task.CompletedTask)));
@@ -134,7 +138,7 @@ public sealed class IncarnationTests(EntityGroup group)
         way.DropCommands();
         while (way.Commands.IsEmpty)
         {
-            // On a machine that stands still, the time may be over before anything is sent.
+            // On a stalled machine, the timeout may expire before anything is sent.
             var failure = await (await way.Application.StartAsync(_id)).FailedAsync("late 1", "late 2", "late 3");
             Assert.True(failure.Outcome == Outcome.Unknown || way.Commands.IsEmpty);
         }

@@ -4,7 +4,9 @@ using Raft.Persistence.Client;
 
 namespace Raft.Tests.Persistence.Plugin;
 
-/// <summary>The journal's protocol, message by message. docs/entities-testing.md names Akka's counterparts.</summary>
+/// <summary>
+/// Tests the journal protocol message by message. docs/entities-testing.md lists the corresponding Akka specs.
+/// </summary>
 [Collection(SharedEntityGroup.Name)]
 public sealed class JournalTests(EntityGroup group)
 {
@@ -123,7 +125,7 @@ public sealed class JournalTests(EntityGroup group)
     private static string NumbersOf(List<IPersistentRepresentation> events) =>
         string.Concat(events.Select(static read => read.SequenceNr));
 
-    // Two of them fill a page.
+    // Two of these events fill a page.
     private Task WriteFiveAsync() => WriteAsync([.. Enumerable.Repeat(new string('x', 1500), 5)]);
 
     private void Send(long first, params object[] events) => _journal.Tell(new WriteMessages(

@@ -18,7 +18,7 @@ using Raft.Tests.Processes;
 
 namespace Raft.Tests.Persistence.Plugin;
 
-/// <summary>Starting and stopping, settings, health and metrics.</summary>
+/// <summary>Tests the hosting of the persistence plugin: startup, shutdown, settings, health checks and metrics.</summary>
 public sealed class PersistenceHostingTests : IDisposable
 {
     private readonly TemporaryDirectory _directory = new();
@@ -159,7 +159,7 @@ public sealed class PersistenceHostingTests : IDisposable
         await host.StopAsync();
     }
 
-    /// <summary>Version 0.1 gave entities a port of their own, and that address is in the group's log.</summary>
+    /// <summary>Version 0.1 gave entities their own port, and that address is stored in the group's log.</summary>
     [Fact]
     [Trait("Category", LongTest.Category)]
     public async Task Entities_survive_a_move_of_all_servers_to_another_port()

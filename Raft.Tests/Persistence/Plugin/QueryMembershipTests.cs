@@ -3,13 +3,15 @@ using Akka.Persistence.Query;
 
 namespace Raft.Tests.Persistence.Plugin;
 
-/// <summary>Live queries of a process without a server use the group's members, and not only its contacts.</summary>
+/// <summary>
+/// Tests that live queries in a client-only process use all members of the group, not only the configured contacts.
+/// </summary>
 public sealed class QueryMembershipTests(EntityGroup group) : IClassFixture<EntityGroup>
 {
     [Fact]
     public async Task A_live_query_is_woken_by_other_members_after_its_only_contact_has_stopped()
     {
-        // The periodic probe, every five times resend-after, must not be what wakes the query.
+        // The periodic probe runs every five times resend-after. A long interval ensures that it is not what wakes the query.
         await using var reader = new Application($$"""
             {{group.Contacts}}
             raft { servers = [{ id = 2, address = "{{group.Addresses[2]}}" }], persistence.resend-after = 20s }

@@ -9,7 +9,7 @@ using Raft.Persistence.Query;
 
 namespace Raft.Tests.Persistence.Plugin;
 
-/// <summary>The read journal. Most cases run by persistence id, by tag, and for all events.</summary>
+/// <summary>Tests the read journal. Most cases run by persistence id, by tag, and for all events.</summary>
 [Collection(SharedEntityGroup.Name)]
 public sealed class QueryTests(EntityGroup group) : IAsyncLifetime
 {
@@ -217,7 +217,7 @@ public sealed class QueryTests(EntityGroup group) : IAsyncLifetime
     [Fact]
     public async Task A_query_reads_nothing_without_demand_without_news_or_after_its_end()
     {
-        // A stall of a whole probe interval would wake the queries.
+        // A stall as long as the probe interval would wake the queries, so the interval is long.
         await using var way = new FaultyWay(group, "resend-after = 10s");
         var queries = way.Application.Queries;
         var quiet = "quiet calm still".Split(' ').ExceptBy([Topics.Of(_id), Topics.Of(Tag)], Topics.Of).First();

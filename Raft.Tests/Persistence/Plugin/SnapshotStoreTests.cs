@@ -3,7 +3,7 @@ using Akka.Persistence.Fsm;
 
 namespace Raft.Tests.Persistence.Plugin;
 
-/// <summary>The snapshot store's protocol. Snapshots 1 to 5 are taken in the minutes 1 to 5.</summary>
+/// <summary>Tests the snapshot store protocol. Snapshots 1 to 5 have timestamps at minutes 1 to 5.</summary>
 [Collection(SharedEntityGroup.Name)]
 public sealed class SnapshotStoreTests(EntityGroup group)
 {

@@ -3,7 +3,7 @@ using static Raft.Tests.Persistence.Store.Replica;
 
 namespace Raft.Tests.Persistence.Store;
 
-/// <summary>The bytes of commands stay in logs: add lines here, and never change one.</summary>
+/// <summary>Golden bytes of the entity commands. They persist in logs, so add cases here but never change one.</summary>
 public sealed class EntityBytesTests
 {
     private const string IdBytes = "10 01000000000000000000000000000000";
@@ -50,7 +50,7 @@ public sealed class EntityBytesTests
                 var isRefused = replica.Apply(bytes) is NotAccepted or EventsAppended { Results: [{ Fate: WriteFate.Invalid }] };
                 Assert.True(isRefused ? replica.Store.Totals == before : bytes.Length >= whole.Length && bytes[0] == 1);
 
-                // Nor does it leave a trap for later commands.
+                // A corrupt command must not break later commands either.
                 replica.Apply(whole);
                 replica.Apply(Append("z", 0, 2));
                 Assert.InRange(replica.Store.Totals.LastPosition, 0, long.MaxValue / 2);
@@ -92,7 +92,9 @@ public sealed class EntityBytesTests
         Assert.Equal([.. Enumerable.Repeat(WriteFate.Invalid, 5), WriteFate.Stored], answer.Results.Select(one => one.Fate));
     }
 
-    /// <summary>Cut at each place, and with small and with the largest numbers at each place.</summary>
+    /// <summary>
+    /// Returns the bytes truncated at each position, and with each byte replaced by small and by maximal numbers.
+    /// </summary>
     private static IEnumerable<byte[]> Damaged(byte[] bytes)
     {
         string[] numbers = ["00", "01", "02", "7F", "FF", "FFFFFFFF07", "FFFFFFFFFFFFFFFF7F", "FEFFFFFFFFFFFFFFFF01"];

@@ -7,7 +7,10 @@ using static Raft.Tests.Persistence.Store.Replica;
 
 namespace Raft.Tests.Persistence.Store;
 
-/// <summary>Each way in which damage surfaces. <see cref="Fuzz.RandomDamageTests"/> covers the places of damage.</summary>
+/// <summary>
+/// Tests each code path that detects corruption. <see cref="Fuzz.RandomDamageTests"/> covers the possible locations of
+/// corruption.
+/// </summary>
 public sealed class EntityChecksumTests
 {
     private const string Wal = Schema.FileName + "-wal";
@@ -109,7 +112,7 @@ public sealed class EntityChecksumTests
         replica.Restore(leader.Blocks(), 1);
         replica.Commit();
 
-        // Each round adds more than a step reads.
+        // Each round adds more data than one scrub step reads.
         foreach (var (step, _) in replica.Log.Scrub().Index())
         {
             Assert.InRange(step, 0, 100);
@@ -187,7 +190,7 @@ public sealed class EntityChecksumTests
 
         if (isDamage)
         {
-            // Closing the database must not make the next opening succeed.
+            // Closing the database must not allow the next open to succeed.
             Assert.Throws<StateDamagedException>(crashed.Reopen);
             Assert.Throws<StateDamagedException>(crashed.Reopen);
         }

@@ -10,7 +10,7 @@ using static Raft.Tests.Persistence.Store.Replica;
 
 namespace Raft.Tests.Persistence.Store;
 
-/// <summary>The canonical bytes follow from the logical state, and from nothing else.</summary>
+/// <summary>Tests that the canonical bytes depend only on the logical state.</summary>
 public sealed class EntityHashTests
 {
     private static readonly StoreLimits[] Limits =
@@ -90,7 +90,9 @@ public sealed class EntityHashTests
         Assert.NotEqual(replica.Canonical(), upgraded.Canonical());
     }
 
-    /// <summary>Files store the sum, so a release that hashed a row differently would outvote its older peers.</summary>
+    /// <summary>
+    /// The hash sum is stored in the files, so a release that hashed a row differently would outvote its older peers.
+    /// </summary>
     [Fact]
     public void The_canonical_bytes_of_a_sample_never_change()
     {
@@ -126,7 +128,9 @@ public sealed class EntityHashTests
     private static void Apply(Replica replica, List<EntityCommand> log, int count) =>
         log.Skip(replica.Applied).Take(count).ToList().ForEach(command => replica.Apply(command));
 
-    /// <summary>Draws a log, and computes the canonical bytes at each index from scratch, in a store in memory.</summary>
+    /// <summary>
+    /// Generates a random log, and computes the canonical bytes at each index from scratch with an in-memory store.
+    /// </summary>
     private static (List<EntityCommand> Log, List<string> Canonical) History(SeededRandom random, bool isRestored)
     {
         var entities = new RandomEntities(random);

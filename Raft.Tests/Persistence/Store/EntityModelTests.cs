@@ -5,7 +5,9 @@ using Raft.TestKit.World;
 
 namespace Raft.Tests.Persistence.Store;
 
-/// <summary>Replicas that commit, clean, restart and transfer at different times, against lists.</summary>
+/// <summary>
+/// Compares replicas that commit, clean up, restart and transfer state at different times with a list-based model.
+/// </summary>
 public sealed class EntityModelTests
 {
     public static TheoryData<int> Seeds => [.. Enumerable.Range(1, 3)];

@@ -4,7 +4,9 @@ using static Raft.Tests.Persistence.Store.Replica;
 
 namespace Raft.Tests.Persistence.Store;
 
-/// <summary>What the model cannot see: bounds, files, and readers beside the writer.</summary>
+/// <summary>
+/// Tests what the model tests cannot observe: resource limits, files, and readers that run concurrently with the writer.
+/// </summary>
 public sealed class EntityStoreTests
 {
     private static readonly ReadHistory AllOfA = new("a", 1, long.MaxValue, long.MaxValue, 1 << 20);

@@ -8,7 +8,9 @@ using static Raft.Tests.Persistence.Store.Replica;
 
 namespace Raft.Tests.Persistence.Store;
 
-/// <summary>The upgrade from format 1. <see cref="Processes.RecordedReleaseTests"/> runs it on files of release 0.1.0.</summary>
+/// <summary>
+/// Tests the upgrade from format 1. <see cref="Processes.RecordedReleaseTests"/> runs it on files from release 0.1.0.
+/// </summary>
 public sealed class FormatUpgradeTests : IDisposable
 {
     private readonly Replica _source = new(new StoreLimits(Cleaning: 0, CleaningFactor: 0));

@@ -4,10 +4,12 @@ using Raft.TestKit.World;
 
 namespace Raft.Tests.Persistence.Store;
 
-/// <summary>Draws a log of commands, with the model's answers, and holds a replica's queries against the model.</summary>
+/// <summary>
+/// Generates a random log of commands with the model's results, and checks a replica's query results against the model.
+/// </summary>
 internal sealed class RandomEntities(SeededRandom random)
 {
-    // Texts that SQLite might take for equal, or for numbers.
+    // Strings that SQLite might treat as equal, or as numbers.
     private static readonly string[] Names = ["a", "a\0b", "A", "1", "1.0", "ä😀"];
 
     private readonly List<string> _entities = [];
@@ -134,6 +136,6 @@ internal sealed class RandomEntities(SeededRandom random)
 
     private Guid SomeId() => new(random.Next(int.MaxValue), -1, 0, BitConverter.GetBytes(random.NextBits()));
 
-    // Large ones end stretches.
+    // Large payloads end a stretch of events, which exercises stretch boundaries.
     private byte[] SomeBytes() => [.. Enumerable.Repeat((byte)random.Next(256), random.Chance(0.1) ? 33_000 : random.Next(4))];
 }

@@ -6,13 +6,16 @@ using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Persistence.Store;
 
-/// <summary>An <see cref="EntityLog"/> on a file, with the test in the library's place. The bookmark counts commands.</summary>
+/// <summary>
+/// An <see cref="EntityLog"/> on a file, driven by the test instead of the library. The bookmark is the number of applied
+/// commands.
+/// </summary>
 internal sealed class Replica : IDisposable
 {
     private readonly StoreLimits _limits;
 
-    /// <param name="limits">The store's limits; null for the defaults.</param>
-    /// <param name="prepare">Fills the directory before the first opening.</param>
+    /// <param name="limits">The store's limits, or null for the defaults.</param>
+    /// <param name="prepare">A callback that populates the directory before the store is first opened.</param>
     public Replica(StoreLimits? limits = null, Action<string>? prepare = null)
     {
         _limits = limits ?? new StoreLimits();
@@ -43,7 +46,7 @@ internal sealed class Replica : IDisposable
 
     public static EventData Event(long number, int bytes = 1) => new(number, 7, -3, "s", "a", new byte[bytes], ["t"]);
 
-    /// <summary>Drops what is not committed.</summary>
+    /// <summary>Reopens the store, which discards uncommitted changes.</summary>
     public void Reopen()
     {
         Log?.Dispose();
@@ -93,7 +96,10 @@ internal sealed class Replica : IDisposable
         return string.Concat(view.CanonicalBlocks().Select(static block => Convert.ToHexString(block.Span)));
     }
 
-    /// <summary>Takes the blocks of a state after so many commands; null: it breaks off before the completion.</summary>
+    /// <summary>
+    /// Restores a state from its blocks. <paramref name="applied"/> is the number of commands that the state reflects, or
+    /// null to abort the restore before it completes.
+    /// </summary>
     public void Restore(IEnumerable<byte[]> blocks, int? applied)
     {
         Commit();

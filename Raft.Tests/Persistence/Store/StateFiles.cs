@@ -3,10 +3,12 @@ using SQLitePCL;
 
 namespace Raft.Tests.Persistence.Store;
 
-/// <summary>Copies, damages and converts the files of an entities' state.</summary>
+/// <summary>Copies, corrupts and converts the files of an entity store.</summary>
 internal static class StateFiles
 {
-    /// <summary>Reads all files below a directory. Of an open state, that is what a crash would leave.</summary>
+    /// <summary>
+    /// Reads all files under a directory. For an open store, the result is what a crash would leave behind.
+    /// </summary>
     public static Dictionary<string, byte[]> Read(string directory) => Directory
         .GetFiles(directory, "*", SearchOption.AllDirectories)
         .ToDictionary(file => Path.GetRelativePath(directory, file), static path =>
@@ -14,7 +16,7 @@ internal static class StateFiles
             using var file = OpenShared(path);
             var bytes = new byte[file.Length];
 
-            // Windows refuses to read the bytes that SQLite locks in this file, which SQLite rebuilds anyway.
+            // Windows cannot read the bytes that SQLite locks in the -shm file. SQLite rebuilds that file anyway.
             file.ReadExactly(OperatingSystem.IsWindows() && path.EndsWith("-shm", StringComparison.Ordinal) ? [] : bytes);
             return bytes;
         });
@@ -29,7 +31,7 @@ internal static class StateFiles
         }
     }
 
-    /// <summary>Flips a bit in the last occurrence of some bytes, also in a file that is open.</summary>
+    /// <summary>Flips a bit in the last occurrence of a byte pattern, even if the file is open.</summary>
     public static void Flip(string path, ReadOnlySpan<byte> pattern)
     {
         using var file = OpenShared(path);
@@ -39,7 +41,7 @@ internal static class StateFiles
         file.WriteByte((byte)(pattern[0] ^ 1));
     }
 
-    /// <summary>Runs SQL without our VFS, as release 0.1.0 and other programs do.</summary>
+    /// <summary>Runs SQL without the checksum VFS, as release 0.1.0 and other programs do.</summary>
     public static void RunPlain(string path, string sql)
     {
         Batteries_V2.Init();
@@ -52,7 +54,10 @@ internal static class StateFiles
         }
     }
 
-    /// <summary>Writes a replica's last commit as release 0.1.0 would have it, with its garbage and its outdated heads.</summary>
+    /// <summary>
+    /// Writes a replica's last committed state in the format of release 0.1.0, including its garbage and its stale entity
+    /// heads.
+    /// </summary>
     public static void WriteFormat1(Replica source, string directory, string change = "")
     {
         var copy = string.Empty;

@@ -10,17 +10,17 @@ using Raft.Hosting;
 namespace Raft.Tests.Processes.Applications;
 
 /// <summary>
-/// What a test's process runs: an application as its users write it, with nothing said of how it stops. Its services stand in
-/// the worst order, which is that of <c>dotnet new worker</c>: the one that holds a lock comes before the actor system.
+/// A typical application without any shutdown configuration, run in a child process. Its services are registered in the worst
+/// order, which is the order of <c>dotnet new worker</c>: the service that holds a lock comes before the actor system.
 /// </summary>
 internal static class InvoiceApplication
 {
-    /// <summary>How a process is started that runs one server of the application.</summary>
-    /// <param name="number">Which one, from 0 on.</param>
-    /// <param name="ports">Where the servers listen for one another.</param>
-    /// <param name="http">Where it listens for invoices.</param>
-    /// <param name="directory">Its directory.</param>
-    /// <param name="hasOwnSystem">Whether the server has an actor system of its own.</param>
+    /// <summary>Returns the options for a process that runs one server of the application.</summary>
+    /// <param name="number">The server's zero-based number.</param>
+    /// <param name="ports">The Raft ports of all servers.</param>
+    /// <param name="http">The URL on which the process accepts invoices.</param>
+    /// <param name="directory">The working directory.</param>
+    /// <param name="hasOwnSystem">Whether the server has its own actor system.</param>
     public static HostOptions Options(int number, int[] ports, Uri http, string directory, bool hasOwnSystem)
     {
         var servers = string.Join(", ", ports.Select(
@@ -48,7 +48,8 @@ internal static class InvoiceApplication
         builder.Logging.SetMinimumLevel(LogLevel.Warning);
         builder.Services.AddHostedService<InvoiceService>();
 
-        // A busy machine may take longer over the start of three processes than a request may take, and the service would fail.
+        // On a busy machine, starting three processes may take longer than the default request timeout, which would fail the
+        // service.
         var settings = new CoordinationSettings { RequestTimeout = TimeSpan.FromMinutes(1) };
         builder.Services.AddRaft(raft => raft.AddHocon(config).AddLocks("invoices", settings));
         if (!config.GetBoolean("application.own-system"))
@@ -63,7 +64,7 @@ internal static class InvoiceApplication
         return 0;
     }
 
-    /// <summary>Has a lock as long as it runs, and writes to the group until the end.</summary>
+    /// <summary>Holds a lock while it runs, and writes to the group during shutdown.</summary>
     private sealed class InvoiceService(CoordinationClient coordination) : BackgroundService
     {
         protected override async Task ExecuteAsync(CancellationToken stoppingToken)

@@ -9,16 +9,16 @@ using Raft.Hosting;
 namespace Raft.Tests.Processes.Applications;
 
 /// <summary>
-/// What a test's process runs: a member of an Akka.Cluster whose split brain resolver keeps its lease in a group that runs
-/// elsewhere. It writes down how many members there are.
+/// An Akka.Cluster member, run in a child process, whose split brain resolver stores its lease in a remote group. It prints
+/// the number of members on every change.
 /// </summary>
 internal static class MemberApplication
 {
-    /// <summary>How a process is started that runs a member.</summary>
-    /// <param name="number">Which one, from 0 on. The first begins the cluster.</param>
-    /// <param name="ports">Where the members listen.</param>
+    /// <summary>Returns the options for a process that runs one member.</summary>
+    /// <param name="number">The member's zero-based number. Member 0 forms the cluster.</param>
+    /// <param name="ports">The ports of all members.</param>
     /// <param name="group">The address of the group's server.</param>
-    /// <param name="directory">Its directory.</param>
+    /// <param name="directory">The working directory.</param>
     public static HostOptions Options(int number, int[] ports, string group, string directory) => new()
     {
         Id = $"m{number}",

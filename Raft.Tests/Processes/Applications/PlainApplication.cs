@@ -7,7 +7,9 @@ using Raft.Tests.Documentation;
 
 namespace Raft.Tests.Processes.Applications;
 
-/// <summary>What a test's process runs: a server in an actor system, without any host, as the README shows it.</summary>
+/// <summary>
+/// A server in a plain actor system without a generic host, as shown in the README, run in a child process.
+/// </summary>
 internal static class PlainApplication
 {
     public static async Task<int> RunAsync(string file)

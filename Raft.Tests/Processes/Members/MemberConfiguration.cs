@@ -1,30 +1,36 @@
 namespace Raft.Tests.Processes.Members;
 
-/// <summary>What <see cref="ClusterMember"/> runs with.</summary>
+/// <summary>The configuration of a <see cref="ClusterMember"/>.</summary>
 internal sealed record MemberConfiguration
 {
-    /// <summary>How long the split brain resolver keeps its lease after it has downed somebody. Whole seconds.</summary>
+    /// <summary>
+    /// The time for which the split brain resolver keeps its lease after downing a member, in whole seconds.
+    /// </summary>
     public static readonly TimeSpan ReleaseAfter = TimeSpan.FromSeconds(10);
 
-    /// <summary>Which member it is, from 1 on.</summary>
+    /// <summary>The member's one-based number.</summary>
     public required int Number { get; init; }
 
-    /// <summary>How many there are.</summary>
+    /// <summary>The number of members.</summary>
     public required int Size { get; init; }
 
-    /// <summary>Where each member's server listens, as <c>host:port</c>.</summary>
+    /// <summary>Returns the address of a member's Raft server, as <c>host:port</c>.</summary>
     public required Func<int, string> Server { get; init; }
 
-    /// <summary>Where each member of the cluster listens, as <c>host:port</c>.</summary>
+    /// <summary>Returns a member's Akka.Cluster address, as <c>host:port</c>.</summary>
     public required Func<int, string> App { get; init; }
 
-    /// <summary>Whether it begins the cluster; only one may, and only once.</summary>
+    /// <summary>Whether this member forms the cluster. Only one member may do so, and only once.</summary>
     public bool Begins { get; init; }
 
-    /// <summary>Whether there is a singleton, and shards, that write their tokens: see <see cref="Work"/>.</summary>
+    /// <summary>
+    /// Whether the member runs a singleton and shards that write their fencing tokens. See <see cref="Work"/>.
+    /// </summary>
     public bool Works { get; init; }
 
-    /// <summary>How long Akka.Cluster waits for members to be reachable again, before it downs them. Whole seconds.</summary>
+    /// <summary>
+    /// The time for which Akka.Cluster waits for unreachable members before it downs them, in whole seconds.
+    /// </summary>
     public TimeSpan StableAfter { get; init; } = TimeSpan.FromSeconds(4);
 
     public override string ToString() => $$"""

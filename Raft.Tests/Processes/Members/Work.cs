@@ -7,7 +7,7 @@ using Raft.Cluster.Leases;
 namespace Raft.Tests.Processes.Members;
 
 /// <summary>
-/// A singleton and sixteen shards. Each writes the token of its lease as long as it believes that it has it: see
+/// A singleton and sixteen shards. Each writes its fencing token for as long as it believes that it holds its Akka lease. See
 /// <see cref="FencedLedger"/>.
 /// </summary>
 internal static class Work
@@ -51,7 +51,7 @@ internal static class Work
         private readonly RaftLease _lease = (RaftLease)LeaseProvider.Get(Context.System).GetLease(
             name, "akka.coordination.lease.raft", Akka.Cluster.Cluster.Get(Context.System).SelfAddress.HostPort());
 
-        // No two actor systems have the same, also at one address.
+        // The UID is unique to an actor system, even among systems at the same address.
         private readonly int _system = Akka.Cluster.Cluster.Get(Context.System).SelfUniqueAddress.Uid;
 
         private string? _sent;
@@ -62,13 +62,15 @@ internal static class Work
 
         protected override void OnReceive(object message)
         {
-            // A write takes a while to arrive. If this process stands still meanwhile, another one may have the lease by then.
+            // Simulate a write that takes time to arrive. If this process is paused meanwhile, another one may hold the lease
+            // by then.
             if (_sent is not null)
             {
                 Console.WriteLine(_sent);
             }
 
-            // Who has the same grant before and after has it now, however long this process stands still in between.
+            // If the token is the same before and after reading the clock, the lease was held at that time, however long the
+            // process was paused in between.
             _sent = _lease.Token is { } token && Stopwatch.GetTimestamp() is var now && _lease.Token == token
                 ? $"write {name} {token} {_system} {now}"
                 : null;

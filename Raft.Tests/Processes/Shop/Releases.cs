@@ -5,8 +5,8 @@ using Raft.Actors.StateMachine;
 namespace Raft.Tests.Processes.Shop;
 
 /// <summary>
-/// An application in four releases. Its types would have the same names in all of them; here they stand side by side, and so
-/// <c>PayloadName</c> gives them those.
+/// The first of an application's four releases. A real application's types would have the same names in every release. Here
+/// the releases coexist in one assembly, so <c>PayloadName</c> gives them the same names.
 /// </summary>
 internal static class Release1
 {
@@ -30,7 +30,7 @@ internal static class Release1
     }
 }
 
-/// <summary>The command, the answer and the state have a property more.</summary>
+/// <summary>Adds a property to the command, the result and the state.</summary>
 internal static class Release2
 {
     [PayloadName("Shop.Reserve")]
@@ -52,7 +52,7 @@ internal static class Release2
                 return "refused: unknown";
             }
 
-            // It would throw if a customer could be null.
+            // This would throw if the customer could be null.
             if (reserve.Customer.Length > 0)
             {
                 Current.Customers.Add(reserve.Customer);
@@ -65,7 +65,7 @@ internal static class Release2
     }
 }
 
-/// <summary>The command has a property less, in another order, and there is a new command.</summary>
+/// <summary>Removes a property from the command, reorders the others, and adds a new command.</summary>
 internal static class Release3
 {
     [PayloadName("Shop.Reserve")]
@@ -94,13 +94,13 @@ internal static class Release3
     }
 }
 
-/// <summary>From version 1 on, a count is in dozens, and snapshots have another form.</summary>
+/// <summary>From version 1 on, counts are in dozens and snapshots have a new format.</summary>
 internal static class Release4
 {
     [PayloadName("Shop.Reserved")]
     internal sealed record Reserved(long Total, int Added = 1);
 
-    // No JSON begins with it.
+    // No JSON document starts with this byte.
     private const byte Mark = 4;
 
     internal sealed class Machine : IStateMachine, IVersionedStateMachine
@@ -160,7 +160,7 @@ internal static class Release4
     }
 }
 
-/// <summary>What the first releases have in common: a state that is written as JSON.</summary>
+/// <summary>The base class of the first three releases, whose snapshots are JSON.</summary>
 internal abstract class ShopMachine<TState> : IStateMachine
     where TState : notnull
 {

@@ -5,8 +5,8 @@ using Raft.Actors.Remoting;
 namespace Raft.Tests.Processes.Shop;
 
 /// <summary>
-/// Customers of the shop, as one release of the application has them. They reserve without a pause, and count what they were
-/// told. Any failure ends them, and the test.
+/// Clients of one release of the shop. They reserve items continuously, and sum the results. Any failure stops them and fails
+/// the test.
 /// </summary>
 internal sealed class ShopLoad : IAsyncDisposable
 {
@@ -25,8 +25,9 @@ internal sealed class ShopLoad : IAsyncDisposable
     private long _answers;
     private long _dozens;
 
-    /// <param name="release">The release, from 1 on.</param>
-    /// <param name="servers">Where the servers listen.</param>
+    /// <summary>Starts the clients.</summary>
+    /// <param name="release">The one-based release number.</param>
+    /// <param name="servers">The servers' addresses.</param>
     public ShopLoad(int release, IEnumerable<string> servers)
     {
         _reserve = release switch
@@ -52,24 +53,26 @@ internal sealed class ShopLoad : IAsyncDisposable
         _customers = [.. Enumerable.Range(0, Customers).Select(_ => Task.Run(ReserveAsync))];
     }
 
-    /// <summary>Waits until some more commands are answered.</summary>
+    /// <summary>Waits until the given number of additional commands have completed.</summary>
     public Task ProgressAsync(int commands = Some)
     {
         var goal = Interlocked.Read(ref _answers) + commands;
         return UntilAsync(() => Interlocked.Read(ref _answers) >= goal);
     }
 
-    /// <summary>Waits until some commands were counted in dozens.</summary>
+    /// <summary>Waits until a number of commands have been counted in dozens.</summary>
     public Task DozensAsync() => UntilAsync(() => Interlocked.Read(ref _dozens) >= Some);
 
-    /// <summary>Takes some back, by the command that release 3 has added. The group counts them one by one then.</summary>
+    /// <summary>
+    /// Cancels reservations with the command that release 3 added. The group must still be counting single items, not dozens.
+    /// </summary>
     public async Task CancelAsync(int count)
     {
         await _client.ApplyAsync(new Release3.Cancel(Item, count));
         Interlocked.Add(ref _counted, -count);
     }
 
-    /// <summary>Ends the customers, and says what they were told altogether.</summary>
+    /// <summary>Stops the clients, and returns the total of their results.</summary>
     public async Task<long> EndAsync()
     {
         await _end.CancelAsync();
@@ -77,7 +80,7 @@ internal sealed class ShopLoad : IAsyncDisposable
         return _counted;
     }
 
-    /// <summary>What the group has counted.</summary>
+    /// <summary>Reads the group's total.</summary>
     public async Task<long> TotalAsync() => Assert.IsType<long>((await _client.ReadAsync(Item)).Result);
 
     public async ValueTask DisposeAsync()
@@ -109,7 +112,7 @@ internal sealed class ShopLoad : IAsyncDisposable
         }
     }
 
-    /// <summary>A customer that fails ends the wait as well.</summary>
+    /// <summary>Waits for a condition, and throws if a client fails first.</summary>
     private async Task UntilAsync(Func<bool> condition)
     {
         using var limit = new CancellationTokenSource(Patience);

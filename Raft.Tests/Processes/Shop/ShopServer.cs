@@ -5,10 +5,10 @@ using Raft.Hosting;
 
 namespace Raft.Tests.Processes.Shop;
 
-/// <summary>What a process of the shop runs: a server of its group, in one of the releases.</summary>
+/// <summary>A server of one release of the shop, run in a child process.</summary>
 internal static class ShopServer
 {
-    /// <summary>The types of each release, as its <c>raft.types</c> lists them.</summary>
+    /// <summary>The types that each release lists in <c>raft.types</c>.</summary>
     public static readonly ImmutableArray<ImmutableArray<Type>> Types =
     [
         [typeof(Release1.Reserve), typeof(Release1.Reserved)],
@@ -17,13 +17,13 @@ internal static class ShopServer
         [typeof(Release3.Reserve), typeof(Release3.Cancel), typeof(Release4.Reserved)],
     ];
 
-    /// <summary>The setting that lists a release's types.</summary>
+    /// <summary>Returns the <c>raft.types</c> setting of a release.</summary>
     public static Config ConfigurationOf(int release) => ConfigurationFactory.ParseString(
         $"raft.types = [{string.Join(", ", Types[release - 1].Select(static type => $"\"{type.AssemblyQualifiedName}\""))}]");
 
-    /// <summary>Runs until its process is told to end.</summary>
-    /// <param name="release">The release, from 1 on.</param>
-    /// <param name="file">The server's settings.</param>
+    /// <summary>Runs until the process is asked to shut down.</summary>
+    /// <param name="release">The one-based release number.</param>
+    /// <param name="file">The server's configuration file.</param>
     public static async Task<int> RunAsync(int release, string file)
     {
         var config = ConfigurationOf(release).WithFallback(ConfigurationFactory.ParseString(await File.ReadAllTextAsync(file)));

@@ -144,7 +144,7 @@ public sealed class DoorRulesTests
             Assert.Equal(depth > 0, Check(nested, 6) is not null);
         }
 
-        // Akka.NET looks for the type that a manifest of one names.
+        // Akka.NET would load the type that a selection's manifest names.
         Assert.NotNull(Check(Payload(6, "Any.Type, Any", Selection(Status, Supervisor))));
         Assert.NotNull(Check(Payload(6, "Any.Type, Any", Selection(Status, Supervisor)), 6));
     }
@@ -192,7 +192,8 @@ public sealed class DoorRulesTests
     }
 
     /// <summary>
-    /// Akka.Remote sends it between healthy systems: to refuse it would cost the message beside it, and a line in the log.
+    /// Akka.Remote sends empty acknowledgements between healthy systems. Rejecting one would drop the message in the same
+    /// frame and log a warning.
     /// </summary>
     [Fact]
     public void A_receipt_of_nothing_is_let_in()
@@ -229,7 +230,7 @@ public sealed class DoorRulesTests
         Assert.Null(Rules().Check(Field(2, Varint(1, 3))));
     }
 
-    /// <summary>Akka.NET would write an error in the log for each.</summary>
+    /// <summary>Akka.NET would log an error for each of these frames.</summary>
     [Fact]
     public void Instructions_that_cannot_be_read_and_messages_for_other_systems_are_refused()
     {
@@ -248,7 +249,10 @@ public sealed class DoorRulesTests
         }
     }
 
-    /// <summary>What Google's reader merges, cuts or skips could be read by Akka.NET as something that was not checked.</summary>
+    /// <summary>
+    /// Google's Protobuf reader merges, truncates or skips some fields, so Akka.NET could read such a frame differently from
+    /// the filter.
+    /// </summary>
     [Fact]
     public void Bytes_that_could_be_read_in_two_ways_are_refused()
     {

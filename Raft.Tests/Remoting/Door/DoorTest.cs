@@ -9,8 +9,10 @@ using Raft.Tests.Processes;
 
 namespace Raft.Tests.Remoting.Door;
 
-/// <summary>A server, and a stranger who reaches it over the real Akka.Remote and can send what no client would.</summary>
-/// <param name="sizes">Sizes of frames and buffers, for both.</param>
+/// <summary>
+/// Base class for tests with one server and an untrusted actor system that sends it arbitrary messages over real Akka.Remote.
+/// </summary>
+/// <param name="sizes">The frame and buffer size settings for both actor systems.</param>
 public abstract class DoorTest(string sizes = "") : IAsyncLifetime
 {
     private readonly string _address = $"akka.tcp://raft@127.0.0.1:{HostGroup.FreePorts(1)[0]}";
@@ -27,7 +29,9 @@ public abstract class DoorTest(string sizes = "") : IAsyncLifetime
 
     protected ActorSystem ServersSystem => _server!;
 
-    /// <summary>What the server has warned of since it serves, and before the last call of <see cref="ServesAsync"/>.</summary>
+    /// <summary>
+    /// The warnings and errors that the server logged between becoming ready and the last call of <see cref="ServesAsync"/>.
+    /// </summary>
     protected IReadOnlyCollection<string> Lines => _lines;
 
     public Task InitializeAsync()
@@ -49,16 +53,19 @@ public abstract class DoorTest(string sizes = "") : IAsyncLifetime
 
     protected ActorSelection Selected(string path) => StrangersSystem.ActorSelection(_address + path);
 
-    /// <summary>Behind all that was sent on the same connection, and behind all that the server has logged of it.</summary>
+    /// <summary>
+    /// Asserts that the server still applies commands. On return, it has processed and logged everything sent earlier on the
+    /// same connection.
+    /// </summary>
     protected async Task ServesAsync()
     {
         Assert.IsType<Applied>(await To("/user/raft-g").Ask<object>(new Apply("c"u8.ToArray()), Patience));
         await _listener.Ask<ActorIdentity>(new Identify(null), Patience);
     }
 
-    /// <summary>Starts the server; returns what it has warned of until it serves.</summary>
-    /// <param name="raft">Settings of the section <c>raft</c>.</param>
-    /// <param name="more">Other settings.</param>
+    /// <summary>Starts the server, and returns the warnings and errors that it logged during startup.</summary>
+    /// <param name="raft">Settings for the <c>raft</c> section.</param>
+    /// <param name="more">Additional top-level settings.</param>
     protected async Task<IReadOnlyCollection<string>> StartAsync(string raft = "", string more = "")
     {
         var config = ConfigurationFactory.ParseString($$"""
@@ -95,7 +102,10 @@ public abstract class DoorTest(string sizes = "") : IAsyncLifetime
         return early;
     }
 
-    /// <summary>The first message may be lost with a connection to an earlier server at the same address.</summary>
+    /// <summary>
+    /// Sends the first command with retries, because it may be lost on a stale connection to an earlier server at the same
+    /// address.
+    /// </summary>
     private async Task BeginAsync()
     {
         for (var tries = 0; ; tries++)
@@ -107,7 +117,7 @@ public abstract class DoorTest(string sizes = "") : IAsyncLifetime
             }
             catch (AskTimeoutException) when (tries < 5)
             {
-                // Once more.
+                // Retry.
             }
         }
 

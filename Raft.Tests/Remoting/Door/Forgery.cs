@@ -4,10 +4,10 @@ using static Raft.Fuzz.Inputs.AkkaFrame;
 
 namespace Raft.Tests.Remoting.Door;
 
-/// <summary>A message with any serializer's number, any manifest and any bytes.</summary>
+/// <summary>A forged message with an arbitrary serializer ID, manifest and payload.</summary>
 public sealed record Forgery(int Serializer, string Manifest, byte[] Bytes)
 {
-    /// <summary>What a sender's configuration needs to send these.</summary>
+    /// <summary>The configuration that an actor system needs to send forged messages.</summary>
     public static string Hocon { get; } = $$"""
         akka.actor {
           serializers.forger = "{{typeof(Forger).AssemblyQualifiedName}}"
@@ -16,22 +16,23 @@ public sealed record Forgery(int Serializer, string Manifest, byte[] Bytes)
 
         """;
 
-    /// <summary>An object as Newtonsoft.Json reads it: it names its own type.</summary>
+    /// <summary>Creates a Newtonsoft.Json payload that names its own type in <c>$type</c>.</summary>
     public static Forgery Json(string type, string members = "") =>
         new(1, string.Empty, Encoding.UTF8.GetBytes($"{{\"$type\":\"{type}\"{members}}}"));
 
-    /// <summary>As the field that a payload has in Akka.Remote's messages.</summary>
+    /// <summary>Encodes the message as the payload field of an Akka.Remote message.</summary>
     public byte[] AsField() => Field(1, Payload(Serializer, Manifest, Bytes));
 }
 
-/// <summary>Writes forgeries.</summary>
+/// <summary>Serializes a <see cref="Forgery"/> under the serializer ID that it specifies.</summary>
 public sealed class Forger(ExtendedActorSystem system) : SerializerWithStringManifest(system)
 {
     [ThreadStatic]
     private static int _number;
 
     /// <summary>
-    /// Asked for once behind each message; whoever asks at another time must not see the number of the last forgery.
+    /// The serializer ID of the message just serialized. Akka.Remote reads it once after each message, so it resets on read
+    /// and other callers see the real ID.
     /// </summary>
     public override int Identifier
     {
@@ -54,7 +55,7 @@ public sealed class Forger(ExtendedActorSystem system) : SerializerWithStringMan
     public override object FromBinary(byte[] bytes, string manifest) => throw new NotSupportedException("nobody reads a forgery");
 }
 
-/// <summary>What Akka.Remote sends, by hand: its own classes for it are not public.</summary>
+/// <summary>Builds Akka.Remote's Protobuf frames by hand, because its own classes for them are not public.</summary>
 internal static class ProtobufText
 {
     public const ulong Unnumbered = ulong.MaxValue;
@@ -68,13 +69,15 @@ internal static class ProtobufText
         .. Fixed64(5, sequence),
     ];
 
-    /// <summary>What Akka.Remote writes for one message.</summary>
+    /// <summary>Builds the frame that Akka.Remote writes for one message.</summary>
     public static byte[] Frame(ReadOnlySpan<byte> envelope) => Field(1, Field(2, envelope));
 
     public static byte[] Frame(int serializer, string manifest, ReadOnlySpan<byte> bytes) =>
         Frame(Envelope(Payload(serializer, manifest, bytes)));
 
-    /// <summary>A message to a selection: type 1 is the parent, 2 a child by name, 3 a pattern.</summary>
+    /// <summary>
+    /// Builds an actor selection message. Path element type 1 is the parent, 2 a child by name, and 3 a pattern.
+    /// </summary>
     public static byte[] Selection(ReadOnlySpan<byte> payload, params (int Type, string Name)[] path) =>
         [.. Field(1, payload), .. path.SelectMany(static part => Field(2, [.. Varint(1, part.Type), .. Field(2, part.Name)]))];
 }

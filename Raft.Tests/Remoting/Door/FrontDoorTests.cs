@@ -1,11 +1,11 @@
 namespace Raft.Tests.Remoting.Door;
 
-/// <summary>What a stranger sends to a server over the real Akka.Remote, and what becomes of it.</summary>
+/// <summary>Tests how the inbound filter handles hostile messages sent over real Akka.Remote.</summary>
 public sealed class FrontDoorTests : DoorTest
 {
     private static readonly string MarkerName = $"{typeof(Marker).FullName}, {typeof(Marker).Assembly.GetName().Name}";
 
-    /// <summary>What a stranger may send, by name.</summary>
+    /// <summary>The names of the attacks.</summary>
     public static TheoryData<string> Hostile => [.. Attacks.Keys];
 
     private static Dictionary<string, Action<FrontDoorTests>> Attacks { get; } = new()
@@ -38,7 +38,7 @@ public sealed class FrontDoorTests : DoorTest
             Attacks[attack](this);
         }
 
-        // On the same connection, behind all of it; and once more, for what works on in the background.
+        // The first call follows the attack on the same connection. The second gives background work time to finish.
         await ServesAsync();
         await ServesAsync();
         Assert.Equal((made, deployed), (Marker.Made, MarkerActor.Made));
@@ -46,7 +46,7 @@ public sealed class FrontDoorTests : DoorTest
         Assert.InRange(Lines.Count, 1, 2);
     }
 
-    /// <summary>What the tests above rest on: without the door the very same is read.</summary>
+    /// <summary>The control case for the attack tests: with the filter disabled, the same message is deserialized.</summary>
     [Fact]
     public async Task Without_the_door_an_attack_creates_its_object()
     {
@@ -82,7 +82,9 @@ public sealed class FrontDoorTests : DoorTest
         Assert.Equal(made + 1, Marker.Made);
     }
 
-    /// <summary>Counts what is made of it by Newtonsoft.Json, as a stand-in for what does harm when it is made.</summary>
+    /// <summary>
+    /// Counts how often Newtonsoft.Json instantiates it. Stands in for a type whose constructor is harmful.
+    /// </summary>
     public sealed class Marker
     {
         private static int _made;

@@ -10,7 +10,7 @@ using static Raft.Tests.Remoting.Door.ProtobufText;
 
 namespace Raft.Tests.Remoting.Door;
 
-/// <summary>What a peer may say by its certificate, frame by frame.</summary>
+/// <summary>Tests which frames a peer may send, given the identity in its certificate.</summary>
 public sealed class HolderRulesTests : IDisposable
 {
     private const string Own = "raft://bank/server/n1";
@@ -45,7 +45,8 @@ public sealed class HolderRulesTests : IDisposable
             Assert.Contains("of server 'n1' of group 'bank'", refusal.Reason, StringComparison.Ordinal);
             Assert.True(refusal.IsOfIdentity);
 
-            // Nor to a selection, nor where a careless operator has opened our own serializer.
+            // The message is also rejected inside an actor selection, and when an operator has put the Raft serializer on the
+            // allowlist.
             var payload = Payload(
                 RaftMessageSerializer.FixedIdentifier, Serializer.Manifest(message), Serializer.ToBinary(message));
             Assert.NotNull(Rules().Check(Frame(6, "", Selection(payload, Supervisor)), holder));
@@ -119,7 +120,7 @@ public sealed class HolderRulesTests : IDisposable
             Assert.Contains(reason, refusal.Value.Reason, StringComparison.Ordinal);
         }
 
-        // Where certificates are not checked against hosts, the list alone counts.
+        // With hostname validation off, only raft.servers is checked.
         Assert.Equal(
             reason is null || reason.StartsWith("not for", StringComparison.Ordinal),
             Rules(checksHosts: false).Check(Handshake(origin), Holder(uri)) is null);
@@ -137,7 +138,7 @@ public sealed class HolderRulesTests : IDisposable
     [Fact]
     public void A_message_that_the_door_refuses_to_anyone_is_refused_for_that_reason()
     {
-        // Else it would be let in where identities are only logged.
+        // Otherwise the message would be admitted when identity violations are only logged.
         var refusal = Rules().Check(Frame(1, "", "{}"u8), CertificateHolder.Nobody);
         Assert.Equal((RefusalKind.Serializer, false), (refusal?.Kind, refusal?.IsOfIdentity));
     }

@@ -4,15 +4,20 @@ using Raft.Tests.Infrastructure;
 namespace Raft.Tests.Remoting.Door;
 
 /// <summary>
-/// What passes the door, for the group needs it, and makes no sense or is nobody's right: over the real Akka.Remote.
+/// Tests malformed and unauthorized Raft messages, which pass the inbound filter because the group needs their serializer.
+/// Uses real Akka.Remote.
 /// </summary>
-/// <remarks>They run alone, because one of them counts the allocations of the whole process.</remarks>
+/// <remarks>
+/// These tests do not run in parallel with others, because one of them measures the allocations of the whole process.
+/// </remarks>
 [Collection(Processes.ProcessGroup.Name)]
 public sealed class StrangersTests() : DoorTest(Sizes)
 {
     private const string Sizes = "maximum-frame-size = 9MiB, send-buffer-size = 9MiB, receive-buffer-size = 9MiB";
 
-    /// <summary>Akka.Remote writes a line with the exception for each message that cannot be read, to whomever it goes.</summary>
+    /// <summary>
+    /// By default, Akka.Remote logs an exception for every message that fails to deserialize, whatever its recipient.
+    /// </summary>
     [Fact]
     public async Task Malformed_messages_give_a_line_a_kind_however_many_there_are()
     {
@@ -32,13 +37,13 @@ public sealed class StrangersTests() : DoorTest(Sizes)
 
         await ServesAsync();
 
-        // Those that are not known are one kind.
+        // All unknown manifests count as one kind.
         Assert.Equal(5, Lines.Count(static line => line.Contains("that makes no sense", StringComparison.Ordinal)));
         Assert.InRange(Lines.Count, 5, 6);
         Assert.All(Lines, static line => Assert.True(line.Length < 2000 && !line.Any(char.IsControl), line));
     }
 
-    /// <summary>Peers' messages that can be read, with another sender, term, group and version in each.</summary>
+    /// <summary>Sends well-formed peer messages with varying senders, recipients, terms, groups and versions.</summary>
     [Fact]
     public async Task Forged_senders_give_a_line_a_kind_however_many_there_are()
     {
@@ -80,7 +85,7 @@ public sealed class StrangersTests() : DoorTest(Sizes)
             Assert.InRange(answer.Reason.Length, 1, 1000);
         }
 
-        // The frames alone are 160 MB, here on both sides, in each of the buffers that Akka.NET copies them to.
+        // The frames alone total 160 MB, and Akka.NET copies them into several buffers on both sides.
         Assert.InRange(GC.GetTotalAllocatedBytes(precise: true) - before, 0, 3_000_000_000);
         await ServesAsync();
         var told = Assert.Single(Lines, static line => line.Contains("refused a request", StringComparison.Ordinal));
@@ -89,7 +94,7 @@ public sealed class StrangersTests() : DoorTest(Sizes)
         Assert.InRange(Lines.Count, 1, 3);
     }
 
-    /// <summary>A stranger may name an actor of the server's own as the sender.</summary>
+    /// <summary>An attacker can name one of the server's own actors as the sender.</summary>
     [Fact]
     public async Task Nobody_from_another_process_shuts_a_server_down()
     {

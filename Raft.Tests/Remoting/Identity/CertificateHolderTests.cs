@@ -5,7 +5,7 @@ using Raft.Tests.Processes;
 
 namespace Raft.Tests.Remoting.Identity;
 
-/// <summary>Whose a certificate is.</summary>
+/// <summary>Tests how server and client identities are derived from a certificate.</summary>
 public sealed class CertificateHolderTests : IDisposable
 {
     private readonly Certificates _authority = new("an authority");

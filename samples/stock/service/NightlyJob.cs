@@ -4,8 +4,9 @@ using Raft.Coordination.Client;
 namespace Samples.Stock;
 
 /// <summary>
-/// Closes each day soon after midnight (UTC). The lock lets one process work at a time. The warehouse remembers the last day, so
-/// none is closed twice, and a night in which all were down is made up for.
+/// Closes each day shortly after midnight (UTC). The lock ensures that only one process runs the job at a time. The warehouse
+/// stores the last closed day, so no day is closed twice, and a run missed while all servers were down happens after they
+/// restart.
 /// </summary>
 public sealed class NightlyJob(CoordinationClient locks, IRaftGroup<StockCommand, Receipt> stock, ILogger<NightlyJob> log)
     : BackgroundService

@@ -11,7 +11,7 @@ builder.Services.AddRaft(raft => raft
     .AddLocks());
 builder.Services.AddHostedService<NightlyJob>();
 
-// Without a collector the exporter would hold up the end of the process.
+// Without a collector, the exporter would delay process shutdown.
 if (builder.Configuration["OTEL_EXPORTER_OTLP_ENDPOINT"] is not null)
 {
     builder.Services.AddOpenTelemetry().UseOtlpExporter();
@@ -42,7 +42,7 @@ static async Task<IResult> AnswerAsync(Task<Receipt> booking)
     }
     catch (RaftRequestException failure)
     {
-        // After 503 the caller may send it again. After 504 it may have been booked.
+        // After 503 the caller can safely retry. After 504 the command may have been applied.
         return Results.Problem(failure.Message, statusCode: failure.Outcome == Outcome.NotDone ? 503 : 504);
     }
 }

@@ -8,15 +8,18 @@ public sealed record Deliver(string Item, int Count) : StockCommand;
 
 public sealed record Sell(string Item, int Count) : StockCommand;
 
-/// <summary>Takes the inventory. The day is in the command, because the servers' clocks differ.</summary>
+/// <summary>A command that takes the day's inventory. It carries the date, because the servers' clocks differ.</summary>
 public sealed record CloseDay(DateOnly Day) : StockCommand;
 
-/// <summary>How many pieces there are after a command, and the reason if it was refused.</summary>
+/// <summary>The result of a command: the quantity in stock, and the reason if the command was refused.</summary>
 public sealed record Receipt(long Count, string? Refusal = null);
 
 public sealed record Books(Dictionary<string, long> Items, DateOnly LastClosed);
 
-/// <summary>The stock and its rules. Each server has one, and all get the same commands in the same order.</summary>
+/// <summary>
+/// The state machine that holds the stock and enforces its rules. Every server has an instance, and all instances apply the
+/// same commands in the same order.
+/// </summary>
 public sealed class Warehouse : IStateMachine
 {
     private Books _books = new([], DateOnly.MinValue);

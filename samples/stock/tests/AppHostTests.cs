@@ -9,7 +9,7 @@ using Xunit;
 
 namespace Samples.Stock.Tests;
 
-/// <summary>Three real processes, started by Aspire.</summary>
+/// <summary>Tests three real server processes started by Aspire.</summary>
 public sealed class AppHostTests : IDisposable
 {
     private readonly DirectoryInfo _data = Directory.CreateTempSubdirectory("stock-");
@@ -20,7 +20,7 @@ public sealed class AppHostTests : IDisposable
     {
         var builder = await DistributedApplicationTestingBuilder.CreateAsync<Projects.AppHost>();
 
-        // A test has data of its own, and no dashboard that would take telemetry.
+        // Each test uses its own data directory, and has no dashboard to receive telemetry.
         foreach (var server in builder.Resources.OfType<ProjectResource>())
         {
             builder.CreateResourceBuilder(server).WithEnvironment("Raft__Storage__Directory", _data.FullName)
@@ -67,7 +67,10 @@ public sealed class AppHostTests : IDisposable
     private Task<ResourceEvent> UntilAsync(DistributedApplication app, string name, Func<CustomResourceSnapshot, bool> holds) =>
         app.ResourceNotifications.WaitForResourceAsync(name, change => holds(change.Snapshot), _patience.Token);
 
-    /// <summary>Asks until a count is answered: a request may meet an election. A second delivery does no harm here.</summary>
+    /// <summary>
+    /// Retries a request until it returns a count, because it may fail during an election. A duplicate delivery is harmless
+    /// in this test.
+    /// </summary>
     private async Task<long> CountAsync(HttpClient server, HttpMethod method, string path)
     {
         while (true)

@@ -21,7 +21,7 @@ var app = builder.Build();
 app.MapPost("/{item}", (string item, IRaftGroup<string, long> shelf) => shelf.ApplyAsync(item));
 app.MapPost("/{item}/{count:long}", async (string item, long count, RaftClient shelf) =>
 {
-    // While a server knows only the old meaning, the leader refuses this, and the client tries again.
+    // While any server supports only version 0, the leader rejects this command and the client retries.
     var command = new Apply($"{item} {count}") { MinimumVersion = 1 };
     return (await shelf.RequestAsync<Applied>(command, TimeSpan.FromSeconds(30))).Result;
 });

@@ -4,8 +4,8 @@ using Raft.Actors.StateMachine;
 namespace Samples.Upgrade;
 
 /// <summary>
-/// What lies on a shelf. A command is the name of an item, one of which is put there. New in version 1: a number may follow the
-/// name, and the shelf knows when something was last put there.
+/// A state machine that counts the items on a shelf. A command is an item name, and adds one of that item. New in version 1:
+/// a quantity may follow the name, and the shelf records the time of the last change.
 /// </summary>
 public sealed class Shelf : IStateMachine, IVersionedStateMachine
 {
@@ -35,7 +35,10 @@ public sealed class Shelf : IStateMachine, IVersionedStateMachine
 
     public object? Query(object query) => _items.GetValueOrDefault((string)query);
 
-    /// <summary>While the group is at version 0, servers with the old software may have to read it.</summary>
+    /// <summary>
+    /// Writes the old format while the group is at version 0, because servers with the old software may have to read the
+    /// snapshot.
+    /// </summary>
     public IStateMachineSnapshot TakeSnapshot() => new StreamSnapshot(stream =>
     {
         if (_version == 0)
@@ -48,7 +51,7 @@ public sealed class Shelf : IStateMachine, IVersionedStateMachine
         }
     });
 
-    /// <summary>The old form is an object, and the new one a list of one.</summary>
+    /// <summary>Reads both formats: the old one is a JSON object, and the new one is an array with one element.</summary>
     public IStateMachineRestore BeginRestore() => new StreamRestore(stream =>
     {
         var json = JsonSerializer.Deserialize<JsonElement>(stream);

@@ -3,7 +3,7 @@ using Raft.Actors.StateMachine;
 
 namespace Samples.Upgrade;
 
-/// <summary>What lies on a shelf. A command is the name of an item, one of which is put there.</summary>
+/// <summary>A state machine that counts the items on a shelf. A command is an item name, and adds one of that item.</summary>
 public sealed class Shelf : IStateMachine
 {
     private SortedDictionary<string, long> _items = new(StringComparer.Ordinal);

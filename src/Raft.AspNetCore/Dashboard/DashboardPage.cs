@@ -3,7 +3,8 @@ using System.Reflection;
 namespace Raft.AspNetCore.Dashboard;
 
 /// <summary>
-/// The dashboard's page at <c>/</c>. It is embedded in the package, holds no data, and asks nobody but this server.
+/// Serves the dashboard page at <c>/</c>. The page is an embedded resource, contains no data, and sends requests only to this
+/// server.
 /// </summary>
 internal static class DashboardPage
 {
@@ -11,15 +12,18 @@ internal static class DashboardPage
         "default-src 'none'; script-src 'self'; style-src 'self'; img-src data:; connect-src 'self'; frame-ancestors 'none'; "
         + "base-uri 'none'; form-action 'none'";
 
-    /// <summary>Maps the page and its files.</summary>
-    /// <param name="routes">The place.</param>
-    /// <param name="sendsToLogin">May answer in the page's place, and then says so.</param>
+    /// <summary>Maps the page and its static files.</summary>
+    /// <param name="routes">The route builder.</param>
+    /// <param name="sendsToLogin">
+    /// Optionally challenges the user, and returns true if it has written the response instead of the page.
+    /// </param>
     public static void Map(IEndpointRouteBuilder routes, Func<HttpContext, Task<bool>>? sendsToLogin = null)
     {
         var page = FileOf("index.html", "text/html; charset=utf-8");
         routes.MapGet("/", async context =>
         {
-            // The page's links are relative, so its address must end with a slash. A proxy may have put a prefix before it.
+            // The page uses relative links, so its URL must end with a slash. The redirect is relative too, because a proxy
+            // may have added a prefix.
             if ((context.Request.PathBase + context.Request.Path).ToUriComponent().Split('/')[^1] is { Length: > 0 } last)
             {
                 context.Response.Redirect($"./{last}/{context.Request.QueryString}");

@@ -4,29 +4,29 @@ using Raft.Actors.Protocol;
 
 namespace Raft.AspNetCore.Dashboard;
 
-/// <summary>A group's state at a moment.</summary>
-/// <param name="Time">When.</param>
-/// <param name="CommitIndex">The last entry known to be committed.</param>
-/// <param name="Term">The term.</param>
-/// <param name="Leader">The leader's id; null if none was known.</param>
-/// <param name="Times">How long commands took; null if there were none since the moment before.</param>
+/// <summary>A periodic sample of a group's state.</summary>
+/// <param name="Time">When the sample was taken.</param>
+/// <param name="CommitIndex">The highest index known to be committed.</param>
+/// <param name="Term">The current term.</param>
+/// <param name="Leader">The leader's id, or null if no leader was known.</param>
+/// <param name="Times">The command latencies, or null if there were no commands since the previous sample.</param>
 internal sealed record Moment(DateTimeOffset Time, long CommitIndex, long Term, string? Leader, CommandTimes? Times);
 
-/// <summary>Something that an operator may want to know.</summary>
-/// <param name="Time">When this server saw it.</param>
-/// <param name="Text">The event, in words.</param>
-/// <param name="IsWarning">Whether it is bad news.</param>
+/// <summary>An event shown on the dashboard.</summary>
+/// <param name="Time">When this server observed the event.</param>
+/// <param name="Text">The description of the event.</param>
+/// <param name="IsWarning">Whether the event indicates a problem.</param>
 internal sealed record GroupEvent(DateTimeOffset Time, string Text, bool IsWarning);
 
-/// <summary>A server's record of its group's last ten minutes.</summary>
-/// <param name="Own">The server's own state; null while it has none to report.</param>
-/// <param name="Leader">The leader's state; null while none is heard.</param>
-/// <param name="Moments">The oldest first, one every <see cref="Interval"/>.</param>
-/// <param name="Events">The latest first.</param>
+/// <summary>A server's record of the last ten minutes of its group.</summary>
+/// <param name="Own">This server's status, or null if it is unavailable.</param>
+/// <param name="Leader">The leader's status, or null if no leader has responded recently.</param>
+/// <param name="Moments">The samples, oldest first, one per <see cref="Interval"/>.</param>
+/// <param name="Events">The events, newest first.</param>
 internal sealed record GroupHistory(
     RaftStatus? Own, RaftStatus? Leader, ImmutableList<Moment> Moments, ImmutableList<GroupEvent> Events)
 {
-    /// <summary>How far apart moments are.</summary>
+    /// <summary>The sampling interval.</summary>
     public static readonly TimeSpan Interval = TimeSpan.FromSeconds(5);
 
     private const int MostMoments = 121;
@@ -34,7 +34,7 @@ internal sealed record GroupHistory(
 
     public static GroupHistory Empty { get; } = new(null, null, [], []);
 
-    /// <summary>Adds the present moment.</summary>
+    /// <summary>Returns the history with a sample of the current state added.</summary>
     public GroupHistory Remember(DateTimeOffset now)
     {
         var (commitIndex, term) = Leader is { } leader
@@ -46,7 +46,7 @@ internal sealed record GroupHistory(
         return this with { Moments = (Moments.Count < MostMoments ? Moments : Moments.RemoveAt(0)).Add(moment) };
     }
 
-    /// <summary>Adds what was observed, if it is worth a line.</summary>
+    /// <summary>Returns the history with an event added, if the observation is relevant to operators.</summary>
     public GroupHistory Remember(RaftObservation observed, DateTimeOffset now)
     {
         (string Text, bool IsWarning)? line = observed switch

@@ -4,15 +4,15 @@ using Raft.Actors.Protocol;
 
 namespace Raft.AspNetCore.Dashboard;
 
-/// <summary>Asks for the <see cref="GroupHistory"/>.</summary>
+/// <summary>Requests the <see cref="GroupHistory"/>.</summary>
 internal sealed record GetHistory
 {
     public static GetHistory Instance { get; } = new();
 }
 
 /// <summary>
-/// Remembers what happens to a group. It asks its own server and the leader, which alone knows how far the others are, so that
-/// each server can show the whole group.
+/// Records a group's history. It polls the local server and also the leader, which alone tracks the followers' progress, so
+/// that every server can show the whole group.
 /// </summary>
 internal sealed class HistoryActor : ReceiveActor, IWithTimers
 {
@@ -25,10 +25,11 @@ internal sealed class HistoryActor : ReceiveActor, IWithTimers
     private GroupHistory _history = GroupHistory.Empty;
     private DateTimeOffset _heardLeaderAt;
 
+    /// <summary>Creates the actor.</summary>
     /// <param name="group">The group's name.</param>
-    /// <param name="self">The id of this process's server.</param>
-    /// <param name="raft">That server.</param>
-    /// <param name="time">The time.</param>
+    /// <param name="self">The id of the local server.</param>
+    /// <param name="raft">The local server's actor.</param>
+    /// <param name="time">The clock.</param>
     public HistoryActor(string group, ServerId self, IActorRef raft, TimeProvider time)
     {
         (_group, _self, _raft) = (group, self, raft);
@@ -39,7 +40,7 @@ internal sealed class HistoryActor : ReceiveActor, IWithTimers
         });
         Receive<GetHistory>(_ =>
         {
-            // The answer waits for the latest news, but not for a leader that is silent.
+            // Refresh the status before responding, but do not wait long for an unresponsive leader.
             _waiting.Add(Sender);
             if (_waiting.Count == 1)
             {
@@ -83,7 +84,7 @@ internal sealed class HistoryActor : ReceiveActor, IWithTimers
         {
             _history = _history with { Own = status };
 
-            // A resting leader has no news, and a process may have a thousand groups.
+            // Poll a quiescent leader only on demand: its status does not change, and a process may have a thousand groups.
             if (status is { Role: not RaftRole.Leader, LeaderAddress: { } leader } && (!status.IsResting || _waiting.Count > 0))
             {
                 Context.ActorSelection($"{leader}/user/raft-{_group}").Tell(new GetStatus());

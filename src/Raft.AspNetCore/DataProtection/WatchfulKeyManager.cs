@@ -5,8 +5,8 @@ using Microsoft.AspNetCore.DataProtection.KeyManagement;
 namespace Raft.AspNetCore.DataProtection;
 
 /// <summary>
-/// Renews the key ring when another process has changed the keys. ASP.NET Core by itself looks once a day. But the servers of a
-/// new group all wait for the first election, find no key, and each makes its own.
+/// Refreshes the key ring when another process changes the keys. By default ASP.NET Core refreshes it only once a day. That
+/// is not enough, because the servers of a new group all wait for the first election, find no key, and each create their own.
 /// </summary>
 [SuppressMessage("Design", "CA1001", Justification = "Key rings keep the tokens, and a source without a timer holds nothing.")]
 internal sealed class WatchfulKeyManager(XmlKeyManager keys) : IKeyManager
@@ -15,7 +15,7 @@ internal sealed class WatchfulKeyManager(XmlKeyManager keys) : IKeyManager
 
     private readonly Lock _lock = new();
 
-    // Null while no key ring has been begun since the last change.
+    // Null until a key ring refresh has started after the last change.
     private volatile CancellationTokenSource? _fresh;
 
     public IReadOnlyCollection<IKey> GetAllKeys() => keys.GetAllKeys();
@@ -48,8 +48,9 @@ internal sealed class WatchfulKeyManager(XmlKeyManager keys) : IKeyManager
     }
 
     /// <summary>
-    /// Only a use renews an expired key ring, and that use still gets the old one. So this makes the use, and not a user's
-    /// request. It takes a second one if a renewal from before the change is under way.
+    /// Expires the key ring, and calls the protector until a refresh starts. An expired ring is refreshed only on use, and
+    /// that use still gets the old ring, so it must not be a user's request. A second call is needed if a refresh from before
+    /// the change is in progress.
     /// </summary>
     public async Task RefreshAsync(IDataProtector protector, CancellationToken stopping)
     {

@@ -7,10 +7,10 @@ using Raft.AspNetCore.Requests;
 
 namespace Raft.AspNetCore.Endpoints;
 
-/// <summary>The dashboard's data: <c>/dashboard</c>. The page itself is <see cref="DashboardPage"/>.</summary>
-/// <param name="history">The actor that remembers it.</param>
-/// <param name="health">Knows the disk.</param>
-/// <param name="process">The process around the group.</param>
+/// <summary>Serves the dashboard's data at <c>/dashboard</c>. <see cref="DashboardPage"/> serves the page itself.</summary>
+/// <param name="history">The group's <see cref="HistoryActor"/>.</param>
+/// <param name="health">Provides the disk usage.</param>
+/// <param name="process">The process that hosts the group.</param>
 internal sealed class DashboardEndpoints(IActorRef history, ServerHealth health, ServedProcess process)
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
@@ -41,7 +41,9 @@ internal sealed class DashboardEndpoints(IActorRef history, ServerHealth health,
         };
     }
 
-    /// <summary>The leader knows the group's last check, and this server its own problem.</summary>
+    /// <summary>
+    /// Combines the leader's result of the last consistency check with this server's own integrity problem.
+    /// </summary>
     private static IntegrityStatus? IntegrityOf(RaftStatus? own, RaftStatus? leader) => own is null || leader is null
         ? (own ?? leader)?.Integrity
         : own.Integrity with
@@ -79,7 +81,7 @@ internal sealed class DashboardEndpoints(IActorRef history, ServerHealth health,
             own?.NotServing,
             Integrity = IntegrityOf(own, leader) is { } integrity ? VerifyEndpoints.Show(integrity) : null,
 
-            // A server that waits to be added has an empty log.
+            // An empty log means that the server is waiting to be added, not that it was removed.
             WasRemoved = own is { LastLogIndex: > 0 } && !health.IsMember(own),
             Leader = leader?.ServerId.Value,
             latest?.Term,

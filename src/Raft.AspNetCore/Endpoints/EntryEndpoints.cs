@@ -5,7 +5,9 @@ using Raft.AspNetCore.Requests;
 
 namespace Raft.AspNetCore.Endpoints;
 
-/// <summary>Entries of the log, for operators: <c>POST /entries/{index}/skip?term=TERM</c> has the group skip an entry.</summary>
+/// <summary>
+/// The operator endpoint <c>POST /entries/{index}/skip?term=TERM</c>, which makes all replicas skip a log entry.
+/// </summary>
 internal sealed class EntryEndpoints(RaftGateway gateway, EndpointSettings settings)
 {
     public static void Map(IEndpointRouteBuilder routes, Func<HttpContext, EntryEndpoints> of) =>

@@ -5,7 +5,7 @@ using Raft.AspNetCore.Requests;
 
 namespace Raft.AspNetCore.Endpoints;
 
-/// <summary>The endpoints that every group has, whatever its state machine is.</summary>
+/// <summary>The endpoints common to all groups, regardless of their state machine.</summary>
 internal sealed class GroupEndpoints
 {
     private readonly MemberEndpoints _members;
@@ -27,9 +27,11 @@ internal sealed class GroupEndpoints
         _dashboard = new(history, health, process);
     }
 
-    /// <summary>Maps them, each with the role that it needs.</summary>
-    /// <param name="routes">The place.</param>
-    /// <param name="of">Finds a request's group. An application maps its routes before its groups run.</param>
+    /// <summary>Maps the endpoints, each with its required role.</summary>
+    /// <param name="routes">The route builder.</param>
+    /// <param name="of">
+    /// Resolves a request's group. This is deferred, because an application maps its routes before its groups start.
+    /// </param>
     public static void Map(IEndpointRouteBuilder routes, Func<HttpContext, GroupEndpoints> of)
     {
         var readable = routes.Needing(Role.Read, Role.Operate);

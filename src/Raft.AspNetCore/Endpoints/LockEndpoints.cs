@@ -10,15 +10,16 @@ using Done = Raft.Coordination.Messages.Done;
 namespace Raft.AspNetCore.Endpoints;
 
 /// <summary>
-/// Locks and counters for whoever speaks HTTP: <c>/locks/{name}</c> and <c>/counters/{name}</c>. A holder's time counts from when
-/// it sent its last successful request. Therefore nothing here renews a lock for it.
+/// The HTTP endpoints for locks and counters: <c>/locks/{name}</c> and <c>/counters/{name}</c>. A holder measures its time to
+/// live from when it sent its last successful request, so the server never renews a lock on its behalf.
 /// </summary>
 internal sealed class LockEndpoints
 {
-    /// <summary>The routes' parameter with the name.</summary>
+    /// <summary>The route parameter that holds the lock or counter name.</summary>
     public const string NameParameter = "resource";
 
-    // In milliseconds, from the last request on. Longer than a request may wait.
+    // How long a waiter keeps its queue position after its last request, in milliseconds. It is longer than a single request
+    // may wait.
     private const long PlaceIsKept = 10_000;
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
@@ -29,7 +30,10 @@ internal sealed class LockEndpoints
     public LockEndpoints(RaftGateway gateway, EndpointSettings settings) => (_groupOf, _settings) =
         ((context, deadline) => new LockGroup(gateway, context.Connection.RemoteIpAddress, deadline), settings);
 
-    /// <summary>Serves partitioned locks. Each request goes to the slot in which the C# client looks for that name.</summary>
+    /// <summary>
+    /// Creates endpoints for partitioned locks. Each request is routed to the same slot that the .NET client uses for that
+    /// name.
+    /// </summary>
     public LockEndpoints(PartitionClient partitions, EndpointSettings settings) => (_groupOf, _settings) = (
         (context, deadline) => new PartitionedLockGroup(
             partitions.For(CoordinationClient.PartitionKeyOf(LockRequest.NameIn(Target(context)))), deadline),
@@ -48,7 +52,9 @@ internal sealed class LockEndpoints
 
     private static string NewOwner() => Guid.NewGuid().ToString("N");
 
-    /// <summary>Renewals and releases are of somebody who has the lock, and knows as whom.</summary>
+    /// <summary>
+    /// Rejects a renewal or release without an owner. Unlike an acquisition, it cannot use a generated owner name.
+    /// </summary>
     private static string NoOwner() => throw new RequestRefusedException(
         StatusCodes.Status400BadRequest, "the parameter 'owner' is missing; use the one that POST was answered");
 
@@ -92,8 +98,9 @@ internal sealed class LockEndpoints
     }
 
     /// <summary>
-    /// Takes the lock, or a place in line. A client that repeats the request with the owner's name keeps its lock or its place.
-    /// A claim that it has begun under another name ends with it, as nobody could ask for that again.
+    /// Acquires the lock, or joins its wait queue. A client that repeats the request with the same owner keeps its lock or
+    /// queue position. An unsuccessful claim with a generated owner is cancelled when the request ends, because the client
+    /// cannot refer to it again.
     /// </summary>
     private async Task AcquireAsync(HttpContext context, ICoordinationGroup group)
     {
@@ -101,7 +108,7 @@ internal sealed class LockEndpoints
         var (owner, life, isHeld) = (wanted.Claim.Owner, 0L, false);
         try
         {
-            // A place in line is kept for a while only: the client may never ask again.
+            // The queue position expires quickly, because the client may never retry.
             var enter = new Enter(owner, Math.Min(wanted.TimeToLive, PlaceIsKept));
             var entered = await EnterTwiceAsync(group, enter, context.RequestAborted);
             if (entered is Entered alive)
@@ -137,14 +144,16 @@ internal sealed class LockEndpoints
         return results.MinBy(static result => (result as Entered)?.Life ?? 0)!;
     }
 
-    /// <returns>Whether the client was told that it has the lock.</returns>
+    /// <summary>Acquires the lock for a registered owner, and writes the response.</summary>
+    /// <returns>Whether the response granted the lock.</returns>
     private async Task<bool> AcquireAsync(HttpContext context, ICoordinationGroup group, LockRequest wanted, long life)
     {
         var (name, claim, aborted) = (wanted.Name, wanted.Claim, context.RequestAborted);
         var acquire = new Acquire(
             name, claim.Owner, claim.Ticket, wanted.Wait > TimeSpan.Zero, wanted.Permits, life, wanted.TimeToLive);
 
-        // The lock must be worth having when the answer comes, and the answer must come in time.
+        // Limit the wait, so that the lock still has a useful time to live when the response arrives, and the response
+        // arrives before the request times out.
         var patience = Deadline.After(wanted.Wait)
             .AtMost(TimeSpan.FromMilliseconds(wanted.TimeToLive) / 2)
             .AtMost(_settings.RequestTimeout / 2)
@@ -188,7 +197,10 @@ internal sealed class LockEndpoints
             JsonAnswer.ErrorAsync(context, StatusCodes.Status409Conflict, reason, Outcome.NotDone);
     }
 
-    /// <summary>The lock is taken by now, so a refusal of this command must not tell the client that nothing was done.</summary>
+    /// <summary>
+    /// Publishes the holder's value. The lock is already held at this point, so a failure is reported with an unknown outcome
+    /// rather than as not done.
+    /// </summary>
     private async Task<CoordinationAnswer> ProclaimAsync(ICoordinationGroup group, Proclaim proclaim, CancellationToken aborted)
     {
         try
@@ -205,8 +217,8 @@ internal sealed class LockEndpoints
     }
 
     /// <summary>
-    /// Ends an owner for which nobody asks again, whether its client still listens or not. If the group does not answer in time,
-    /// the owner's own time ends it.
+    /// Removes an owner that will not be used again, even if its client has disconnected. If the group does not respond in
+    /// time, the owner expires after its time to live.
     /// </summary>
     private async Task EndAsync(HttpContext context, Leave leave)
     {

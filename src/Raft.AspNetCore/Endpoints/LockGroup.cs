@@ -8,19 +8,21 @@ using Raft.Coordination.Messages;
 
 namespace Raft.AspNetCore.Endpoints;
 
-/// <summary>A group that gives out locks, as one HTTP client sees it.</summary>
-/// <param name="gateway">The way to this server's node.</param>
-/// <param name="client">The client's address.</param>
-/// <param name="deadline">When all of the client's request must be answered.</param>
+/// <summary>Sends one HTTP request's commands and queries to a lock group.</summary>
+/// <param name="gateway">The gateway to the local node.</param>
+/// <param name="client">The HTTP client's address.</param>
+/// <param name="deadline">The deadline of the whole HTTP request.</param>
 internal sealed class LockGroup(RaftGateway gateway, IPAddress? client, Deadline deadline) : ICoordinationGroup
 {
-    /// <exception cref="GatewayFailureException">The command was not applied, or that is not known.</exception>
+    /// <summary>Applies a coordination command.</summary>
+    /// <exception cref="GatewayFailureException">The command was not applied, or its outcome is unknown.</exception>
     public async Task<CoordinationAnswer> ApplyAsync(
         CoordinationCommand command, TimeSpan timeout, CancellationToken cancellation) =>
         CoordinationJson.ReadAnswer(Carried(await gateway.WriteAsync(
             CoordinationJson.Write(command), session: null, client, deadline.AtMost(timeout), cancellation)));
 
-    /// <exception cref="GatewayFailureException">There was no answer.</exception>
+    /// <summary>Reads a resource's holders and waiters.</summary>
+    /// <exception cref="GatewayFailureException">The read failed or timed out.</exception>
     public async Task<ResourceInfo> InspectAsync(string name, CancellationToken cancellation)
     {
         ReadOnlyMemory<byte> query = CoordinationJson.Write(new Inspect(name));
@@ -33,16 +35,18 @@ internal sealed class LockGroup(RaftGateway gateway, IPAddress? client, Deadline
         : throw new GatewayFailureException(answer);
 }
 
-/// <summary>The slot of a partitioned group that holds one lock, as one HTTP request sees it.</summary>
+/// <summary>Sends one HTTP request's commands and queries to the slot of a partitioned group that holds its lock.</summary>
 internal sealed class PartitionedLockGroup(RaftClient slot, Deadline deadline) : ICoordinationGroup
 {
     private readonly CoordinationGroup _group = new(slot);
 
-    /// <exception cref="GatewayFailureException">The command was not applied, or that is not known.</exception>
+    /// <summary>Applies a coordination command.</summary>
+    /// <exception cref="GatewayFailureException">The command was not applied, or its outcome is unknown.</exception>
     public Task<CoordinationAnswer> ApplyAsync(CoordinationCommand command, TimeSpan timeout, CancellationToken cancellation) =>
         TranslateAsync(_group.ApplyAsync(command, deadline.AtMost(timeout).Remaining, cancellation));
 
-    /// <exception cref="GatewayFailureException">There was no response.</exception>
+    /// <summary>Reads a resource's holders and waiters.</summary>
+    /// <exception cref="GatewayFailureException">The read failed or timed out.</exception>
     public Task<ResourceInfo> InspectAsync(string name, CancellationToken cancellation) =>
         TranslateAsync(_group.InspectAsync(name, cancellation));
 
@@ -59,9 +63,9 @@ internal sealed class PartitionedLockGroup(RaftClient slot, Deadline deadline) :
     }
 }
 
-/// <summary>Raft refused a request, or does not know its outcome.</summary>
+/// <summary>A request to Raft was rejected, or its outcome is unknown.</summary>
 internal sealed class GatewayFailureException(GatewayAnswer answer) : Exception(answer.ToString())
 {
-    /// <summary>Its answer.</summary>
+    /// <summary>The gateway response that describes the failure.</summary>
     public GatewayAnswer Answer { get; } = answer;
 }

@@ -6,14 +6,14 @@ using Raft.Coordination.Messages;
 
 namespace Raft.AspNetCore.Endpoints;
 
-/// <summary>The parameters of an HTTP request about a lock.</summary>
+/// <summary>The parameters of an HTTP lock request.</summary>
 /// <param name="Name">The lock's name.</param>
-/// <param name="Owner">The owner that wants it or has it; empty: any owner.</param>
-/// <param name="TimeToLive">For how long. Milliseconds.</param>
-/// <param name="Wait">How long to wait for it; zero: not at all.</param>
-/// <param name="Permits">How many may have it at a time.</param>
-/// <param name="Value">The value that the holder proclaims; null: nothing.</param>
-/// <param name="Token">Which grant is meant; 0: none.</param>
+/// <param name="Owner">The owner that requests or holds the lock; empty for any owner.</param>
+/// <param name="TimeToLive">The time to live, in milliseconds.</param>
+/// <param name="Wait">How long to wait for the lock; zero to fail immediately.</param>
+/// <param name="Permits">The maximum number of concurrent holders.</param>
+/// <param name="Value">The value that the holder publishes, or null.</param>
+/// <param name="Token">The fencing token of the grant, or 0 for none.</param>
 internal sealed record LockRequest(
     string Name, string Owner, long TimeToLive, TimeSpan Wait, int Permits, string? Value, long Token)
 {
@@ -22,19 +22,19 @@ internal sealed record LockRequest(
     private static readonly int MaxValueLength = new CoordinationLimits().ValueLength;
 
     /// <summary>
-    /// The lock's own owner in the group. A request has no process behind it that would renew all of its locks at once, so each
-    /// lock has a life of its own, with one claim. Nobody counts tickets.
+    /// The claim in the coordinator, whose owner name is specific to this lock. An HTTP client does not renew all of its
+    /// locks together, so each lock is registered as a separate owner with a single claim. Tickets are not used.
     /// </summary>
     public Claim Claim => new($"{Owner}@{Name}", 0);
 
-    /// <summary>Whether the client gave the owner's name, and so may ask again under it.</summary>
+    /// <summary>Whether the client supplied the owner name, and can therefore retry with it.</summary>
     public required bool IsNamed { get; init; }
 
-    /// <summary>Reads a request.</summary>
-    /// <param name="target">Its target.</param>
-    /// <param name="newOwner">Makes the name of an owner that does not name itself.</param>
-    /// <param name="parameters">The parameters that it may have.</param>
-    /// <exception cref="RequestRefusedException">It makes no sense.</exception>
+    /// <summary>Parses a request.</summary>
+    /// <param name="target">The request target.</param>
+    /// <param name="newOwner">Supplies the owner name if the request has none.</param>
+    /// <param name="parameters">The allowed query parameters.</param>
+    /// <exception cref="RequestRefusedException">A parameter is unknown or invalid.</exception>
     public static LockRequest Read(RequestTarget target, Func<string> newOwner, params ReadOnlySpan<string> parameters)
     {
         target.Allow(parameters);
@@ -51,16 +51,17 @@ internal sealed record LockRequest(
         };
     }
 
-    /// <summary>The name after <c>/locks/</c> or <c>/counters/</c>; empty if there is none.</summary>
+    /// <summary>Returns the name after <c>/locks/</c> or <c>/counters/</c>, or an empty string if there is none.</summary>
     public static string NameIn(RequestTarget target) =>
         target.Path.Split('/', 3) is [_, _, var name] ? Uri.UnescapeDataString(name) : string.Empty;
 
-    /// <summary>An owner as HTTP shows it.</summary>
+    /// <summary>Returns a claim's owner name as HTTP clients see it, without the lock name suffix.</summary>
     public string NameOf(Claim claim) =>
         claim.Owner.EndsWith("@" + Name, StringComparison.Ordinal) ? claim.Owner[..^(Name.Length + 1)] : claim.Owner;
 
     /// <summary>
-    /// The value that the holder proclaims. The group would refuse too long a text only after it has given the lock.
+    /// Parses the value to publish. Its length is checked here, because the group would reject it only after granting the
+    /// lock.
     /// </summary>
     private static string? Proclaimed(RequestTarget target)
     {

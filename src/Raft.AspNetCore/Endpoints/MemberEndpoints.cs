@@ -8,12 +8,14 @@ using Raft.AspNetCore.Requests;
 
 namespace Raft.AspNetCore.Endpoints;
 
-/// <summary>The group's members, for operators: <c>/members</c>, <c>/members/{id}</c> and <c>/leader</c>.</summary>
+/// <summary>
+/// The operator endpoints for membership and leadership transfer: <c>/members</c>, <c>/members/{id}</c> and <c>/leader</c>.
+/// </summary>
 internal sealed class MemberEndpoints(RaftGateway gateway, ActorSystem system, EndpointSettings settings)
 {
     /// <summary>
-    /// How long a change may take. The answer for a new voter comes when it has caught up, so this is longer than the
-    /// default of raft.membership.catch-up-timeout.
+    /// The timeout for a membership change. Adding a voter completes only after it has caught up, so this exceeds the default
+    /// of <c>raft.membership.catch-up-timeout</c>.
     /// </summary>
     public static readonly TimeSpan Patience = TimeSpan.FromSeconds(90);
 
@@ -126,7 +128,7 @@ internal sealed class MemberEndpoints(RaftGateway gateway, ActorSystem system, E
         await AnswerAsync(context, await gateway.AdministerAsync(change, Deadline.After(Patience), context.RequestAborted));
     }
 
-    /// <summary>Adds the nonvoter as a voter at the address that it has.</summary>
+    /// <summary>Promotes a nonvoter by adding it as a voter at its current address.</summary>
     private async Task PromoteAsync(HttpContext context)
     {
         var target = Target(context);

@@ -7,10 +7,13 @@ using Raft.Partitions.Model;
 
 namespace Raft.AspNetCore.Endpoints;
 
-/// <summary><c>/partitions</c>: the status of a partitioned state, and an operator's orders (docs/partitions.md).</summary>
+/// <summary>
+/// The endpoints under <c>/partitions</c>: the status of a partitioned group, and operator commands such as split and merge
+/// (docs/partitions.md).
+/// </summary>
 internal sealed class PartitionEndpoints(PartitionClient client, EndpointSettings settings)
 {
-    /// <summary>The words for a server's use, in the order of <see cref="ServerUse"/>.</summary>
+    /// <summary>The values of the <c>use</c> parameter, in the order of <see cref="ServerUse"/>.</summary>
     public static readonly string[] Uses = ["full", "no-leaders", "none"];
 
     public static void Map(IEndpointRouteBuilder routes, Func<HttpContext, PartitionEndpoints> of)

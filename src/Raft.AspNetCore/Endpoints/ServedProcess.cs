@@ -3,23 +3,23 @@ using Raft.Actors.Model;
 
 namespace Raft.AspNetCore.Endpoints;
 
-/// <summary>The process around a group, as far as the group's endpoints show it.</summary>
-/// <param name="Groups">The names of all its groups.</param>
-/// <param name="MayOperate">Whether the sender of a request may operate them.</param>
+/// <summary>The process-wide information that a group's endpoints need.</summary>
+/// <param name="Groups">The names of all groups in the process.</param>
+/// <param name="MayOperate">Tests whether a request's caller has the operate role.</param>
 internal sealed record ServedProcess(ImmutableArray<string> Groups, Func<HttpContext, Task<bool>> MayOperate)
 {
-    /// <summary>Whether the sender of a probe may learn why it fails.</summary>
+    /// <summary>Tests whether the caller of a health probe may see the reason for a failure.</summary>
     public Func<HttpContext, Task<bool>> MaySeeReasons { get; init; } = static _ => Task.FromResult(true);
 
-    /// <summary>Gives the address of another server's dashboard; null if it is unknown.</summary>
+    /// <summary>Returns the URL of another server's dashboard, or null if it is unknown.</summary>
     public Func<Server, Configuration, Uri?> PageOf { get; init; } = static (_, _) => null;
 
-    /// <summary>Gives the members of its Akka.Cluster; null if none are shown.</summary>
+    /// <summary>Returns the Akka.Cluster membership, or null if it is not shown.</summary>
     public Func<object?> Cluster { get; init; } = static () => null;
 
-    /// <summary>Says whether a group holds the map of a partitioned state.</summary>
+    /// <summary>Tests whether a group holds a partition map.</summary>
     public Func<string, bool> IsPartitioned { get; init; } = static _ => false;
 
-    /// <summary>The names of the groups; null if there is no choice.</summary>
+    /// <summary>The group names, or null if there is only one group.</summary>
     public string[]? SeveralGroups => Groups.Length > 1 ? [.. Groups] : null;
 }

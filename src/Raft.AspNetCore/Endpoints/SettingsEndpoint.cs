@@ -4,7 +4,7 @@ using Raft.AspNetCore.Requests;
 
 namespace Raft.AspNetCore.Endpoints;
 
-/// <summary>Sections of an actor system's settings, at <c>/settings</c>.</summary>
+/// <summary>Serves selected sections of an actor system's configuration at <c>/settings</c>.</summary>
 internal static class SettingsEndpoint
 {
     private static readonly string[] Secrets = ["password", "token", "secret", "connection-string"];
@@ -24,13 +24,13 @@ internal static class SettingsEndpoint
         return context.Response.WriteAsync(string.Concat(lines.Select(static line => line + "\n")), context.RequestAborted);
     }
 
-    /// <summary>All settings below a value, one a line, without those that are secret.</summary>
+    /// <summary>Formats all settings under a path, one per line, with secrets hidden.</summary>
     private static IEnumerable<string> Lines(string path, HoconValue value) => !value.IsObject()
         ? [$"{path} = {(Secrets.Any(secret => path.Contains(secret, StringComparison.Ordinal)) ? "(hidden)" : InText(value))}"]
         : value.GetObject().Items.OrderBy(static item => item.Key, StringComparer.Ordinal)
             .SelectMany(item => Lines($"{path}.{item.Key}", item.Value));
 
-    // Akka's parser writes no objects within lists, and what it makes of an empty list is of no kind.
+    // Akka's HOCON types cannot print objects inside lists, and an empty list is neither an object, an array nor a string.
     private static string InText(HoconValue value) =>
         value.IsObject() ? $"{{ {string.Join(", ", value.GetObject().Items.SelectMany(
             static item => Lines(item.Key, item.Value)))} }}"

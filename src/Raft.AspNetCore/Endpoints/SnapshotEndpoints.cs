@@ -10,18 +10,19 @@ using Raft.AspNetCore.Requests;
 namespace Raft.AspNetCore.Endpoints;
 
 /// <summary>
-/// Snapshots, for operators: <c>POST /snapshots</c> takes one, <c>GET /snapshots/latest</c> gives the latest as a file,
-/// <c>POST /snapshots/export</c> gives a file of the current state, and <c>PUT /snapshots/latest</c> restores one into the group.
+/// The operator endpoints for snapshots: <c>POST /snapshots</c> takes one, <c>GET /snapshots/latest</c> downloads the latest,
+/// <c>POST /snapshots/export</c> downloads the current state, and <c>PUT /snapshots/latest</c> restores the group from a
+/// file.
 /// </summary>
 internal sealed partial class SnapshotEndpoints(RaftGateway gateway, EndpointSettings settings)
 {
-    /// <summary>How long a snapshot may take, because the state may be large.</summary>
+    /// <summary>The timeout for taking or restoring a snapshot. It is long, because the state may be large.</summary>
     public static readonly TimeSpan Patience = TimeSpan.FromMinutes(10);
 
-    // Long enough for an election during a step. The last step reads the whole state and has Patience.
+    // Long enough for an election during a step. The last step reads the whole state, so it uses SnapshotTimeout.
     private static readonly TimeSpan StepPatience = TimeSpan.FromSeconds(30);
 
-    // A group that has just begun is raised to its version within moments.
+    // A newly bootstrapped group raises its state machine version almost immediately.
     private static readonly TimeSpan RaisePatience = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
 
@@ -118,8 +119,8 @@ internal sealed partial class SnapshotEndpoints(RaftGateway gateway, EndpointSet
             + "'snapshot export --stale' (GET snapshots/latest) accepts an older state");
 
     /// <summary>
-    /// Sends the file piece by piece. A failure after the first piece cuts the connection, so that half a file does not look
-    /// whole.
+    /// Streams the latest snapshot in chunks. A failure after the first chunk aborts the connection, so that a partial file
+    /// is not mistaken for a complete one.
     /// </summary>
     private async Task ExportAsync(HttpContext context)
     {
@@ -131,7 +132,7 @@ internal sealed partial class SnapshotEndpoints(RaftGateway gateway, EndpointSet
             return;
         }
 
-        // One piece is sent while the next is read.
+        // Two chunks are in memory: one is sent while the next is read.
         context.Features.Get<RequestMemory>()?.Hold(2L * piece.Bytes.Length);
         var head = SnapshotFile.Head(new SnapshotFileHead(gateway.Group, piece.Content));
         context.Response.ContentType = "application/octet-stream";
@@ -175,7 +176,7 @@ internal sealed partial class SnapshotEndpoints(RaftGateway gateway, EndpointSet
             throw Refused($"from '{RequestTarget.Shortened(expected)}' is not the name of a group");
         }
 
-        // A file may be as large as a state, but is never held as a whole: Kestrel reads ahead only this much.
+        // The file can be as large as the state, but it is streamed: only Kestrel's read-ahead is in memory.
         context.Features.Get<RequestMemory>()?.Hold(settings.ReadAheadBytes);
         if (context.Features.Get<IHttpMaxRequestBodySizeFeature>() is { IsReadOnly: false } limit)
         {
@@ -205,7 +206,8 @@ internal sealed partial class SnapshotEndpoints(RaftGateway gateway, EndpointSet
     }
 
     /// <summary>
-    /// Refuses a state of a later version than the group's. Some servers may not read its form, and would stop at it.
+    /// Rejects a snapshot with a higher state machine version than the group's. Some servers might be unable to read it, and
+    /// would halt.
     /// </summary>
     private async Task CheckVersionAsync(SnapshotDescriptor content, CancellationToken aborted)
     {
@@ -231,7 +233,9 @@ internal sealed partial class SnapshotEndpoints(RaftGateway gateway, EndpointSet
         }
     }
 
-    /// <summary>This group's identity, if the snapshot has another; null if it is the same, or one of the two has none.</summary>
+    /// <summary>
+    /// Returns this group's identity if it differs from the snapshot's, or null if they match or either is unset.
+    /// </summary>
     private async Task<GroupIdentity?> ForeignIdentityAsync(SnapshotDescriptor content, CancellationToken aborted)
     {
         var theirs = content.Configuration.Identity;
@@ -269,7 +273,7 @@ internal sealed partial class SnapshotEndpoints(RaftGateway gateway, EndpointSet
         {
             if (step is BeginRestore && settings.WritesOnFollower == WritesOnFollower.Redirect)
             {
-                // Before anything of a large file is read, its sender is told where the leader is.
+                // Redirect the client to the leader before reading the content of a large file.
                 var own = await gateway.AdministerAsync(step, Deadline.After(settings.RequestTimeout), aborted);
                 if (own is GatewayAnswer.Answered or GatewayAnswer.Failed { Failure: NotLeader })
                 {

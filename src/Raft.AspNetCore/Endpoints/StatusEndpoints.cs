@@ -6,11 +6,11 @@ using Raft.AspNetCore.Requests;
 
 namespace Raft.AspNetCore.Endpoints;
 
-/// <summary><c>/status</c>, <c>/health</c>, <c>/health/live</c> and <c>/health/ready</c>.</summary>
-/// <param name="gateway">The way to this server's node.</param>
-/// <param name="health">Answers questions about its health.</param>
-/// <param name="settings">The settings.</param>
-/// <param name="process">The process around the group.</param>
+/// <summary>The endpoints <c>/status</c>, <c>/health</c>, <c>/health/live</c> and <c>/health/ready</c>.</summary>
+/// <param name="gateway">The gateway to the local node.</param>
+/// <param name="health">Evaluates the server's health checks.</param>
+/// <param name="settings">The endpoint settings.</param>
+/// <param name="process">The process that hosts the group.</param>
 internal sealed class StatusEndpoints(RaftGateway gateway, ServerHealth health, EndpointSettings settings, ServedProcess process)
 {
     private const string Well = "ok";
@@ -21,7 +21,7 @@ internal sealed class StatusEndpoints(RaftGateway gateway, ServerHealth health, 
         routes.MapGet("/status", context => of(context).StatusAsync(context));
         routes.MapGet("/health", context => of(context).HealthAsync(context));
 
-        // A supervisor of processes asks these, and has no password.
+        // The probes need no role, because orchestrators call them without credentials.
         var open = new RoleNeeded(Role.None, Role.Operate);
         routes.MapGet("/health/live", context => of(context).LiveAsync(context)).WithMetadata(open);
         routes.MapGet("/health/ready", context => of(context).ReadyAsync(context)).WithMetadata(open);
@@ -44,7 +44,7 @@ internal sealed class StatusEndpoints(RaftGateway gateway, ServerHealth health, 
     private Task<string?> WhyNotAsync(HealthQuestion question, HttpContext context) =>
         health.WhyNotAsync(question, Deadline.After(settings.RequestTimeout).AtMost(Patience).Remaining, context.RequestAborted);
 
-    /// <summary>Everything that can be asked, for people and their monitoring: ok, or what is wrong.</summary>
+    /// <summary>Runs every health check, and reports "ok" or the problem for each.</summary>
     private async Task HealthAsync(HttpContext context)
     {
         var answers = new Dictionary<string, object>();
@@ -64,7 +64,8 @@ internal sealed class StatusEndpoints(RaftGateway gateway, ServerHealth health, 
             context, isWell ? StatusCodes.Status200OK : StatusCodes.Status503ServiceUnavailable, answers);
     }
 
-    // Everybody may probe, and a reason may quote an exception of the application's state machine, with its data.
+    // Probes are unauthenticated, and a reason may quote an exception from the application's state machine, including its
+    // data.
     private async Task<string?> ShownAsync(string? reason, HttpContext context) =>
         reason is null || await process.MaySeeReasons(context) ? reason : "the reason takes the right to read";
 

@@ -13,7 +13,7 @@ internal sealed class VerifyEndpoints(RaftGateway gateway, EndpointSettings sett
     public static void Map(IEndpointRouteBuilder routes, Func<HttpContext, VerifyEndpoints> of) =>
         routes.MapPost("/verify", context => of(context).VerifyAsync(context));
 
-    /// <summary>Returns the parameter <c>source</c>, which is the only one allowed; none if it is missing.</summary>
+    /// <summary>Parses <c>source</c>, the only allowed query parameter. Returns the default id if it is missing.</summary>
     public static ServerId SourceOf(HttpContext context)
     {
         var target = context.Features.GetRequired<RequestTargetFeature>().Target;

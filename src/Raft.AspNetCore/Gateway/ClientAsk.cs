@@ -4,13 +4,13 @@ using Akka.Actor;
 namespace Raft.AspNetCore.Gateway;
 
 /// <summary>
-/// Asks on behalf of an HTTP client. A leader's intake counts all requests of one actor system as one sender. Here the name of
-/// the actor that gets the answer contains the client's address, so that each address has a share of its own.
+/// An Ask on behalf of an HTTP client. The leader's admission control would count all requests from one actor system as one
+/// sender. The temporary actor's name therefore includes the client's IP address, so that each address gets its own share.
 /// </summary>
 internal static class ClientAsk
 {
-    /// <summary>Sends a request and waits for its answer.</summary>
-    /// <exception cref="AskTimeoutException">No answer came in time.</exception>
+    /// <summary>Sends a request and waits for the response.</summary>
+    /// <exception cref="AskTimeoutException">No response arrived in time.</exception>
     public static async Task<object> AskAsync(
         ActorSystem system, ICanTell target, object request, IPAddress? client, TimeSpan timeout, CancellationToken cancellation)
     {

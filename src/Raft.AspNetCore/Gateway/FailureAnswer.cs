@@ -5,18 +5,19 @@ using Raft.AspNetCore.Requests;
 namespace Raft.AspNetCore.Gateway;
 
 /// <summary>
-/// Turns a failure into an HTTP answer. 503: the client may send the request again. 500 or 504: it must not do so blindly.
+/// Converts a Raft failure to an HTTP response. After 503 the client can safely retry. After 500 or 504 the request may have
+/// been applied, so it must not retry blindly.
 /// </summary>
 internal static class FailureAnswer
 {
     private static readonly TimeSpan AfterAnElection = TimeSpan.FromSeconds(1);
 
-    /// <summary>The status of a failure.</summary>
+    /// <summary>Returns the HTTP status code for a failure.</summary>
     public static int Status(RaftFailure failure) => failure switch
     {
         TooLarge => StatusCodes.Status413PayloadTooLarge,
         InvalidRequest => StatusCodes.Status400BadRequest,
-        // The thing asked for no longer exists. Asking again would not bring it back, whatever became of the command.
+        // The requested data no longer exists. A retry cannot succeed, regardless of the command's outcome.
         ChangesForgotten or SessionExpired or AnswerNotKept => StatusCodes.Status410Gone,
         SnapshotNotFound => StatusCodes.Status404NotFound,
         ConfigurationRefused or SettingsRefused or SnapshotNotTaken or SkipRefused or CommandSkipped
@@ -29,7 +30,7 @@ internal static class FailureAnswer
         _ => StatusCodes.Status500InternalServerError,
     };
 
-    /// <summary>When the client should try again; null if it should not.</summary>
+    /// <summary>Returns how long the client should wait before retrying, or null if it should not retry.</summary>
     public static TimeSpan? RetryAfter(RaftFailure failure) => failure switch
     {
         Overloaded overloaded => overloaded.RetryAfter,
@@ -37,8 +38,10 @@ internal static class FailureAnswer
         _ => null,
     };
 
-    /// <summary>Answers a request whose outcome is none of those that its endpoint knows.</summary>
-    /// <exception cref="NotSupportedException">Raft gave an answer that is not one to this request.</exception>
+    /// <summary>Writes the error for a gateway response that the endpoint does not handle itself.</summary>
+    /// <exception cref="NotSupportedException">
+    /// The response is not a failure, and therefore does not match the request.
+    /// </exception>
     public static Task WriteAsync(HttpContext context, GatewayAnswer answer, EndpointSettings settings) => answer switch
     {
         GatewayAnswer.Failed failed => WriteAsync(context, failed.Failure, settings),
@@ -46,7 +49,10 @@ internal static class FailureAnswer
         _ => throw new NotSupportedException(answer.GetType().Name),
     };
 
-    /// <summary>Answers a request that Raft refused or could not finish. In redirect mode, names the leader's URL.</summary>
+    /// <summary>
+    /// Writes the error for a request that Raft rejected or failed to complete. In redirect mode, a follower redirects to the
+    /// leader's URL.
+    /// </summary>
     public static Task WriteAsync(HttpContext context, RaftFailure failure, EndpointSettings settings)
     {
         var leader = failure is NotLeader { LeaderId.IsNone: false } notLeader ? notLeader.LeaderId.Value : null;
@@ -58,7 +64,7 @@ internal static class FailureAnswer
         return ErrorAsync(context, failure, failure.Message, leader);
     }
 
-    /// <summary>Answers a request to which Raft gave no usable answer: 504 if the time was over, otherwise 500.</summary>
+    /// <summary>Writes the error for a request without a usable response: 504 for a timeout, otherwise 500.</summary>
     private static Task WriteAsync(HttpContext context, GatewayAnswer.Silent silent) => JsonAnswer.ErrorAsync(
         context,
         silent.TimedOut ? StatusCodes.Status504GatewayTimeout : StatusCodes.Status500InternalServerError,
@@ -74,7 +80,7 @@ internal static class FailureAnswer
             return ErrorAsync(context, failure, reason, leader);
         }
 
-        // The target is sent back as it was received: it is encoded already.
+        // The raw target is already percent-encoded, so it is appended unchanged.
         var target = context.Features.GetRequired<RequestTargetFeature>().Raw;
         context.Response.Headers.Location = address.GetLeftPart(UriPartial.Authority) + target;
         return JsonAnswer.WriteAsync(
@@ -90,7 +96,7 @@ internal static class FailureAnswer
     {
         if (RetryAfter(failure) is { } wait)
         {
-            // Retry-After counts whole seconds.
+            // Retry-After is in whole seconds.
             var seconds = Math.Max(1, (long)Math.Ceiling(wait.TotalSeconds));
             context.Response.Headers.RetryAfter = seconds.ToString(CultureInfo.InvariantCulture);
         }

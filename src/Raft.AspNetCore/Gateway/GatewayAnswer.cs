@@ -9,27 +9,27 @@ internal abstract record GatewayAnswer
     {
     }
 
-    /// <summary>A command was applied, or a read was answered.</summary>
-    /// <param name="Index">The command's log index, or the index up to which the answering state had applied the log.</param>
+    /// <summary>A command was applied, or a read was served.</summary>
+    /// <param name="Index">The command's log index, or the applied index of the replica that served the read.</param>
     /// <param name="Term">The command's term; 0 for a read.</param>
-    /// <param name="Result">The state machine's bytes; empty if it gave something else.</param>
+    /// <param name="Result">The state machine's result; empty if the result was not bytes.</param>
     public sealed record Carried(long Index, long Term, ReadOnlyMemory<byte> Result) : GatewayAnswer
     {
-        /// <summary>How far behind the answering state may be; null if unknown.</summary>
+        /// <summary>The maximum staleness of the read, or null if unknown.</summary>
         public TimeSpan? Staleness { get; init; }
     }
 
-    /// <summary>Raft answered a request that is not for the state machine.</summary>
-    /// <param name="Reply">The answer.</param>
+    /// <summary>Raft replied to a request that is not for the state machine.</summary>
+    /// <param name="Reply">The reply.</param>
     public sealed record Answered(IRaftReply Reply) : GatewayAnswer;
 
-    /// <summary>Raft refused the request, or does not know its outcome.</summary>
+    /// <summary>Raft rejected the request, or its outcome is unknown.</summary>
     /// <param name="Failure">The failure.</param>
     public sealed record Failed(RaftFailure Failure) : GatewayAnswer;
 
-    /// <summary>Raft gave no answer in time, or a reply that does not fit the request.</summary>
-    /// <param name="Error">The event, in words.</param>
-    /// <param name="Outcome">Whether the request may have been done.</param>
-    /// <param name="TimedOut">Whether the time was over.</param>
+    /// <summary>Raft did not respond in time, or its response did not match the request.</summary>
+    /// <param name="Error">The error message.</param>
+    /// <param name="Outcome">Whether the request may have been applied.</param>
+    /// <param name="TimedOut">Whether the request timed out.</param>
     public sealed record Silent(string Error, Outcome Outcome, bool TimedOut) : GatewayAnswer;
 }

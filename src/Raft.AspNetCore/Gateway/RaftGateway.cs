@@ -9,14 +9,15 @@ using Raft.AspNetCore.Requests;
 namespace Raft.AspNetCore.Gateway;
 
 /// <summary>
-/// Passes requests from HTTP to this server's node, once, and reports their outcome. A node that does not lead passes them on to
-/// the leader, or names it (<c>raft.apply-on-follower</c>). Only snapshots and checks follow the leader from here.
+/// Sends HTTP requests to the local node without retrying them, and reports their outcome. A follower forwards them to the
+/// leader or returns the leader's address (<c>raft.apply-on-follower</c>). Only snapshot transfers and consistency checks use
+/// a client that tracks the leader.
 /// </summary>
 internal sealed class RaftGateway(ActorSystem system, string group, IActorRef raft, EndpointSettings settings)
 {
     private static readonly ShuttingDown Stopped = new(Outcome.NotDone);
 
-    // The usual name may be taken: an application has a client of its own, and may map its groups at several paths.
+    // The actor name must be unique: the application has its own client, and may map its groups at several paths.
     private readonly Lazy<RaftClient> _client = new(() => RaftClient.Start(
         system,
         new RaftClientSettings
@@ -27,18 +28,20 @@ internal sealed class RaftGateway(ActorSystem system, string group, IActorRef ra
         },
         $"raft-import-{group}-{Guid.NewGuid():N}"));
 
-    // After the node's end, while HTTP still drains, a request would wait in vain until its time is over.
+    // Requests that arrive after the node has stopped, while HTTP is draining, fail immediately instead of timing out.
     private readonly Task _stopped = raft.WatchAsync();
 
     /// <summary>The group's name.</summary>
     public string Group => group;
 
-    /// <summary>Whether a request goes on from here to the leader that the node names, because the node passes none on.</summary>
+    /// <summary>
+    /// Whether the gateway itself resends a request to the leader, because the node redirects instead of forwarding.
+    /// </summary>
     public bool AsksLeader { get; init; }
 
     /// <summary>
-    /// Has a command applied. It is sent only once, because sending it again could apply it twice. In a session the client may
-    /// send it again.
+    /// Replicates a command and returns its result. It is never retried here, because a retry could apply it twice. A client
+    /// that uses a session can retry safely.
     /// </summary>
     public async Task<GatewayAnswer> WriteAsync(
         byte[] command, CommandSession? session, IPAddress? client, Deadline deadline, CancellationToken aborted)
@@ -53,15 +56,15 @@ internal sealed class RaftGateway(ActorSystem system, string group, IActorRef ra
         return await AskAsync(apply, deadline, Outcome.Unknown, aborted, client);
     }
 
-    /// <summary>Asks the state machine.</summary>
+    /// <summary>Queries the state machine.</summary>
     public Task<GatewayAnswer> ReadAsync(Read read, IPAddress? client, Deadline deadline, CancellationToken aborted) =>
         AskAsync(read, deadline, Outcome.NotDone, aborted, client);
 
-    /// <summary>Asks for a change of the group.</summary>
+    /// <summary>Sends a request that changes the group. A timeout has an unknown outcome.</summary>
     public Task<GatewayAnswer> AdministerAsync(IRaftRequest request, Deadline deadline, CancellationToken aborted) =>
         AskAsync(request, deadline, Outcome.Unknown, aborted);
 
-    /// <summary>Asks this server's node for what every node answers.</summary>
+    /// <summary>Sends a request that the local node handles in any role. A timeout is reported as not done.</summary>
     public Task<GatewayAnswer> OwnAsync(IRaftRequest request, Deadline deadline, CancellationToken aborted) =>
         AskAsync(request, deadline, Outcome.NotDone, aborted);
 
@@ -86,12 +89,12 @@ internal sealed class RaftGateway(ActorSystem system, string group, IActorRef ra
     }
 
     /// <summary>Runs a consistency check on the current leader.</summary>
-    /// <exception cref="RaftRequestException">It was refused, or has no result in time.</exception>
+    /// <exception cref="RaftRequestException">The check was rejected or timed out.</exception>
     public Task<ConsistencyCheck> VerifyAsync(ServerId source, CancellationToken aborted) => _stopped.IsCompleted
         ? throw new RaftRequestException(Stopped)
         : _client.Value.VerifyReplicasAsync(source, cancellation: aborted);
 
-    /// <summary>The state of this server's node, or the reason why it has none to report.</summary>
+    /// <summary>Returns the local node's status, or the reason why it is unavailable.</summary>
     public async Task<(RaftStatus? Status, string? Reason)> StatusAsync(Deadline deadline, CancellationToken aborted)
     {
         if (_stopped.IsCompleted)
@@ -133,7 +136,7 @@ internal sealed class RaftGateway(ActorSystem system, string group, IActorRef ra
             reply = await ClientAsk.AskAsync(system, raft, request, client, deadline.Remaining, aborted);
             if (AsksLeader && reply is NotLeader { LeaderAddress: { } address })
             {
-                // The node has certainly not done it, so this is no second copy.
+                // NotLeader guarantees that the request was not applied, so resending it cannot cause a duplicate.
                 var leader = system.ActorSelection(address + raft.Path.ToStringWithoutAddress());
                 reply = await ClientAsk.AskAsync(system, leader, request, client, deadline.Remaining, aborted);
             }

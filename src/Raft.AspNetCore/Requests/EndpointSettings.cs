@@ -2,18 +2,18 @@ using System.Collections.Immutable;
 
 namespace Raft.AspNetCore.Requests;
 
-/// <summary>The settings of the endpoints, whichever web server has them.</summary>
+/// <summary>The endpoint settings shared by Raft.Host and ASP.NET Core applications.</summary>
 internal record EndpointSettings
 {
-    /// <summary>The time within which each request is answered.</summary>
+    /// <summary>The timeout for each request.</summary>
     public TimeSpan RequestTimeout { get; init; } = TimeSpan.FromSeconds(10);
 
-    /// <summary>The way in which a follower treats a request that only the leader can do.</summary>
+    /// <summary>How a follower handles a request that only the leader can serve.</summary>
     public WritesOnFollower WritesOnFollower { get; init; } = WritesOnFollower.Forward;
 
-    /// <summary>The servers' HTTP addresses, to redirect to.</summary>
+    /// <summary>The servers' HTTP addresses by server id, used for redirects.</summary>
     public ImmutableDictionary<string, Uri> HttpAddresses { get; init; } = ImmutableDictionary<string, Uri>.Empty;
 
-    /// <summary>How many bytes of a request's body the web server may read ahead. By default, as many as Kestrel.</summary>
+    /// <summary>The number of request body bytes that the web server may read ahead. The default matches Kestrel's.</summary>
     public virtual int ReadAheadBytes => 1024 * 1024;
 }

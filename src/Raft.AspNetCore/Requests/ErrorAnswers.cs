@@ -2,7 +2,7 @@ using Raft.Actors.Protocol;
 
 namespace Raft.AspNetCore.Requests;
 
-/// <summary>Turns exceptions into answers that say whether the request was done.</summary>
+/// <summary>Middleware that converts exceptions to error responses, which state whether the request was applied.</summary>
 internal static partial class ErrorAnswers
 {
     public static async Task AroundAsync(HttpContext context, RequestDelegate next)
@@ -22,12 +22,12 @@ internal static partial class ErrorAnswers
         }
         catch (BadHttpRequestException bad) when (!context.Response.HasStarted)
         {
-            // Kestrel reports a body that is cut off or malformed. A body is read before anything is done.
+            // Kestrel throws this for a truncated or malformed body. The body is read before anything is applied.
             await JsonAnswer.ErrorAsync(context, bad.StatusCode, bad.Message, Outcome.NotDone);
         }
         catch (OperationCanceledException) when (context.RequestAborted.IsCancellationRequested)
         {
-            // The client has gone; there is nobody to answer.
+            // The client has disconnected, so no response is needed.
         }
         catch (Exception unexpected) when (!context.Response.HasStarted)
         {

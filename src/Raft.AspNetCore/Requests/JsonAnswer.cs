@@ -5,7 +5,7 @@ using Raft.Actors.Protocol;
 
 namespace Raft.AspNetCore.Requests;
 
-/// <summary>Writes JSON answers. Each ends with a line break, so that it reads well in a terminal.</summary>
+/// <summary>Writes JSON responses. Each ends with a newline, so that it displays well in a terminal.</summary>
 internal static class JsonAnswer
 {
     private static readonly JsonSerializerOptions Options = new(JsonSerializerDefaults.Web)
@@ -15,7 +15,7 @@ internal static class JsonAnswer
         WriteIndented = true,
     };
 
-    /// <summary>An outcome as answers write it.</summary>
+    /// <summary>Returns the JSON representation of an outcome.</summary>
     public static string Text(Outcome outcome) => outcome switch
     {
         Outcome.Done => "done",
@@ -30,7 +30,7 @@ internal static class JsonAnswer
         context.Response.ContentType = "application/json; charset=utf-8";
         context.Response.ContentLength = bytes.Length + 1;
 
-        // It tells of this moment. A cache may keep what does not say so, and even that there is no such key.
+        // The response reflects the current state. Without this header a cache may store it, even a 404 for a missing key.
         context.Response.Headers.CacheControl = "no-store";
         if (!HttpMethods.IsHead(context.Request.Method))
         {
@@ -43,17 +43,17 @@ internal static class JsonAnswer
         WriteAsync(context, status, new ErrorBody(error, Text(outcome)));
 }
 
-/// <summary>The body of every answer that is not a success.</summary>
+/// <summary>The body of every error response.</summary>
 /// <param name="Error">The problem and its remedy.</param>
-/// <param name="Outcome">done, notDone or unknown.</param>
+/// <param name="Outcome">One of <c>done</c>, <c>notDone</c> and <c>unknown</c>.</param>
 internal sealed record ErrorBody(string Error, string Outcome)
 {
-    /// <summary>The leader, if the answering node knows it and does not lead itself.</summary>
+    /// <summary>The leader's id, if the responding node is not the leader and knows it.</summary>
     public string? Leader { get; init; }
 
-    /// <summary>Whether the very same request can never succeed; left out if unknown.</summary>
+    /// <summary>Whether retrying the same request can never succeed; omitted if unknown.</summary>
     public bool? Permanent { get; init; }
 
-    /// <summary>With 412: the key's present version; 0 if the key does not exist.</summary>
+    /// <summary>With status 412, the key's current version, or 0 if the key does not exist.</summary>
     public long? Version { get; init; }
 }

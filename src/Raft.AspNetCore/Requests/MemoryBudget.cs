@@ -1,18 +1,18 @@
 namespace Raft.AspNetCore.Requests;
 
 /// <summary>
-/// How many bytes all large requests and answers of a front may hold together. A request does not wait for room: it is
-/// refused at once if there is none, so that it holds nothing while it waits.
+/// Limits the total memory of an HTTP server's large requests and responses. A request that exceeds the budget is rejected
+/// immediately rather than queued, so that waiting requests cannot hold memory.
 /// </summary>
-/// <param name="bytes">The size of the budget.</param>
+/// <param name="bytes">The size of the budget, in bytes.</param>
 internal sealed class MemoryBudget(long bytes)
 {
     private long _free = bytes;
 
-    /// <summary>How many bytes are free now.</summary>
+    /// <summary>The number of bytes currently available.</summary>
     public long Free => Interlocked.Read(ref _free);
 
-    /// <summary>Takes bytes, all or none.</summary>
+    /// <summary>Reserves the given number of bytes, or nothing if they are not all available.</summary>
     public bool TryTake(long wanted)
     {
         if (Interlocked.Add(ref _free, -wanted) >= 0)
@@ -24,24 +24,24 @@ internal sealed class MemoryBudget(long bytes)
         return false;
     }
 
-    /// <summary>Gives back bytes that were taken.</summary>
+    /// <summary>Returns reserved bytes to the budget.</summary>
     public void Return(long taken) => Interlocked.Add(ref _free, taken);
 }
 
-/// <summary>The part of the budget that one request holds until it ends.</summary>
+/// <summary>The memory that one request has reserved from the budget until it ends.</summary>
 internal sealed class RequestMemory(MemoryBudget budget)
 {
     /// <summary>
-    /// A body or an answer up to this size is free. Like a connection's buffers, it is bounded by
+    /// The size up to which a request or response body is not charged. Like connection buffers, this memory is bounded by
     /// <c>host.http.max-connections</c>.
     /// </summary>
     public const int FreeBytes = 64 * 1024;
 
     private long _held;
 
-    /// <summary>Raises what this request holds to the size of a body or an answer, unless it holds that much already.</summary>
+    /// <summary>Increases this request's reservation to the given size, unless it is already that large.</summary>
     /// <exception cref="RequestRefusedException">
-    /// There is no room. Do not call this after something was done: the client is told that nothing was.
+    /// The budget is exhausted. The client is told that nothing was applied, so do not call this method after a write.
     /// </exception>
     public void Hold(long bytes)
     {
@@ -61,7 +61,7 @@ internal sealed class RequestMemory(MemoryBudget budget)
         _held = bytes;
     }
 
-    /// <summary>Gives everything back, when the request has ended.</summary>
+    /// <summary>Returns the whole reservation when the request ends.</summary>
     public void Release()
     {
         budget.Return(_held);

@@ -1,8 +1,8 @@
 namespace Raft.AspNetCore.Requests;
 
-/// <summary>The host refuses the request and did not pass it on to Raft: nothing was done.</summary>
+/// <summary>The HTTP layer rejected the request without sending it to Raft, so nothing was applied.</summary>
 internal sealed class RequestRefusedException(int status, string message) : Exception(message)
 {
-    /// <summary>The HTTP status to answer.</summary>
+    /// <summary>The HTTP status code of the response.</summary>
     public int Status { get; } = status;
 }

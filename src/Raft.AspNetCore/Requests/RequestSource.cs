@@ -1,14 +1,14 @@
 namespace Raft.AspNetCore.Requests;
 
-/// <summary>The parts of a request that say who sent it.</summary>
-/// <param name="Method">The method.</param>
+/// <summary>The parts of a request that identify its origin.</summary>
+/// <param name="Method">The HTTP method.</param>
 /// <param name="Path">The path, as in the request line.</param>
-/// <param name="Host">The header Host; empty if there is none.</param>
-/// <param name="Origin">The header Origin; null if there is none.</param>
-/// <param name="FetchSite">The header Sec-Fetch-Site; null if there is none.</param>
+/// <param name="Host">The Host header, or an empty string if there is none.</param>
+/// <param name="Origin">The Origin header, or null.</param>
+/// <param name="FetchSite">The Sec-Fetch-Site header, or null.</param>
 internal sealed record RequestSource(string Method, string Path, string Host, string? Origin, string? FetchSite)
 {
-    /// <summary>Whether the request may change something.</summary>
+    /// <summary>Whether the request can change state, that is, whether its method is neither GET nor HEAD.</summary>
     public bool Changes => !HttpMethods.IsGet(Method) && !HttpMethods.IsHead(Method);
 
     public static RequestSource Of(HttpContext context)
@@ -22,9 +22,10 @@ internal sealed record RequestSource(string Method, string Path, string Host, st
             headers["Sec-Fetch-Site"] is { Count: > 0 } site ? site.ToString() : null);
     }
 
-    /// <summary>
-    /// The reason to refuse a change that a foreign page made a browser send, with its user's cookies; null for other requests.
-    /// </summary>
+    /// <summary>Detects cross-site request forgery.</summary>
+    /// <returns>
+    /// The reason for rejecting a state-changing request from another origin, or null if the request is allowed.
+    /// </returns>
     public string? ForeignChange()
     {
         if (!Changes)
@@ -44,7 +45,7 @@ internal sealed record RequestSource(string Method, string Path, string Host, st
             : null;
     }
 
-    // Behind a proxy that ends TLS and passes Host on, the page's scheme is https.
+    // Both schemes are accepted, because the origin is https behind a proxy that terminates TLS and forwards the Host header.
     private static bool IsPageOf(string origin, string host) =>
         host.Length > 0
         && (string.Equals(origin, "http://" + host, StringComparison.OrdinalIgnoreCase)

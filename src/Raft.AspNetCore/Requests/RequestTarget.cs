@@ -2,36 +2,40 @@ using System.Collections.Immutable;
 
 namespace Raft.AspNetCore.Requests;
 
-/// <summary>A request line's target as it was sent: the path and the query's parameters, not decoded yet.</summary>
-/// <param name="Path">The path, without the group.</param>
-/// <param name="Parameters">The parameters, in their order.</param>
+/// <summary>The raw target of a request line: its path and query parameters, still percent-encoded.</summary>
+/// <param name="Path">The path, without the group prefix.</param>
+/// <param name="Parameters">The query parameters, in request order.</param>
 internal sealed record RequestTarget(string Path, ImmutableArray<KeyValuePair<string, string>> Parameters)
 {
-    /// <summary>The prefix of a group's paths on a server with several groups; its name follows.</summary>
+    /// <summary>The path prefix that precedes a group's name.</summary>
     public const string GroupPrefix = "/groups/";
 
     private const string KeyPathPrefix = "/kv/";
     private const string KeyParameter = "key";
 
-    // No request has this many. A parameter takes a hundred bytes of memory, and a line has room for a million of them.
+    // No valid request has this many. Each parameter costs about 100 bytes of memory, and a request line could hold a
+    // million.
     private const int MaxParameters = 16;
 
-    /// <summary>The path before <see cref="Path"/>, as in <c>/groups/locks</c>; empty if the request names no group.</summary>
+    /// <summary>
+    /// The group prefix that precedes <see cref="Path"/>, such as <c>/groups/locks</c>; empty if the request specifies no
+    /// group.
+    /// </summary>
     public string Group { get; private init; } = string.Empty;
 
     /// <summary>
-    /// The key's text, if the target names a key: the text after <c>/kv/</c> or <c>/kv?key=</c>. The parameter also takes
-    /// keys that a path cannot carry (Kestrel refuses a zero byte, and clients tidy up <c>/../</c>).
+    /// The encoded key after <c>/kv/</c> or <c>/kv?key=</c>, or null if there is none. The query parameter also supports keys
+    /// that a path cannot carry: Kestrel rejects a zero byte, and clients normalize <c>/../</c>.
     /// </summary>
     public string? Key => Path.StartsWith(KeyPathPrefix, StringComparison.Ordinal) ? Path[KeyPathPrefix.Length..]
         : Path == "/kv" ? Parameters.FirstOrDefault(static parameter => parameter.Key == KeyParameter).Value
         : null;
 
-    /// <summary>Takes a target apart.</summary>
-    /// <exception cref="RequestRefusedException">It has too many parameters.</exception>
+    /// <summary>Parses a raw request target.</summary>
+    /// <exception cref="RequestRefusedException">The target has too many parameters.</exception>
     public static RequestTarget Parse(string rawTarget)
     {
-        // A proxy may send the whole URL.
+        // A proxy may send an absolute URL.
         var start = 0;
         if (!rawTarget.StartsWith('/'))
         {
@@ -78,8 +82,8 @@ internal sealed record RequestTarget(string Path, ImmutableArray<KeyValuePair<st
     }
 
     /// <summary>
-    /// Refuses parameters that the request does not know: a misspelt <c>expect</c> would otherwise turn a compare-and-set
-    /// into a plain write.
+    /// Rejects unknown and duplicate query parameters. A misspelled <c>expect</c> would otherwise turn a compare-and-set into
+    /// an unconditional write.
     /// </summary>
     public void Allow(params ReadOnlySpan<string> names)
     {
@@ -103,7 +107,7 @@ internal sealed record RequestTarget(string Path, ImmutableArray<KeyValuePair<st
         }
     }
 
-    /// <summary>A parameter's text; null if it is missing.</summary>
+    /// <summary>Returns a parameter's encoded value, or null if it is missing.</summary>
     public string? Parameter(string name) => Parameters.FirstOrDefault(parameter => parameter.Key == name).Value;
 
     public static string Shortened(string text) => text.Length <= 80 ? text : text[..80] + "…";

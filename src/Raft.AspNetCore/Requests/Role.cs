@@ -1,30 +1,30 @@
 namespace Raft.AspNetCore.Requests;
 
-/// <summary>A user's rights over HTTP. Each role may do what those before it may.</summary>
+/// <summary>A user's permissions in the HTTP API. Each role includes the roles before it.</summary>
 internal enum Role
 {
-    /// <summary>Ask whether the server lives and is ready, and load the dashboard's page, which holds no data.</summary>
+    /// <summary>May call the liveness and readiness probes, and load the dashboard page, which contains no data.</summary>
     None,
 
-    /// <summary>Read keys, changes, locks, metrics and the state of the group.</summary>
+    /// <summary>May read keys, changes, locks, metrics and the group's status.</summary>
     Read,
 
-    /// <summary>Write keys, and take locks.</summary>
+    /// <summary>May write keys and acquire locks.</summary>
     Write,
 
-    /// <summary>Change members and leader, export and import the whole state, skip commands.</summary>
+    /// <summary>May change the membership, transfer leadership, export and import the state, and skip commands.</summary>
     Operate,
 }
 
-/// <summary>The role that an endpoint asks for; metadata of its route.</summary>
-/// <param name="Reading">For GET and HEAD.</param>
-/// <param name="Changing">For all other methods.</param>
+/// <summary>Route metadata that specifies the roles that an endpoint requires.</summary>
+/// <param name="Reading">The role for GET and HEAD.</param>
+/// <param name="Changing">The role for all other methods.</param>
 internal sealed record RoleNeeded(Role Reading, Role Changing)
 {
-    /// <summary>The roles for an endpoint that names none.</summary>
+    /// <summary>The requirement for endpoints that specify none.</summary>
     public static RoleNeeded Otherwise { get; } = new(Role.Read, Role.Operate);
 
-    /// <summary>The role that a request needs at its endpoint.</summary>
+    /// <summary>Returns the role that a request requires at its endpoint.</summary>
     public static Role By(HttpContext context)
     {
         var needed = context.GetEndpoint()?.Metadata.GetMetadata<RoleNeeded>() ?? Otherwise;
@@ -33,10 +33,10 @@ internal sealed record RoleNeeded(Role Reading, Role Changing)
     }
 }
 
-/// <summary>Gives routes their roles.</summary>
+/// <summary>Extension methods that attach role requirements to routes.</summary>
 internal static class RoleRoutes
 {
-    /// <summary>A place for endpoints that need these roles, unless they name others themselves.</summary>
+    /// <summary>Creates a route group whose endpoints require the given roles, unless they specify their own.</summary>
     public static RouteGroupBuilder Needing(this IEndpointRouteBuilder routes, Role reading, Role changing) =>
         routes.MapGroup(string.Empty).WithMetadata(new RoleNeeded(reading, changing));
 }

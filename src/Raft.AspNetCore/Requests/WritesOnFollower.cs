@@ -1,11 +1,11 @@
 namespace Raft.AspNetCore.Requests;
 
-/// <summary>The way in which a node that does not lead treats a request that only the leader can do.</summary>
+/// <summary>Specifies how a follower handles a request that only the leader can serve.</summary>
 internal enum WritesOnFollower
 {
-    /// <summary>Passes the request on to the leader and gives the leader's answer.</summary>
+    /// <summary>Forwards the request to the leader, and returns the leader's response.</summary>
     Forward,
 
-    /// <summary>Answers 307 with the leader's URL.</summary>
+    /// <summary>Responds with 307 and the leader's URL.</summary>
     Redirect,
 }

@@ -3,8 +3,9 @@ using Akka.Cluster;
 
 namespace Raft.Cluster.Leases;
 
-/// <summary>Knows whether this process's member has left Akka.Cluster in good order. Answers <see cref="Question"/> with a
-/// bool.</summary>
+/// <summary>
+/// Tracks whether this member has left Akka.Cluster gracefully. Responds to <see cref="Question"/> with a boolean.
+/// </summary>
 internal sealed class Departure : UntypedActor
 {
     private readonly Akka.Cluster.Cluster _cluster = Akka.Cluster.Cluster.Get(Context.System);
@@ -17,8 +18,8 @@ internal sealed class Departure : UntypedActor
         switch (message)
         {
             case ClusterEvent.MemberRemoved removed when removed.Member.UniqueAddress == _cluster.SelfUniqueAddress:
-                // The others have agreed to see it go. A member that is downed, or gives up waiting for them, had another status
-                // before.
+                // Exiting means that the other members agreed to the leave. A member that was downed, or that timed out
+                // waiting for them, had another status.
                 _isInGoodOrder = removed.PreviousStatus == MemberStatus.Exiting;
                 break;
             case Question:
@@ -27,6 +28,9 @@ internal sealed class Departure : UntypedActor
         }
     }
 
-    /// <summary>Asked when the cluster has ended here: all that it had to say has arrived by then.</summary>
+    /// <summary>
+    /// Asks whether the member left gracefully. It is sent after the local cluster extension has shut down, so all cluster
+    /// events have arrived.
+    /// </summary>
     public sealed record Question;
 }

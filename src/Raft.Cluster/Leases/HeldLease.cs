@@ -3,7 +3,7 @@ using Raft.Coordination.Client;
 
 namespace Raft.Cluster.Leases;
 
-/// <summary>One grant of a lease, and who is told when it is lost.</summary>
+/// <summary>One grant of an Akka lease, with the callback to invoke when it is lost.</summary>
 internal sealed class HeldLease
 {
     private readonly HeldResource _resource;
@@ -22,12 +22,12 @@ internal sealed class HeldLease
 
     public long Token => _resource.Token;
 
-    /// <summary>Replaces who is told.</summary>
+    /// <summary>Replaces the callback that is invoked when the lease is lost.</summary>
     public void OnLost(Action<Exception?>? lost) => Interlocked.Exchange(ref _lost, lost);
 
     public async Task ReleaseAsync()
     {
-        // It does not wait for a callback that is running: that one may want the lease again.
+        // Unregister does not wait for a running callback, which may be trying to acquire the lease again.
         OnLost(null);
         _registration.Unregister();
         await _resource.DisposeAsync().ConfigureAwait(false);

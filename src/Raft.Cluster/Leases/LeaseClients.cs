@@ -11,8 +11,8 @@ using Raft.Hosting;
 namespace Raft.Cluster.Leases;
 
 /// <summary>
-/// The clients that an actor system's leases share: leases with the same settings are renewed by one command. A client starts
-/// with the first lease that is acquired.
+/// The coordination clients shared by an actor system's Akka leases. Leases with the same settings share a client, so one
+/// command renews them all. A client starts when its first lease is acquired.
 /// </summary>
 internal sealed class LeaseClients : IExtension
 {
@@ -28,14 +28,14 @@ internal sealed class LeaseClients : IExtension
     {
         _system = system;
 
-        // As late as it can be: a lease's holder gives it back by itself before, except for the split brain resolver.
+        // Stop in the last possible phase. All lease holders except the split brain resolver release their leases earlier.
         CoordinatedShutdown.Get(system).AddTask(CoordinatedShutdown.PhaseBeforeActorSystemTerminate, "raft-leases", StopAsync);
     }
 
     public static LeaseClients Get(ActorSystem system) => system.WithExtension<LeaseClients, Provider>();
 
-    /// <summary>Checks a lease's settings, and returns what finds or starts its client.</summary>
-    /// <exception cref="Actors.Settings.RaftConfigurationException">A setting is wrong.</exception>
+    /// <summary>Validates a lease's settings, and returns a function that gets or starts its client.</summary>
+    /// <exception cref="Actors.Settings.RaftConfigurationException">A setting is invalid.</exception>
     public Func<CoordinationClient> ClientOf(LeaseSettings settings)
     {
         var group = LeaseGroup.Read(settings, _system.Settings.Config, RaftRuntime.SettingsOf(_system));
@@ -43,7 +43,9 @@ internal sealed class LeaseClients : IExtension
         return () => client.Value;
     }
 
-    /// <summary>Remembers a lease if it is the split brain resolver's, which Akka never gives back when it stops.</summary>
+    /// <summary>
+    /// Records a lease if it belongs to the split brain resolver, because Akka never releases that lease on shutdown.
+    /// </summary>
     public void Add(RaftLease lease)
     {
         var config = _system.Settings.Config;
@@ -70,8 +72,9 @@ internal sealed class LeaseClients : IExtension
         var own = _system.Provider.DefaultAddress.ToString();
         if (group.UsesRuntime())
         {
-            // A holder replaces an earlier one with the same address at once, so no two live holders may share it. The runtime's
-            // address is unique, because servers connect to it. Without remoting nothing tells two actor systems apart.
+            // A holder immediately replaces an earlier holder with the same address, so two live holders must never share
+            // one. The runtime's address is unique, because servers connect to it. Without remoting, two actor systems cannot
+            // be distinguished, so no address is used.
             var runtime = RaftRuntime.Of(_system);
             var settings = group.ToSettings($"{own} {((ExtendedActorSystem)runtime.ActorSystem).Provider.DefaultAddress}");
             return runtime.CreateLockClient(
@@ -103,11 +106,13 @@ internal sealed class LeaseClients : IExtension
     }
 
     /// <summary>
-    /// The members that stay need the resolver's lease when the next one of them dies; without it they all down themselves. They
-    /// need it no sooner than they have noticed a death and waited until the cluster was stable. Until then it stays taken: on
-    /// the other side of a split, somebody may still be about to ask for it. A member that was downed gives nothing back: the
-    /// others rely on the lease being out of its side's reach, or of theirs.
+    /// Shortens the split brain resolver's lease after a graceful leave. The remaining members need it when the next member
+    /// fails, or they all down themselves. They need it only after detecting the failure and waiting for <c>stable-after</c>.
+    /// Until then it stays held, because the other side of a network partition may still try to acquire it.
     /// </summary>
+    /// <remarks>
+    /// A member that was downed does not release the lease: the resolver relies on only one side being able to hold it.
+    /// </remarks>
     private async Task HandOnAsync()
     {
         if (_resolversLease is { } lease

@@ -2,16 +2,22 @@ using Raft.Hosting;
 
 namespace Raft.Cluster.Leases;
 
-/// <summary>Adds Akka leases to a <see cref="RaftBuilder"/> (docs/coordination.md).</summary>
+/// <summary>Extension methods that add Akka leases to a <see cref="RaftBuilder"/> (docs/coordination.md).</summary>
 public static class LeaseExtensions
 {
     /// <summary>
-    /// Gives Akka.Hosting's actor system a lease for Cluster Singleton and Cluster Sharding, which the locks of
-    /// <see cref="RaftBuilder.AddLocks"/> hold. It adds a health check (tag <c>ready</c>) that acquires and releases a lease, so
-    /// that an unreachable group shows before the lease is needed.
+    /// Adds an Akka lease for Cluster Singleton and Cluster Sharding to the Akka.Hosting actor system, backed by the lock
+    /// group of <see cref="RaftBuilder.AddLocks"/>.
     /// </summary>
-    /// <param name="raft">The builder, which needs <c>AddLocks</c> too.</param>
-    /// <param name="lease">The lease, which you also pass as <c>LeaseImplementation</c>; null: one with the defaults.</param>
+    /// <param name="raft">The builder, on which <c>AddLocks</c> must also be called.</param>
+    /// <param name="lease">
+    /// The lease options, which you also pass to Akka as <c>LeaseImplementation</c>; <see langword="null"/> for the defaults.
+    /// </param>
+    /// <returns>The same builder, for chaining.</returns>
+    /// <remarks>
+    /// It also adds a health check with the tag <c>ready</c> that acquires and releases a lease, so that an unreachable group
+    /// is detected before the lease is needed.
+    /// </remarks>
     public static RaftBuilder AddAkkaLease(this RaftBuilder raft, RaftLeaseOption? lease = null)
     {
         ArgumentNullException.ThrowIfNull(raft);
@@ -20,13 +26,18 @@ public static class LeaseExtensions
     }
 
     /// <summary>
-    /// Lets the locks of <see cref="RaftBuilder.AddLocks"/> decide which side of a network partition survives (Akka.Cluster's
-    /// split brain strategy <c>lease-majority</c>). The other sides down themselves, as does a member that the cluster has
-    /// removed while it was paused. For other timeouts, pass a <see cref="RaftLeaseOption"/> to Akka's
-    /// <c>LeaseMajorityOption</c> instead.
+    /// Configures Akka.Cluster's split brain resolver with the <c>lease-majority</c> strategy, so that the lock group of
+    /// <see cref="RaftBuilder.AddLocks"/> decides which side of a network partition survives.
     /// </summary>
-    /// <param name="raft">The builder, which needs <c>AddLocks</c> too.</param>
-    /// <param name="role">Only members with this role count for the majority; null: all.</param>
+    /// <param name="raft">The builder, on which <c>AddLocks</c> must also be called.</param>
+    /// <param name="role">
+    /// The cluster role whose members count toward the majority; <see langword="null"/> for all members.
+    /// </param>
+    /// <returns>The same builder, for chaining.</returns>
+    /// <remarks>
+    /// The other sides down themselves, as does a member that the cluster removed while it was paused. To use other timeouts,
+    /// pass a <see cref="RaftLeaseOption"/> to Akka's <c>LeaseMajorityOption</c> instead.
+    /// </remarks>
     public static RaftBuilder AddSplitBrainResolver(this RaftBuilder raft, string? role = null)
     {
         ArgumentNullException.ThrowIfNull(raft);

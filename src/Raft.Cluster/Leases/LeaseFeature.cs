@@ -54,7 +54,10 @@ internal class LeaseFeature(string name, RaftLeaseOption lease) : RaftFeature(na
     }
 }
 
-/// <summary>Its lease lasts longer than the two sides of a network partition may take to decide, one after the other.</summary>
+/// <summary>
+/// Configures the split brain resolver with a lease that outlasts the time that both sides of a network partition may need to
+/// decide, one after the other.
+/// </summary>
 internal sealed class SplitBrainResolverFeature(string? role) : LeaseFeature(
     nameof(LeaseExtensions.AddSplitBrainResolver),
     new RaftLeaseOption("raft-split-brain-resolver")

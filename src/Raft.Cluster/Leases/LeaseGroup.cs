@@ -9,13 +9,15 @@ using Raft.Hosting;
 
 namespace Raft.Cluster.Leases;
 
-/// <summary>The group that keeps a lease, and how: what a lease's section in HOCON says.</summary>
-/// <param name="Name">The group's name.</param>
-/// <param name="Contacts">Addresses of its servers, separated by spaces; empty for the locks of the Raft builder.</param>
-/// <param name="TimeToLive">When others get what a dead process held.</param>
-/// <param name="RenewalInterval">How often it is renewed.</param>
-/// <param name="OperationTimeout">How long an answer may take.</param>
-/// <param name="MaxClockDrift">By how much clocks may differ in speed.</param>
+/// <summary>The settings of an Akka lease, parsed from its HOCON section.</summary>
+/// <param name="Name">The name of the group that stores the lease.</param>
+/// <param name="Contacts">
+/// The addresses of the group's servers, separated by spaces; empty to use the Raft builder's lock group.
+/// </param>
+/// <param name="TimeToLive">How long a lease stays held after its holder dies.</param>
+/// <param name="RenewalInterval">How often the lease is renewed.</param>
+/// <param name="OperationTimeout">The timeout for each lease operation.</param>
+/// <param name="MaxClockDrift">The maximum relative difference between clock rates.</param>
 internal sealed record LeaseGroup(
     string Name,
     string Contacts,
@@ -26,10 +28,13 @@ internal sealed record LeaseGroup(
 {
     public bool UsesRuntime() => Contacts.Length == 0;
 
-    /// <param name="settings">The lease's settings.</param>
-    /// <param name="system">The configuration of the actor system, which may have a server of the group.</param>
-    /// <param name="runtime">The system's runtime, whose locks hold a lease that names neither a group nor contacts.</param>
-    /// <exception cref="RaftConfigurationException">A setting is wrong.</exception>
+    /// <summary>Reads and validates a lease's settings.</summary>
+    /// <param name="settings">Akka's settings for the lease.</param>
+    /// <param name="system">The configuration of the actor system, which may itself run a server of the group.</param>
+    /// <param name="runtime">
+    /// The actor system's Raft runtime, whose lock group stores a lease that specifies neither a group nor contacts.
+    /// </param>
+    /// <exception cref="RaftConfigurationException">A setting is invalid.</exception>
     public static LeaseGroup Read(LeaseSettings settings, Config system, RuntimeSettings? runtime = null)
     {
         var lease = settings.LeaseConfig;
@@ -67,7 +72,7 @@ internal sealed record LeaseGroup(
     }
 
     /// <summary>
-    /// The servers that a client asks: this system's own server first, if there is one, because it needs no connection.
+    /// Returns the contact addresses with the local server first, if there is one, because it needs no network connection.
     /// </summary>
     public ImmutableArray<string> ContactsFrom(string own)
     {
@@ -82,11 +87,15 @@ internal sealed record LeaseGroup(
         RequestTimeout = OperationTimeout,
         MaxClockDrift = MaxClockDrift,
 
-        // An actor system has a client for each set of settings. They must not take one another's place.
+        // An actor system has one client per set of settings. The hash gives each a distinct address, so that they do not
+        // replace each other.
         Address = $"{own}#{Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(ToString()))).AsSpan(0, 8)}",
     };
 
-    /// <summary>A dead leader must be noticed, and another one elected; and the first election may fail.</summary>
+    /// <summary>
+    /// Checks that the operation timeout is long enough to detect a failed leader and elect a new one, even if the first
+    /// election fails.
+    /// </summary>
     public static void CheckTimes(string lease, TimeSpan operationTimeout, RaftSettings group)
     {
         var election = 2 * (group.HeartbeatTimeout + group.ElectionTimeout);

@@ -5,9 +5,9 @@ using Akka.Remote;
 namespace Raft.Cluster.Leases;
 
 /// <summary>
-/// Downs this member when another one says that it is quarantined, which is what becomes of a member that was downed. One that
-/// stood still until the resolver's lease was free again would otherwise take it, and go on as a second cluster: Akka.NET's own
-/// resolver does not listen (akkadotnet/akka.net#8482).
+/// Downs this member when another member reports it as quarantined, which happens to a member that was downed. Otherwise a
+/// member that was paused until the resolver's lease expired would acquire it and continue as a second cluster. Akka.NET's
+/// own resolver does not handle this event (akkadotnet/akka.net#8482).
 /// </summary>
 internal sealed class QuarantineListener : UntypedActor
 {
@@ -17,7 +17,7 @@ internal sealed class QuarantineListener : UntypedActor
 
     protected override void OnReceive(object message)
     {
-        // Others, such as the group's servers, have no say in this.
+        // Ignore systems that are not cluster members, such as the Raft group's servers.
         if (message is ThisActorSystemQuarantinedEvent notice
             && _cluster.State.Members.Any(member => member.Address == notice.RemoteAddress))
         {

@@ -8,9 +8,12 @@ using Raft.Coordination.Client;
 namespace Raft.Cluster.Leases;
 
 /// <summary>
-/// A lease for Akka.Cluster's split brain resolver, Cluster Singleton and Cluster Sharding, kept by a Raft group whose state
-/// machine is a <see cref="Coordinator"/>. Name it as <c>lease-class</c>; docs/coordination.md has the settings.
+/// An Akka lease for the split brain resolver, Cluster Singleton and Cluster Sharding, stored in a Raft group whose state
+/// machine is a <see cref="Coordinator"/>.
 /// </summary>
+/// <remarks>
+/// Specify this type as <c>lease-class</c>; docs/coordination.md describes the settings. Instances are thread-safe.
+/// </remarks>
 [SuppressMessage(
     "Design", "CA1001", Justification = "Akka disposes no lease; a semaphore and a source without a timer are only memory")]
 public sealed class RaftLease : Lease
@@ -22,10 +25,13 @@ public sealed class RaftLease : Lease
     private CancellationTokenSource _released = new();
     private long _reliedOn;
 
-    /// <summary>Made by Akka. It sends nothing before the first <see cref="Acquire()"/>: the group may not run yet.</summary>
-    /// <param name="settings">The lease's name, and the section of its settings.</param>
-    /// <param name="system">The system that wants the lease.</param>
-    /// <exception cref="Actors.Settings.RaftConfigurationException">A setting is wrong.</exception>
+    /// <summary>
+    /// Initializes a lease. Akka calls this constructor. Nothing is sent before the first <see cref="Acquire()"/>, so the
+    /// group need not be running yet.
+    /// </summary>
+    /// <param name="settings">The lease's name and configuration section.</param>
+    /// <param name="system">The actor system that uses the lease.</param>
+    /// <exception cref="Actors.Settings.RaftConfigurationException">A setting is invalid.</exception>
     public RaftLease(LeaseSettings settings, ExtendedActorSystem system)
         : this(settings, LeaseClients.Get(system).ClientOf(settings), TimeProvider.System) => LeaseClients.Get(system).Add(this);
 
@@ -33,12 +39,15 @@ public sealed class RaftLease : Lease
         : base(settings) => (_client, _time) = (client, time);
 
     /// <summary>
-    /// The fencing token of the grant, higher than that of every holder before; null if the lease is not held. Send it along to
-    /// what the lease protects: see <see cref="HeldResource.Token"/>.
+    /// The fencing token of the current grant, or <see langword="null"/> if the lease is not held. It is higher than that of
+    /// every previous holder. Pass it to the resource that the lease protects; see <see cref="HeldResource.Token"/>.
     /// </summary>
     public long? Token => _held is { IsHeld: true } held ? held.Token : null;
 
-    /// <summary>Whether this process still holds it, by its own clock. It asks nobody.</summary>
+    /// <summary>
+    /// Checks whether this process still holds the lease, using only the local clock and without contacting the group.
+    /// </summary>
+    /// <returns><see langword="true"/> if the lease is held.</returns>
     public override bool CheckLease()
     {
         if (_held is not { IsHeld: true })
@@ -53,14 +62,20 @@ public sealed class RaftLease : Lease
     /// <inheritdoc cref="Acquire(Action{Exception})" />
     public override Task<bool> Acquire() => Acquire(null);
 
-    /// <summary>
-    /// Takes the lease. It tries until <c>lease-operation-timeout</c>, because the group may be electing a leader: Akka's split
-    /// brain resolver takes an exception for a no, and downs its own side.
-    /// </summary>
-    /// <param name="leaseLostCallback">Told once when the lease is lost, and not when it is released; null: nobody is.</param>
-    /// <returns>Whether this process has it.</returns>
-    /// <exception cref="LeaseTimeoutException">The group did not answer in time. Nothing is held.</exception>
-    /// <exception cref="LeaseException">The group refused, and would again.</exception>
+    /// <summary>Acquires the lease, retrying until <c>lease-operation-timeout</c> expires.</summary>
+    /// <param name="leaseLostCallback">
+    /// An optional callback, invoked once if the lease is lost. It is not invoked when the lease is released.
+    /// </param>
+    /// <returns>
+    /// <see langword="true"/> if this process holds the lease; <see langword="false"/> if another process holds it, or if it
+    /// was released during the call.
+    /// </returns>
+    /// <exception cref="LeaseTimeoutException">The group did not respond in time. The lease is not held.</exception>
+    /// <exception cref="LeaseException">The group rejected the request, and a retry would fail too.</exception>
+    /// <remarks>
+    /// The retries cover a leader election. They matter because Akka's split brain resolver treats an exception as a denial
+    /// and downs its own side.
+    /// </remarks>
     public override async Task<bool> Acquire(Action<Exception?>? leaseLostCallback)
     {
         var timeout = Settings.TimeoutSettings.OperationTimeout;
@@ -80,7 +95,7 @@ public sealed class RaftLease : Lease
         }
         catch (OperationCanceledException) when (!late.IsCancellationRequested)
         {
-            // Released before it was there.
+            // Release was called before the lease was granted.
             return false;
         }
         catch (Exception failure) when (failure is OperationCanceledException or RaftRequestException { IsPermanent: false })
@@ -94,13 +109,17 @@ public sealed class RaftLease : Lease
         }
     }
 
-    /// <summary>Gives the lease back. A grant that comes later is not touched, even if the message is late.</summary>
-    /// <returns>True: nothing is held any more, by this lease.</returns>
-    /// <exception cref="LeaseTimeoutException">The group has not answered yet. It goes on trying, and others get the lease at the
-    /// latest when its time is over.</exception>
+    /// <summary>
+    /// Releases the lease and cancels any pending acquisition. A delayed release never affects a later grant.
+    /// </summary>
+    /// <returns>Always <see langword="true"/>: this instance no longer holds the lease.</returns>
+    /// <exception cref="LeaseTimeoutException">
+    /// The group did not respond in time. The release is retried in the background, and the lease expires after its time to
+    /// live at the latest.
+    /// </exception>
     public override async Task<bool> Release()
     {
-        // A caller that releases no longer wants a lease that is on its way.
+        // A caller that releases the lease no longer wants a pending acquisition.
         await Interlocked.Exchange(ref _released, new CancellationTokenSource()).CancelAsync().ConfigureAwait(false);
         await _turn.WaitAsync().ConfigureAwait(false);
         try
@@ -127,8 +146,7 @@ public sealed class RaftLease : Lease
     }
 
     /// <summary>
-    /// Lets others have the lease as soon as some time has passed since somebody last relied on it here. This process need not
-    /// live that long.
+    /// Makes the lease expire a given time after it was last acquired or checked here, even if this process exits earlier.
     /// </summary>
     internal async Task HandOnAsync(TimeSpan after)
     {

@@ -7,10 +7,14 @@ using Akka.Hosting.Coordination;
 namespace Raft.Cluster.Leases;
 
 /// <summary>
-/// A lease kept by a Raft group, for <c>LeaseImplementation</c> of Akka.Cluster.Hosting's singletons, shards and split brain
-/// resolver. Give it to <see cref="LeaseExtensions.AddAkkaLease"/> too, which adds its settings.
+/// The options of an Akka lease that is stored in a Raft group. Use it as the <c>LeaseImplementation</c> of
+/// Akka.Cluster.Hosting's singletons, sharding and split brain resolver, and also pass it to
+/// <see cref="LeaseExtensions.AddAkkaLease"/>, which adds its configuration.
 /// </summary>
-/// <param name="name">Tells several sets of settings apart; the HOCON is at <c>akka.coordination.lease.{name}</c>.</param>
+/// <param name="name">
+/// The name that distinguishes this set of options, <c>raft</c> by default. Its HOCON section is
+/// <c>akka.coordination.lease.{name}</c>.
+/// </param>
 public sealed class RaftLeaseOption(string name = "raft") : LeaseOptionBase
 {
     /// <inheritdoc />
@@ -19,15 +23,21 @@ public sealed class RaftLeaseOption(string name = "raft") : LeaseOptionBase
     /// <inheritdoc />
     public override Type Class => typeof(RaftLease);
 
-    /// <summary><c>heartbeat-timeout</c>: when others get what a dead process held.</summary>
+    /// <summary>
+    /// How long a lease stays held after its holder dies (<c>heartbeat-timeout</c>). The default is 15 seconds.
+    /// </summary>
     public TimeSpan TimeToLive { get; set; } = TimeSpan.FromSeconds(15);
 
-    /// <summary><c>heartbeat-interval</c>: how often a process renews its leases, all at once; below half of
-    /// <see cref="TimeToLive"/>.</summary>
+    /// <summary>
+    /// How often a process renews all of its leases (<c>heartbeat-interval</c>). It must be less than half of
+    /// <see cref="TimeToLive"/>. The default is 5 seconds.
+    /// </summary>
     public TimeSpan RenewalInterval { get; set; } = TimeSpan.FromSeconds(5);
 
-    /// <summary><c>lease-operation-timeout</c>: how long the group may take to answer, with an election if it has no
-    /// leader.</summary>
+    /// <summary>
+    /// The timeout for acquiring or releasing a lease, including a leader election if one is needed
+    /// (<c>lease-operation-timeout</c>). The default is 10 seconds.
+    /// </summary>
     public TimeSpan OperationTimeout { get; set; } = TimeSpan.FromSeconds(10);
 
     /// <inheritdoc />

@@ -4,9 +4,14 @@ using Raft.Collections.KeyValue;
 namespace Raft.Collections;
 
 /// <summary>
-/// Changes of at most 1,000 keys that are made together, and only if all conditions hold. Name each key once. A condition is the
-/// version that a key must have; 0 means that the key must not exist.
+/// A set of changes to at most 1,000 keys that is applied atomically, and only if all of its conditions hold.
 /// </summary>
+/// <typeparam name="TKey">The type of the dictionary's keys.</typeparam>
+/// <typeparam name="TValue">The type of the dictionary's values.</typeparam>
+/// <remarks>
+/// Each key may appear only once. A condition is the version that a key must have; version 0 requires that the key does not
+/// exist. Instances are not thread-safe.
+/// </remarks>
 public sealed class DictionaryTransaction<TKey, TValue>
     where TKey : notnull
     where TValue : notnull
@@ -16,18 +21,32 @@ public sealed class DictionaryTransaction<TKey, TValue>
 
     internal DictionaryTransaction(DictionaryFormat<TKey, TValue> format) => _format = format;
 
-    /// <summary>Sets a key's value; with <paramref name="ifVersion"/>, under that condition.</summary>
-    /// <exception cref="ArgumentException">The transaction has the key already, or is full.</exception>
+    /// <summary>Adds a write to the transaction.</summary>
+    /// <param name="key">The key to set.</param>
+    /// <param name="value">The new value.</param>
+    /// <param name="ifVersion">
+    /// The version that the key must have, 0 if it must not exist, or <see langword="null"/> (the default) for no condition.
+    /// </param>
+    /// <returns>This transaction, for chaining.</returns>
+    /// <exception cref="ArgumentException">The transaction already contains the key, or already has 1,000 keys.</exception>
     public DictionaryTransaction<TKey, TValue> Set(TKey key, TValue value, long? ifVersion = null) =>
         Add(key, KeyValueCommand.Put(_format.WriteKey(key), _format.WriteValue(value), KeyValueCondition.Of(ifVersion)));
 
-    /// <summary>Removes a key; with <paramref name="ifVersion"/>, under that condition.</summary>
-    /// <exception cref="ArgumentException">The transaction has the key already, or is full.</exception>
+    /// <summary>Adds a removal to the transaction.</summary>
+    /// <param name="key">The key to remove.</param>
+    /// <param name="ifVersion">
+    /// The version that the key must have, 0 if it must not exist, or <see langword="null"/> (the default) for no condition.
+    /// </param>
+    /// <returns>This transaction, for chaining.</returns>
+    /// <exception cref="ArgumentException">The transaction already contains the key, or already has 1,000 keys.</exception>
     public DictionaryTransaction<TKey, TValue> Remove(TKey key, long? ifVersion = null) =>
         Add(key, KeyValueCommand.Delete(_format.WriteKey(key), KeyValueCondition.Of(ifVersion)));
 
     /// <summary>Adds a condition on a key that the transaction does not change.</summary>
-    /// <exception cref="ArgumentException">The transaction has the key already, or is full.</exception>
+    /// <param name="key">The key to check.</param>
+    /// <param name="version">The version that the key must have, or 0 if it must not exist.</param>
+    /// <returns>This transaction, for chaining.</returns>
+    /// <exception cref="ArgumentException">The transaction already contains the key, or already has 1,000 keys.</exception>
     public DictionaryTransaction<TKey, TValue> Require(TKey key, long version) =>
         Add(key, KeyValueCommand.Check(_format.WriteKey(key), KeyValueCondition.Of(version)));
 

@@ -4,91 +4,156 @@ using Raft.Actors.Client;
 namespace Raft.Collections;
 
 /// <summary>
-/// A dictionary that all processes of a Raft group share. A write that returns is on the disks of a majority, and was applied
-/// once. Any number of threads may use it.
+/// A dictionary that is replicated by a Raft group and shared by all of its processes. A completed write is durable on a
+/// majority of the servers, and was applied exactly once.
 /// </summary>
+/// <typeparam name="TKey">
+/// The type of the keys: <see cref="string"/>, <see cref="int"/>, <see cref="long"/> or <see cref="Guid"/>.
+/// </typeparam>
+/// <typeparam name="TValue">
+/// The type of the values: <c>string</c>, <c>byte[]</c>, or a type that round-trips through JSON. Every read returns a copy.
+/// </typeparam>
 /// <remarks>
-/// A call that the group does not answer in the client's time (10 seconds by default) throws a
-/// <see cref="RaftRequestException"/>. Its <see cref="RaftRequestException.Outcome"/> says whether the write may have been made.
-/// A write that you cancel may have been made too.
+/// All members are thread-safe.
+/// <para>If the group does not respond within the client's timeout (10 seconds by default), a call throws a
+/// <see cref="RaftRequestException"/>, whose <see cref="RaftRequestException.Outcome"/> indicates whether the write may have
+/// been applied. A cancelled write may also have been applied.</para>
 /// </remarks>
-/// <typeparam name="TKey"><see cref="string"/>, <see cref="int"/>, <see cref="long"/> or <see cref="Guid"/>.</typeparam>
-/// <typeparam name="TValue">A text, <c>byte[]</c>, or a type of which JSON loses nothing. Each read gives a copy.</typeparam>
+/// <example>
+/// <code>
+/// await stock.SetAsync("apples", 10);
+/// var remaining = await stock.AddOrUpdateAsync("apples", 0, count => count - 1);
+/// var entry = await stock.GetAsync("apples");
+/// </code>
+/// </example>
 [SuppressMessage("Naming", "CA1711", Justification = "It is a dictionary, though none whose calls could block.")]
 public interface IReplicatedDictionary<TKey, TValue>
     where TKey : notnull
     where TValue : notnull
 {
-    /// <summary>A key's value and version; null if the key does not exist.</summary>
-    /// <param name="key">The key.</param>
-    /// <param name="consistency">How fresh the answer must be. By default it shows every write that has returned.</param>
-    /// <param name="cancellation">Gives up.</param>
+    /// <summary>Reads a key's value and version.</summary>
+    /// <param name="key">The key to read.</param>
+    /// <param name="consistency">
+    /// The read consistency. The default, linearizable, observes every completed write (section 6.4 of Ongaro's
+    /// dissertation).
+    /// </param>
+    /// <param name="cancellation">Cancels the read.</param>
+    /// <returns>The value and its version, or <see langword="null"/> if the key does not exist.</returns>
     Task<Versioned<TValue>?> GetAsync(
         TKey key, ReadConsistency consistency = ReadConsistency.Linearizable, CancellationToken cancellation = default);
 
-    /// <summary>The same from a server that has every write older than <paramref name="maxStaleness"/>.</summary>
+    /// <summary>Reads a key's value and version with bounded staleness.</summary>
+    /// <param name="key">The key to read.</param>
+    /// <param name="maxStaleness">
+    /// The maximum staleness: the result reflects every write that completed longer ago than this.
+    /// </param>
+    /// <param name="cancellation">Cancels the read.</param>
+    /// <returns>The value and its version, or <see langword="null"/> if the key does not exist.</returns>
     Task<Versioned<TValue>?> GetAsync(TKey key, TimeSpan maxStaleness, CancellationToken cancellation = default);
 
-    /// <summary>
-    /// All keys as they were at one moment during the call. The version is that moment, for <see cref="WatchAfterAsync"/>.
-    /// </summary>
+    /// <summary>Reads a consistent snapshot of all entries, as of one point in time during the call.</summary>
+    /// <param name="cancellation">Cancels the read.</param>
+    /// <returns>The entries, and the snapshot's version, which can be passed to <see cref="WatchAfterAsync"/>.</returns>
     Task<Versioned<IReadOnlyDictionary<TKey, TValue>>> GetAllAsync(CancellationToken cancellation = default);
 
-    /// <summary>Sets a key's value, and returns its new version.</summary>
+    /// <summary>Adds a key, or overwrites its value.</summary>
+    /// <param name="key">The key to set.</param>
+    /// <param name="value">The new value.</param>
+    /// <param name="cancellation">Stops waiting; the write may still be applied.</param>
+    /// <returns>The key's new version.</returns>
     Task<long> SetAsync(TKey key, TValue value, CancellationToken cancellation = default);
 
-    /// <summary>Adds a key; false, and no change, if it exists.</summary>
+    /// <summary>Adds a key if it does not exist.</summary>
+    /// <param name="key">The key to add.</param>
+    /// <param name="value">The value.</param>
+    /// <param name="cancellation">Stops waiting; the write may still be applied.</param>
+    /// <returns>
+    /// <see langword="true"/> if the key was added; <see langword="false"/> if it already exists, in which case nothing was
+    /// changed.
+    /// </returns>
     Task<bool> TryAddAsync(TKey key, TValue value, CancellationToken cancellation = default);
 
-    /// <summary>Sets a key's value if the key still has this version; otherwise false, and no change.</summary>
+    /// <summary>Sets a key's value if the key still has the expected version (compare-and-set).</summary>
+    /// <param name="key">The key to update.</param>
+    /// <param name="value">The new value.</param>
+    /// <param name="version">The expected version, or 0 if the key must not exist.</param>
+    /// <param name="cancellation">Stops waiting; the write may still be applied.</param>
+    /// <returns>
+    /// <see langword="true"/> if the value was set; <see langword="false"/> if the version differs, in which case nothing was
+    /// changed.
+    /// </returns>
     Task<bool> TryUpdateAsync(TKey key, TValue value, long version, CancellationToken cancellation = default);
 
-    /// <summary>Adds a key, or changes its value without losing another process's change. Returns the new value.</summary>
-    /// <param name="key">The key.</param>
-    /// <param name="added">The value if the key does not exist.</param>
-    /// <param name="update">Makes the new value from the present one. It runs again whenever another write came first.</param>
-    /// <param name="cancellation">Gives up.</param>
+    /// <summary>Adds a key, or updates its value with optimistic concurrency, so that no concurrent change is lost.</summary>
+    /// <param name="key">The key to add or update.</param>
+    /// <param name="added">The value to store if the key does not exist.</param>
+    /// <param name="update">
+    /// Computes the new value from the current one. It is called again after each conflicting write.
+    /// </param>
+    /// <param name="cancellation">Stops waiting; the write may still be applied.</param>
+    /// <returns>The value that was stored.</returns>
     Task<TValue> AddOrUpdateAsync(TKey key, TValue added, Func<TValue, TValue> update, CancellationToken cancellation = default);
 
-    /// <summary>Removes a key; false if it did not exist.</summary>
+    /// <summary>Removes a key.</summary>
+    /// <param name="key">The key to remove.</param>
+    /// <param name="cancellation">Stops waiting; the removal may still be applied.</param>
+    /// <returns><see langword="true"/> if the key was removed; <see langword="false"/> if it did not exist.</returns>
     Task<bool> RemoveAsync(TKey key, CancellationToken cancellation = default);
 
-    /// <summary>Makes all changes of a transaction at once; false, and no change, if one of its conditions fails.</summary>
-    /// <param name="build">Names the changes and conditions. It is called once, before anything is sent.</param>
-    /// <param name="cancellation">Gives up.</param>
+    /// <summary>Applies a transaction atomically if all of its conditions hold.</summary>
+    /// <param name="build">Adds the changes and conditions. It is called once, before anything is sent.</param>
+    /// <param name="cancellation">Stops waiting; the transaction may still be applied.</param>
+    /// <returns>
+    /// <see langword="true"/> if the transaction was applied; <see langword="false"/> if a condition failed, in which case
+    /// nothing was changed.
+    /// </returns>
     Task<bool> TryCommitAsync(Action<DictionaryTransaction<TKey, TValue>> build, CancellationToken cancellation = default);
 
-    /// <summary>
-    /// Tells every key that exists, and then each change, once and in order. It continues when servers fail or are replaced. If
-    /// no server remembers the next changes, it reports how the dictionary differs from what it has reported, and continues from
-    /// there. For that it holds a copy of the dictionary, which it reads whole before it reports the first key.
-    /// </summary>
+    /// <summary>Streams all existing entries, followed by every later change, once and in order.</summary>
+    /// <param name="cancellation">Ends the watch.</param>
+    /// <returns>An endless sequence of changes.</returns>
     /// <exception cref="RaftRequestException">
-    /// The client has stopped; or, for <see cref="Raft.Actors.Client.RaftClientSettings.WatchTimeout"/>, no server with a leader
-    /// has responded or the dictionary has changed faster than it could be read.
+    /// The client has stopped; or, for the duration of <see cref="Raft.Actors.Client.RaftClientSettings.WatchTimeout"/>, no
+    /// server with a leader responded or the dictionary changed faster than it could be read.
     /// </exception>
+    /// <remarks>
+    /// The watch survives the failure or replacement of servers. If the next changes are no longer retained by any server, it
+    /// reports the difference between the current contents and those reported so far, and continues from there. To do so it
+    /// keeps a copy of the dictionary in memory, which it reads completely before it reports the first key.
+    /// </remarks>
     IAsyncEnumerable<DictionaryChange<TKey, TValue>> WatchAsync(CancellationToken cancellation = default);
 
-    /// <summary>Tells each change after a version, once and in order, and skips none. It goes on when servers fail.</summary>
-    /// <param name="version">Of a write, of <see cref="GetAllAsync"/>, or of a change that was the last of its version.</param>
-    /// <param name="cancellation">Ends it.</param>
+    /// <summary>
+    /// Streams every change after a version, once, in order and without gaps. The watch survives server failures.
+    /// </summary>
+    /// <param name="version">
+    /// The version after which to start: that of a write, of <see cref="GetAllAsync"/>, or of a change that was the last with
+    /// its version.
+    /// </param>
+    /// <param name="cancellation">Ends the watch.</param>
+    /// <returns>An endless sequence of changes.</returns>
     /// <exception cref="RaftRequestException">
-    /// No server remembers the next changes (<see cref="ChangesForgotten"/>); no server with a leader has responded for
-    /// <see cref="Raft.Actors.Client.RaftClientSettings.WatchTimeout"/> (<see cref="DeadlinePassed"/>); or the client has
-    /// stopped.
+    /// The next changes are no longer retained by any server (<see cref="ChangesForgotten"/>); no server with a leader
+    /// responded within <see cref="Raft.Actors.Client.RaftClientSettings.WatchTimeout"/> (<see cref="DeadlinePassed"/>); or
+    /// the client has stopped.
     /// </exception>
     IAsyncEnumerable<DictionaryChange<TKey, TValue>> WatchAfterAsync(long version, CancellationToken cancellation = default);
 }
 
-/// <summary>A value, and the place in the group's log to which it belongs.</summary>
+/// <summary>A value together with its version, which is a position in the group's log.</summary>
+/// <typeparam name="TValue">The type of the value.</typeparam>
 /// <param name="Value">The value.</param>
-/// <param name="Version">Above 0. A key gets a higher one with each write, also after it was removed.</param>
+/// <param name="Version">
+/// The version, greater than 0. A key's version increases with every write, even if the key was removed in between.
+/// </param>
 public sealed record Versioned<TValue>(TValue Value, long Version);
 
-/// <summary>A key was set or removed.</summary>
-/// <param name="Key">The key.</param>
-/// <param name="Value">Its new value; the type's default if it was removed.</param>
-/// <param name="Version">The version of the change. The changes of a transaction share one.</param>
+/// <summary>A change to a dictionary: a key was set or removed.</summary>
+/// <typeparam name="TKey">The type of the key.</typeparam>
+/// <typeparam name="TValue">The type of the value.</typeparam>
+/// <param name="Key">The key that changed.</param>
+/// <param name="Value">The new value, or the type's default value if the key was removed.</param>
+/// <param name="Version">The version of the change. All changes of a transaction have the same version.</param>
 public sealed record DictionaryChange<TKey, TValue>(TKey Key, TValue? Value, long Version)
 {
     /// <summary>Whether the key was removed.</summary>
@@ -96,8 +161,8 @@ public sealed record DictionaryChange<TKey, TValue>(TKey Key, TValue? Value, lon
     public bool IsRemoved { get; init; }
 
     /// <summary>
-    /// Whether the changes up to this one give a state that the dictionary really had. False while more keys of a transaction,
-    /// or of the dictionary's content, follow.
+    /// Whether the changes up to and including this one form a state that the dictionary actually had. It is
+    /// <see langword="false"/> while more keys of the same transaction, or of the dictionary's initial contents, follow.
     /// </summary>
     public bool IsLast { get; init; } = true;
 }

@@ -15,11 +15,17 @@ public sealed class ReplicatedDictionary<TKey, TValue> : IReplicatedDictionary<T
     private readonly DictionaryFormat<TKey, TValue> _format;
     private readonly KeyValueClient _store;
 
-    /// <summary>Opens a dictionary. That sends nothing: one that nobody has written to is empty.</summary>
-    /// <param name="client">The client of a group with a <see cref="KeyValueStateMachine"/>, such as one of Raft.Host.</param>
-    /// <param name="name">Tells the dictionaries of a group apart. Not empty, and without <c>/</c>.</param>
-    /// <exception cref="ArgumentException">The name is not allowed.</exception>
-    /// <exception cref="NotSupportedException">The type of the keys or of the values is not; the message says why.</exception>
+    /// <summary>
+    /// Opens a dictionary without contacting the group. A dictionary that has never been written to is empty.
+    /// </summary>
+    /// <param name="client">
+    /// The client of a group whose state machine is a <see cref="KeyValueStateMachine"/>, such as a group of Raft.Host.
+    /// </param>
+    /// <param name="name">The dictionary's name within the group. It must not be empty or contain <c>/</c>.</param>
+    /// <exception cref="ArgumentException">The name is invalid.</exception>
+    /// <exception cref="NotSupportedException">
+    /// The key or value type is not supported; the message gives the reason.
+    /// </exception>
     public ReplicatedDictionary(RaftClient client, string name)
     {
         ArgumentNullException.ThrowIfNull(client);

@@ -1,29 +1,36 @@
 namespace Raft.Coordination;
 
-/// <summary>The bounds on the memory of a <see cref="Coordinator"/>. All servers must have the same.</summary>
+/// <summary>
+/// The limits that bound the memory use of a <see cref="Coordinator"/>. They affect the results of commands, so they must be
+/// identical on all servers.
+/// </summary>
 public sealed record CoordinationLimits
 {
-    /// <summary>How many owners may live at a time.</summary>
+    /// <summary>The maximum number of live owners. The default is 10,000.</summary>
     public int Owners { get; init; } = 10_000;
 
-    /// <summary>How many resources may be held at a time. Free ones take no memory.</summary>
+    /// <summary>
+    /// The maximum number of resources that are held at the same time. Free resources use no memory. The default is 100,000.
+    /// </summary>
     public int Resources { get; init; } = 100_000;
 
-    /// <summary>How many permits a resource may have.</summary>
+    /// <summary>The maximum number of permits of one resource. The default is 1,000.</summary>
     public int PermitsPerResource { get; init; } = 1_000;
 
-    /// <summary>How many owners may wait for a resource.</summary>
+    /// <summary>The maximum number of waiters for one resource. The default is 1,000.</summary>
     public int WaitingPerResource { get; init; } = 1_000;
 
-    /// <summary>How many counters there may be. A counter at 0 takes no memory.</summary>
+    /// <summary>
+    /// The maximum number of nonzero counters. A counter whose value is 0 uses no memory. The default is 100,000.
+    /// </summary>
     public int Counters { get; init; } = 100_000;
 
-    /// <summary>The longest name of an owner, a resource or a counter, in characters.</summary>
+    /// <summary>The maximum length of an owner, resource or counter name, in characters. The default is 256.</summary>
     public int NameLength { get; init; } = 256;
 
-    /// <summary>The longest text that a holder may proclaim, in characters.</summary>
+    /// <summary>The maximum length of the value that a holder can publish, in characters. The default is 4,096.</summary>
     public int ValueLength { get; init; } = 4_096;
 
-    /// <summary>The longest time to live.</summary>
+    /// <summary>The maximum time to live of an owner. The default is one day.</summary>
     public TimeSpan TimeToLive { get; init; } = TimeSpan.FromDays(1);
 }

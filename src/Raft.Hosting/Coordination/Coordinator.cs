@@ -4,18 +4,20 @@ using Raft.Coordination.State;
 
 namespace Raft.Coordination;
 
-/// <summary>
-/// The state machine of locks, leases, elections, semaphores and counters. Each grant has a fencing token that is higher than all
-/// before it (Hazelcast's FencedLock, Chubby's sequencer). Owners expire by the time in the log, which no step of a wall clock
-/// moves; their permits go to the next in line, in the order in which they came.
-/// </summary>
-/// <param name="limits">The bounds on its memory; null: the defaults.</param>
+/// <summary>The state machine for distributed locks, leases, leader elections, semaphores and counters.</summary>
+/// <param name="limits">The limits on its memory use; <see langword="null"/> for the defaults.</param>
+/// <remarks>
+/// Every grant has a fencing token that is higher than all earlier ones, like Hazelcast's FencedLock and Chubby's sequencers.
+/// Owners expire by log time, which is unaffected by wall clock adjustments. An expired owner's permits pass to the waiters
+/// in FIFO order.
+/// <para>Instances are not thread-safe. The server never calls a state machine concurrently.</para>
+/// </remarks>
 public sealed class Coordinator(CoordinationLimits? limits = null) : IStateMachine, ITimedStateMachine, IRestoreObserver
 {
-    // Tokens after an import go on from the time, in microseconds: so many are not given out in it.
+    // After an import, tokens continue from the current time in microseconds, which advances faster than tokens are issued.
     private const long TokensPerMillisecond = 1000;
 
-    // It concerns nobody, and every command ends those whose time is over.
+    // A no-op command. Applying any command expires the owners whose time to live has elapsed.
     private static readonly byte[] TimePasses = CoordinationJson.Write(new KeepAlive(string.Empty));
 
     private readonly CoordinationLimits _limits = limits ?? new CoordinationLimits();
@@ -26,18 +28,24 @@ public sealed class Coordinator(CoordinationLimits? limits = null) : IStateMachi
     private long _logTime;
     private long _lastToken;
 
-    // By the latest restore. An import leaves its locks to those who have them.
+    // The state that the latest restore replaced. An import uses it to preserve the locks that are currently held.
     private CoordinationState _replaced = CoordinationState.Empty;
 
-    /// <summary>An owner that has died is to end in time, also where nobody asks for anything.</summary>
+    /// <summary>
+    /// The command that expires the next owner on time even if the group is idle, or <see langword="null"/> if no owner is
+    /// due to expire.
+    /// </summary>
     public TimedCommand? Next => _owners.NextExpiry is { } expiry
         ? new TimedCommand(_logTime + Math.Max(0, expiry - _now), TimePasses)
         : null;
 
-    /// <summary>Applies a <see cref="CoordinationCommand"/>, as bytes.</summary>
+    /// <summary>Expires overdue owners, and then applies a serialized <see cref="CoordinationCommand"/>.</summary>
+    /// <param name="command">The committed command.</param>
+    /// <returns>The serialized result.</returns>
     public object? Apply(in Command command)
     {
-        // Where a state of another group was restored by hand, the group's time may be less. This one goes on all the same.
+        // The log time can go backward after another group's state was restored manually. The coordinator's own clock stays
+        // monotonic.
         _now += Math.Max(0, command.LogTime - _logTime);
         _logTime = command.LogTime;
         while (_owners.NextExpired(_now) is { } expired)
@@ -48,7 +56,10 @@ public sealed class Coordinator(CoordinationLimits? limits = null) : IStateMachi
         return CoordinationJson.Write(Answer(CoordinationJson.ReadCommand(command.Bytes.Span), command.Index));
     }
 
-    /// <summary>Answers a <see cref="CoordinationQuery"/>, as bytes.</summary>
+    /// <summary>Runs a serialized <see cref="CoordinationQuery"/>.</summary>
+    /// <param name="query">The query, as a <c>ReadOnlyMemory&lt;byte&gt;</c>.</param>
+    /// <returns>The serialized result.</returns>
+    /// <exception cref="ArgumentException">The query is not bytes.</exception>
     public object? Query(object query)
     {
         var bytes = query as ReadOnlyMemory<byte>? ?? throw new ArgumentException("A query is bytes", nameof(query));
@@ -67,11 +78,14 @@ public sealed class Coordinator(CoordinationLimits? limits = null) : IStateMachi
     public void OnRestored(long index) => _replaced = CoordinationState.Empty;
 
     /// <summary>
-    /// A lock's present holder goes on counting on it, so the lock stays where it is; only the counters are those of the backup.
-    /// A group that was lost may have given out higher tokens after the backup. The protected resources would refuse the new
-    /// holders, or take two for one.
+    /// Reconciles an imported backup with the state that it replaced. If the group has owners, their locks are preserved,
+    /// because the holders still rely on them, and only the counters come from the backup.
     /// </summary>
-    /// <param name="timestamp">When the state was imported.</param>
+    /// <param name="timestamp">The time of the import, in Unix milliseconds.</param>
+    /// <remarks>
+    /// Fencing tokens jump ahead, because a lost group may have issued higher tokens after the backup was taken. Protected
+    /// resources would otherwise reject the new holders, or mistake two holders for one.
+    /// </remarks>
     public void OnImported(long timestamp)
     {
         var lastToken = Math.Max(Math.Max(_lastToken, _replaced.LastToken), timestamp * TokensPerMillisecond);
@@ -161,7 +175,7 @@ public sealed class Coordinator(CoordinationLimits? limits = null) : IStateMachi
         return new Done();
     }
 
-    /// <summary>An owner in the life that a command means; null if that is over.</summary>
+    /// <summary>Returns an owner if the given incarnation is its current one (0 matches any); otherwise null.</summary>
     private Owner? Find(string name, long life) =>
         _owners.Find(name) is { } owner && (life == 0 || life == owner.BegunAt) ? owner : null;
 
@@ -175,7 +189,7 @@ public sealed class Coordinator(CoordinationLimits? limits = null) : IStateMachi
             return new Expired();
         }
 
-        // After any answer the same message may come once more, later than the claim's end.
+        // A duplicate of this command may arrive after the claim has ended, so the ticket is recorded whatever the result.
         var isNew = acquire.Ticket == 0 || acquire.Ticket > owner.LastTicket;
         owner = acquire.Ticket == 0 ? owner.Remember(_now) : owner.Use(acquire.Ticket);
         _owners.Set(acquire.Owner, owner);
@@ -292,7 +306,7 @@ public sealed class Coordinator(CoordinationLimits? limits = null) : IStateMachi
         return new Done();
     }
 
-    /// <summary>The claim of the owner that was at an address before this one, and is dead therefore.</summary>
+    /// <summary>Returns the claim of an earlier owner at the same address, which must therefore be dead.</summary>
     private Claim? HolderBefore(Owner owner, Resource resource) => resource.Holders
         .Select(static holder => holder.Claim)
         .FirstOrDefault(claim => _owners.Find(claim.Owner) is { } other && owner.Succeeds(other));
@@ -365,7 +379,7 @@ public sealed class Coordinator(CoordinationLimits? limits = null) : IStateMachi
     private void Set(string name, Resource resource) =>
         _resources = resource.IsFree ? _resources.Remove(name) : _resources.SetItem(name, resource);
 
-    /// <summary>The entry's index, or one more than the last where that is higher.</summary>
+    /// <summary>Issues the next fencing token: the entry's index, or the last token plus one if that is higher.</summary>
     private long NextToken(long index) => _lastToken = Math.Max(_lastToken + 1, index);
 
     private Refused? ProblemOfName(string name) =>

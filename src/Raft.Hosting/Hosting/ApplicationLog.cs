@@ -6,9 +6,9 @@ using Raft.Actors.LogLines;
 namespace Raft.Hosting;
 
 /// <summary>
-/// Sends the log of one of our actor systems to the loggers of the application's. It buffers the first events while the
-/// application's system has not started, and prints the warnings among them. After that system's end, Akka prints them according
-/// to its <c>stdout-loglevel</c>.
+/// Forwards the log events of a Raft actor system to the loggers of the application's actor system. Until that system has
+/// started, the first events are buffered, and warnings are also printed to standard output. After it has terminated, Akka
+/// prints events according to its <c>stdout-loglevel</c>.
 /// </summary>
 internal sealed class ApplicationLog : Setup
 {

@@ -5,7 +5,10 @@ namespace Raft.Hosting;
 
 internal static class ConfigExtensions
 {
-    /// <summary>Like <see cref="Config.WithFallback"/>, which throws if both are one object, such as two empty ones.</summary>
+    /// <summary>
+    /// Like <see cref="Config.WithFallback"/>, but does not throw if both are the same instance, such as two empty
+    /// configurations.
+    /// </summary>
     public static Config Over(this Config config, Config fallback) =>
         ReferenceEquals(config, fallback) ? config : config.WithFallback(fallback);
 

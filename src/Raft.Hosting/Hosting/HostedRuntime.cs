@@ -100,7 +100,7 @@ internal sealed class HostedRuntime : Setup, IHostedLifecycleService, IAsyncDisp
             akka.AddHocon(RuntimeSettings.NoShutdownHook, HoconAddMode.Prepend).WithActors((system, _) => Attach(system));
             _builder.Features.ForEach(feature => feature.Configure(akka, settings.Config));
 
-            // Last, so that an actor system whose configuration has failed is never taken for a configured one.
+            // Add the setup last, so that an actor system whose configuration failed is never mistaken for a configured one.
             akka.AddSetup(this);
         }
     }
@@ -116,7 +116,8 @@ internal sealed class HostedRuntime : Setup, IHostedLifecycleService, IAsyncDisp
             return Task.FromResult(Akka.Done.Instance);
         });
 
-        // It blocks, because the process may exit once the system has terminated. Hosted services may still hold locks.
+        // This blocks, because the process may exit once the system has terminated. Locks are not released, because hosted
+        // services may still be using them.
         void Stop() => StopRuntimeAsync(releasesLocks: false).GetAwaiter().GetResult();
     }
 
@@ -127,7 +128,7 @@ internal sealed class HostedRuntime : Setup, IHostedLifecycleService, IAsyncDisp
         _ = Runtime;
         if (_akka is not null)
         {
-            // Before Akka.Hosting runs the application's own WithActors, which may look our actors up.
+            // Attach before Akka.Hosting runs the application's own WithActors callbacks, which may look up our actors.
             Attach(_provider.GetRequiredService<ActorSystem>());
         }
 
@@ -144,11 +145,14 @@ internal sealed class HostedRuntime : Setup, IHostedLifecycleService, IAsyncDisp
 
     public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
-    /// <summary>After the host's shutdown timeout a service may still run under a lock, so the locks must expire.</summary>
+    /// <summary>
+    /// Stops everything. If the host's shutdown timeout has elapsed, a service may still be running under a lock, so locks
+    /// are left to expire instead of being released.
+    /// </summary>
     public Task StoppedAsync(CancellationToken cancellationToken) =>
         StopAllAsync(releasesLocks: !cancellationToken.IsCancellationRequested);
 
-    /// <summary>A host whose start has failed is disposed without being stopped.</summary>
+    /// <summary>Stops everything, because a host that failed to start is disposed without being stopped.</summary>
     public ValueTask DisposeAsync() => new(StopAllAsync(releasesLocks: false));
 
     public void Dispose() => DisposeAsync().AsTask().GetAwaiter().GetResult();
@@ -198,7 +202,10 @@ internal sealed class HostedRuntime : Setup, IHostedLifecycleService, IAsyncDisp
         return _settings.Value.WithSettingPaths(() => _prepared!.Start(system));
     }
 
-    /// <summary>An actor system that missed our settings would keep its entities in memory.</summary>
+    /// <summary>
+    /// Verifies that the actor system was created with our settings. Otherwise it would silently persist its entities only in
+    /// memory.
+    /// </summary>
     private ActorSystem RequireConfigured(ActorSystem application) =>
         application.Settings.Setup.Get<HostedRuntime>() is { HasValue: true } found && found.Value == this
             ? application

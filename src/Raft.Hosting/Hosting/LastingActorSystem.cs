@@ -7,9 +7,9 @@ using Microsoft.Extensions.Logging;
 namespace Raft.Hosting;
 
 /// <summary>
-/// Replaces Akka.Hosting's service where the servers run in the application's actor system, so that this system ends only after
-/// all hosted services. A host stops its services in the reverse order of their registration, so Akka.Hosting's own would end
-/// it before a worker that was registered earlier and still needs the group.
+/// Replaces Akka.Hosting's hosted service when the servers run in the application's actor system, so that the system
+/// terminates only after all hosted services have stopped. A host stops services in reverse registration order, so
+/// Akka.Hosting's own service would terminate the system before an earlier-registered worker that still needs the group.
 /// </summary>
 internal sealed class LastingActorSystem(
     AkkaConfigurationBuilder builder,
@@ -20,7 +20,7 @@ internal sealed class LastingActorSystem(
 {
     private bool _outlivesServices;
 
-    /// <summary>Works whether <c>AddAkka</c> was called before or will be called later. Idempotent.</summary>
+    /// <summary>Registers this service, whether <c>AddAkka</c> is called before or afterwards. Idempotent.</summary>
     public static void AddTo(IServiceCollection services)
     {
         services.TryAddSingleton(static provider => ActivatorUtilities.CreateInstance<LastingActorSystem>(provider));
@@ -39,7 +39,10 @@ internal sealed class LastingActorSystem(
         }
     }
 
-    /// <summary>Leaves the shutdown to the caller. Without this call, as after a failed start, it stops as usual.</summary>
+    /// <summary>
+    /// Makes the caller responsible for shutting down the actor system. Without this call, for example after a failed start,
+    /// the service stops it as usual.
+    /// </summary>
     public void OutliveServices() => _outlivesServices = true;
 
     public override Task StopAsync(CancellationToken cancellationToken) =>

@@ -3,24 +3,29 @@ using Raft.Actors.Settings;
 
 namespace Raft.Hosting;
 
-/// <summary>Where a server listens: at its own address in <c>raft.servers</c>, unless <c>akka.remote</c> says another.</summary>
+/// <summary>
+/// Determines the address that a server listens on: its own entry in <c>raft.servers</c>, unless <c>akka.remote</c> overrides
+/// it.
+/// </summary>
 internal static class ListeningAddress
 {
     public const string Tcp = "akka.remote.dot-netty.tcp";
 
-    /// <summary>The two settings in error messages.</summary>
+    /// <summary>The names of the two settings, for error messages.</summary>
     public const string HostAndPort = $"{Tcp}.hostname and .port";
 
-    /// <summary>This server's address in <c>raft.servers</c>; null if it is not there, such as one that is added later.</summary>
+    /// <summary>
+    /// Returns this server's address in <c>raft.servers</c>; null if it is not listed, as for a server that is added later.
+    /// </summary>
     public static Address? Of(RaftSettings settings) =>
         settings.InitialConfiguration.Find(settings.ServerId) is { } own ? Address.Parse(own.Address) : null;
 
-    /// <summary>Whether a configuration says where Akka.Remote listens.</summary>
+    /// <summary>Whether a configuration sets Akka.Remote's hostname or port.</summary>
     public static bool IsIn(Config config) => Has(config, "hostname") || Has(config, "port");
 
     /// <summary>
-    /// The settings of <c>akka.remote</c> that a configuration leaves open. Behind a public address there may be another one to
-    /// listen at, which only the application knows.
+    /// Returns the hostname and port settings of <c>akka.remote</c> that a configuration does not set. A configured public
+    /// hostname or port counts as set, because only the application knows the bind address behind it.
     /// </summary>
     public static Config WhatIsOpenIn(Config config, Address? own)
     {

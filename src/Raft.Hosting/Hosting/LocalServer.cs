@@ -8,13 +8,14 @@ using static Raft.Actors.Settings.HoconText;
 namespace Raft.Hosting;
 
 /// <summary>A single server on a loopback port, for development and for tests.</summary>
-/// <param name="Port">The port; 0: any free one.</param>
-/// <param name="TemporaryDirectory">The directory to delete at the end; null if the data is kept.</param>
+/// <param name="Port">The port; 0 for any free port.</param>
+/// <param name="TemporaryDirectory">The directory to delete on shutdown; null if the data is kept.</param>
 internal sealed record LocalServer(int Port, string? TemporaryDirectory)
 {
     private const string Tcp = ListeningAddress.Tcp;
 
-    // A single server has no peer to wait for. The three depend on each other, so they change together or not at all.
+    // A single server has no peer to wait for. The three timeouts constrain each other, so they are overridden together or
+    // not at all.
     private const string ShortTimeouts =
         "raft { heartbeat-timeout = 100ms, election-timeout = 100ms, leader-lease-timeout = 100ms }";
 

@@ -3,7 +3,7 @@ using Raft.Actors.Client;
 
 namespace Raft.Hosting;
 
-/// <summary>The typed front of the client that is registered under the same key.</summary>
+/// <summary>A typed wrapper of the <see cref="RaftClient"/> that is registered under the same service key.</summary>
 internal sealed class NamedRaftGroup<TCommand, TResult>([ServiceKey] string group, IServiceProvider provider)
     : IRaftGroup<TCommand, TResult>
     where TCommand : notnull

@@ -8,8 +8,8 @@ using Raft.Actors.Storage;
 namespace Raft.Hosting;
 
 /// <summary>
-/// The one start-up sequence: each group validates its settings and its directory, the storage opens, an actor system is
-/// created here or by Akka.Hosting, and the servers start in it.
+/// The startup sequence shared by all hosting modes: validates each group's settings and directory, opens the storage, and
+/// starts the servers in an actor system that is created here or by Akka.Hosting.
 /// </summary>
 internal sealed class PreparedServers : IDisposable
 {
@@ -18,7 +18,7 @@ internal sealed class PreparedServers : IDisposable
     private readonly RaftStorage? _storage;
     private bool _isStorageHandedOver;
 
-    /// <exception cref="RaftConfigurationException">A setting is wrong, or the storage cannot be opened.</exception>
+    /// <exception cref="RaftConfigurationException">A setting is invalid, or the storage cannot be opened.</exception>
     public PreparedServers(RuntimeSettings settings)
     {
         _settings = settings;
@@ -28,9 +28,9 @@ internal sealed class PreparedServers : IDisposable
         _storage = settings.IsClientOnly ? null : RaftStorage.Open(settings.Config);
     }
 
-    /// <summary>Starts the servers in an actor system of their own, or leaves nothing running.</summary>
-    /// <param name="settings">The settings.</param>
-    /// <param name="logging">As for <see cref="SetupOf"/>.</param>
+    /// <summary>Starts the servers in a dedicated actor system. If that fails, nothing is left running.</summary>
+    /// <param name="settings">The runtime's settings.</param>
+    /// <param name="logging">The logging setup; see <see cref="SetupOf"/>.</param>
     public static RaftRuntime StartOwnSystem(RuntimeSettings settings, Setup? logging) => settings.WithSettingPaths(() =>
     {
         using var prepared = new PreparedServers(settings);
@@ -41,7 +41,7 @@ internal sealed class PreparedServers : IDisposable
         }
         catch
         {
-            // The next attempt needs the port and the files.
+            // Release the port and the files, so that the caller can try again.
             system.Terminate().Wait();
             throw;
         }
@@ -60,7 +60,7 @@ internal sealed class PreparedServers : IDisposable
                 bootstrap.WithConfig(config.WithFallback($"akka.loggers = [\"{logger.AssemblyQualifiedName}\"]")), logging);
     }
 
-    /// <summary>Gives the settings and the storage to the application's actor system, before it is created.</summary>
+    /// <summary>Adds the settings and the storage to the application's actor system, before it is created.</summary>
     public void AddTo(AkkaConfigurationBuilder application)
     {
         application.AddHocon(_settings.Config, HoconAddMode.Prepend).AddSetup(new ValidatedKeys());
@@ -99,7 +99,7 @@ internal sealed class PreparedServers : IDisposable
         return new RaftRuntime(_settings, system);
     }
 
-    /// <summary>Releases the storage, unless an actor system has taken it over.</summary>
+    /// <summary>Releases the storage, unless an actor system has taken ownership of it.</summary>
     public void Dispose()
     {
         if (!_isStorageHandedOver)

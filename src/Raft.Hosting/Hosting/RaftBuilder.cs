@@ -27,10 +27,10 @@ namespace Raft.Hosting;
 /// </code></example>
 public sealed class RaftBuilder
 {
-    /// <summary>The group that holds dictionaries unless you name another.</summary>
+    /// <summary>The name of the default group for dictionaries.</summary>
     public const string DefaultDictionaryGroup = "collections";
 
-    /// <summary>The group that holds locks unless you name another.</summary>
+    /// <summary>The name of the default group for locks.</summary>
     public const string DefaultLockGroup = "locks";
 
     private readonly OrderedDictionary<string, GroupDefinition> _groups = new(StringComparer.OrdinalIgnoreCase);
@@ -206,8 +206,13 @@ public sealed class RaftBuilder
         return this;
     }
 
-    /// <summary>Changes the settings of each group's client, such as its timeouts. Entities have timeouts of their own.</summary>
-    /// <param name="configure">Gets the group's name and contacts with the defaults, and returns the settings to use.</param>
+    /// <summary>
+    /// Changes the settings of each group's client, such as its timeouts. Akka.Persistence entities have separate timeout
+    /// settings.
+    /// </summary>
+    /// <param name="configure">
+    /// Receives the default settings, with the group's name and contacts filled in, and returns the settings to use.
+    /// </param>
     public RaftBuilder ConfigureClients(Func<RaftClientSettings, RaftClientSettings> configure)
     {
         ArgumentNullException.ThrowIfNull(configure);
@@ -217,6 +222,7 @@ public sealed class RaftBuilder
     }
 
     /// <summary>Sets the thresholds of the health checks that each group adds to the host (docs/run.md, Health).</summary>
+    /// <param name="options">The thresholds, which apply to all groups.</param>
     public RaftBuilder ConfigureHealthChecks(RaftHealthOptions options)
     {
         ArgumentNullException.ThrowIfNull(options);
@@ -269,7 +275,7 @@ public sealed class RaftBuilder
         return this;
     }
 
-    /// <summary>Adds a dictionary that is injected only by its name.</summary>
+    /// <summary>Adds a dictionary that can be injected only with its name as the service key.</summary>
     internal void AddKeyedDictionary<TKey, TValue>(string name, string group, int partitions = 0)
         where TKey : notnull
         where TValue : notnull

@@ -12,13 +12,15 @@ internal abstract class RaftFeature(string name)
     /// <summary>Fallback settings of the servers' actor system. Its keys below <c>raft</c> become valid settings.</summary>
     public virtual Config Defaults => Config.Empty;
 
-    /// <summary>Whether it makes sense only in a host with Akka.Hosting.</summary>
+    /// <summary>Whether the feature requires a host with Akka.Hosting.</summary>
     public virtual bool RequiresAkkaHosting => false;
 
     public virtual IEnumerable<RaftHealthCheck> HealthChecks => [];
 
-    /// <summary>Refuses wrong settings, and combinations with other features, before anything starts.</summary>
-    /// <exception cref="Actors.Settings.RaftConfigurationException">The message names the remedy.</exception>
+    /// <summary>Rejects invalid settings and conflicts with other features, before anything starts.</summary>
+    /// <exception cref="Actors.Settings.RaftConfigurationException">
+    /// The configuration is invalid. The message names the remedy.
+    /// </exception>
     public virtual void Validate(RaftBuilder builder, Config settings)
     {
     }

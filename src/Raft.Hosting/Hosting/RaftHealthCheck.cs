@@ -33,7 +33,10 @@ internal sealed record RaftHealthCheck(
         });
     }
 
-    /// <summary>A client is ready if a server responds that knows a leader. That does not wake a quiescent group.</summary>
+    /// <summary>
+    /// Returns why a client is not ready, or null if a server responds and knows the leader. The check does not wake a
+    /// quiescent group.
+    /// </summary>
     private static async Task<string?> FindClientProblemAsync(
         RaftRuntime runtime, string group, TimeSpan timeout, CancellationToken cancellation)
     {

@@ -12,15 +12,15 @@ namespace Raft.Hosting;
 /// </summary>
 public sealed record RaftHealthOptions
 {
-    /// <summary>The free bytes below which the disk check is degraded; 1 GiB by default.</summary>
+    /// <summary>The free disk space, in bytes, below which the disk check is degraded; 1 GiB by default.</summary>
     public long MinFreeBytes { get; init; } = HealthLimits.Default.FreeBytes;
 
-    /// <summary>How many entries a follower or the state machine may lag; 10,000 by default.</summary>
+    /// <summary>The maximum number of entries by which a follower or the state machine may lag; 10,000 by default.</summary>
     public long MaxLag { get; init; } = HealthLimits.Default.Lag;
 
     /// <summary>The maximum age of the newest snapshot when another one is due; 10 minutes by default.</summary>
     public TimeSpan MaxSnapshotAge { get; init; } = HealthLimits.Default.SnapshotAge;
 
-    /// <summary>How long the server may take to respond to a check; 2 seconds by default.</summary>
+    /// <summary>The timeout for the server's response to a check; 2 seconds by default.</summary>
     public TimeSpan Timeout { get; init; } = TimeSpan.FromSeconds(2);
 }

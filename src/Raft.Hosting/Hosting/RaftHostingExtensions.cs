@@ -8,20 +8,23 @@ namespace Raft.Hosting;
 public static class RaftHostingExtensions
 {
     /// <summary>
-    /// Runs what the builder declares, with the settings of the configuration section <c>Raft</c>, and registers its clients,
-    /// health checks, metrics and traces. If the host also calls <c>AddAkka</c>, that actor system gets the plugins, leases and
-    /// actors. Further calls add to the same builder.
+    /// Adds the groups that the builder declares to the host, configured from the section <c>Raft</c>, and registers their
+    /// clients, health checks, metrics and traces. If the host also calls <c>AddAkka</c>, that actor system gets the
+    /// persistence plugins, Akka leases and registry entries. Further calls add to the same builder.
     /// </summary>
-    /// <remarks>
-    /// The servers start before the hosted services, and stop after them and after the application's actor system. A wrong
-    /// setting stops the host's start with a <see cref="RaftConfigurationException"/>. In the Development environment, without
-    /// any server in the settings, a single local server runs.
-    /// </remarks>
     /// <param name="services">The host's services.</param>
-    /// <param name="configure">Declares groups, dictionaries, locks and so on. It is called at once.</param>
-    /// <example><code>
+    /// <param name="configure">Declares groups, dictionaries, locks and so on. It is called immediately.</param>
+    /// <returns>The same service collection, for chaining.</returns>
+    /// <remarks>
+    /// The servers start before the hosted services, and stop after them and after the application's actor system. An invalid
+    /// setting fails the host's startup with a <see cref="RaftConfigurationException"/>. In the Development environment, a
+    /// single local server runs if no server is configured.
+    /// </remarks>
+    /// <example>
+    /// <code>
     /// builder.Services.AddRaft(raft => raft.AddGroup("stock", () => new Warehouse(), typeof(StockCommand)).AddLocks());
-    /// </code></example>
+    /// </code>
+    /// </example>
     public static IServiceCollection AddRaft(this IServiceCollection services, Action<RaftBuilder> configure)
     {
         ArgumentNullException.ThrowIfNull(services);
@@ -37,17 +40,23 @@ public static class RaftHostingExtensions
     }
 
     /// <summary>
-    /// Does the same from inside <c>AddAkka</c>, or from <c>ConfigureAkka</c> of Akka.Hosting.TestKit. The host's services are
-    /// complete by then, so clients cannot be injected: use <c>IRequiredActor&lt;TStateMachine&gt;</c> or
-    /// <see cref="RaftRuntime.Of"/>. The servers stop right after this actor system.
+    /// Adds the groups that the builder declares from inside <c>AddAkka</c>, or from <c>ConfigureAkka</c> of
+    /// Akka.Hosting.TestKit. The service provider has been built by then, so clients cannot be injected: use
+    /// <c>IRequiredActor&lt;TStateMachine&gt;</c> or <see cref="RaftRuntime.Of"/>. The servers stop right after this actor
+    /// system.
     /// </summary>
-    /// <param name="akka">The builder of the application's actor system. Call this before your own <c>WithActors</c>.</param>
+    /// <param name="akka">
+    /// The builder of the application's actor system. Call this method before your own <c>WithActors</c>.
+    /// </param>
     /// <param name="provider">The host's services, for its configuration, environment and loggers.</param>
     /// <param name="configure">Declares groups, dictionaries, locks and so on.</param>
-    /// <exception cref="RaftConfigurationException">A setting is wrong, or the host starts Raft a second time.</exception>
-    /// <example><code>
+    /// <returns>The same Akka builder, for chaining.</returns>
+    /// <exception cref="RaftConfigurationException">A setting is invalid, or the host starts Raft a second time.</exception>
+    /// <example>
+    /// <code>
     /// builder.Services.AddAkka("shop", (akka, provider) => akka.WithRaft(provider, raft => raft.AddPersistence()));
-    /// </code></example>
+    /// </code>
+    /// </example>
     public static AkkaConfigurationBuilder WithRaft(
         this AkkaConfigurationBuilder akka, IServiceProvider provider, Action<RaftBuilder> configure)
     {
@@ -58,7 +67,7 @@ public static class RaftHostingExtensions
         configure(builder);
         var hosted = new HostedRuntime(builder, provider);
 
-        // First, so that the servers stop even if a later step of the start fails.
+        // Register the shutdown first, so that the servers stop even if a later startup step fails.
         hosted.Configure(akka.WithActors((system, _) => hosted.StopAfter(system)));
         foreach (var check in RaftHealthCheck.AllOf(builder))
         {

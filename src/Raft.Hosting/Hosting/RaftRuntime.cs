@@ -37,7 +37,8 @@ public sealed class RaftRuntime : Setup, IAsyncDisposable, IDisposable
             return client;
         });
 
-        // Clients start on first use, except those whose wrong settings would otherwise show only then.
+        // Clients start lazily, except those that use a cluster role: start them now, so that invalid settings fail at
+        // startup.
         foreach (var group in Builder.Groups)
         {
             if (ClientSettingsOf(group.Name).Validate().ClusterRole is not null)
@@ -61,7 +62,10 @@ public sealed class RaftRuntime : Setup, IAsyncDisposable, IDisposable
 
     internal RuntimeSettings Settings { get; }
 
-    /// <summary>Whether a host decides when it stops. The host's container disposes of it too early for that.</summary>
+    /// <summary>
+    /// Whether the host controls the shutdown. Disposal is then ignored, because the host's container disposes of the runtime
+    /// too early.
+    /// </summary>
     internal bool IsStoppedByHost { get; set; }
 
     internal RaftBuilder Builder => Settings.Builder;
@@ -70,11 +74,15 @@ public sealed class RaftRuntime : Setup, IAsyncDisposable, IDisposable
 
     /// <summary>Starts the servers without a host. It does not wait for a leader.</summary>
     /// <param name="configure">Declares groups, dictionaries, locks and so on.</param>
-    /// <param name="configuration">A configuration with the section <c>Raft</c>; null: only
-    /// <see cref="RaftBuilder.AddHocon"/> gives settings.</param>
-    /// <param name="loggers">The destination of the log; null: as the HOCON says.</param>
+    /// <param name="configuration">
+    /// A configuration with the section <c>Raft</c>; if null, only the settings from <see cref="RaftBuilder.AddHocon"/>
+    /// apply.
+    /// </param>
+    /// <param name="loggers">The logger factory; if null, the loggers configured in HOCON are used.</param>
     /// <returns>The runtime. Dispose of it after every actor system that uses it has terminated.</returns>
-    /// <exception cref="RaftConfigurationException">A setting is wrong, or the storage or the port is unavailable.</exception>
+    /// <exception cref="RaftConfigurationException">
+    /// A setting is invalid, or the storage or the port is unavailable.
+    /// </exception>
     public static RaftRuntime Start(
         Action<RaftBuilder> configure, IConfiguration? configuration = null, ILoggerFactory? loggers = null)
     {
@@ -88,7 +96,8 @@ public sealed class RaftRuntime : Setup, IAsyncDisposable, IDisposable
     }
 
     /// <summary>Returns the runtime that an application's actor system is connected to.</summary>
-    /// <exception cref="InvalidOperationException">It is connected to none.</exception>
+    /// <param name="application">The application's actor system.</param>
+    /// <exception cref="InvalidOperationException">The actor system has no runtime.</exception>
     public static RaftRuntime Of(ActorSystem application) => Locate(application)?.Invoke() ?? throw new InvalidOperationException(
         $"Actor system '{application.Name}' has no Raft runtime. In a host, call services.AddRaft(…) or akka.WithRaft(…); "
         + "otherwise pass the result of RaftRuntime.Start(…) as a setup to ActorSystem.Create.");
@@ -105,7 +114,7 @@ public sealed class RaftRuntime : Setup, IAsyncDisposable, IDisposable
     public PartitionClient GetPartitionClient(string group) => ClientOf(Require(group)) as PartitionClient
         ?? throw new InvalidOperationException($"Group '{group}' is not partitioned; inject RaftClient or call GetClient.");
 
-    /// <summary>Returns a dictionary of <see cref="RaftBuilder.AddDictionary"/>.</summary>
+    /// <summary>Returns a dictionary that was added with <see cref="RaftBuilder.AddDictionary"/>.</summary>
     /// <param name="name">The dictionary's name.</param>
     /// <exception cref="InvalidOperationException">The builder has no such dictionary.</exception>
     public IReplicatedDictionary<TKey, TValue> GetDictionary<TKey, TValue>(string name)
@@ -113,11 +122,14 @@ public sealed class RaftRuntime : Setup, IAsyncDisposable, IDisposable
         where TValue : notnull => new ReplicatedDictionary<TKey, TValue>(ClientOfDictionary(name), name);
 
     /// <summary>
-    /// Returns this process's server of a group, as <see cref="RaftExtension.Start"/> does. Use it for requests about this very
-    /// server, such as <see cref="Observe"/> and <see cref="GetStatus"/>. Unlike a client, a follower refuses commands.
+    /// Returns the actor of this process's server in a group, as <see cref="RaftExtension.Start"/> does. Use it for requests
+    /// about this particular server, such as <see cref="Observe"/> and <see cref="GetStatus"/>. Send commands through a
+    /// client instead, because a follower refuses them.
     /// </summary>
     /// <param name="group">The group's name.</param>
-    /// <exception cref="InvalidOperationException">The builder has no such group, or the process is only a client.</exception>
+    /// <exception cref="InvalidOperationException">
+    /// The builder has no such group, or the process is only a client.
+    /// </exception>
     public IActorRef GetServer(string group) => Servers.Find(server => server.Settings.Group == Require(group).Name)?.Actor
         ?? throw new InvalidOperationException($"This process runs no server of group '{group}': it is only a client.");
 
@@ -131,7 +143,9 @@ public sealed class RaftRuntime : Setup, IAsyncDisposable, IDisposable
     /// <inheritdoc cref="DisposeAsync"/>
     public void Dispose() => DisposeAsync().AsTask().GetAwaiter().GetResult();
 
-    /// <summary>Finds the way to an actor system's runtime without starting that; null if it has none.</summary>
+    /// <summary>
+    /// Returns an accessor for an actor system's runtime, without starting the runtime; null if the system has none.
+    /// </summary>
     internal static Func<RaftRuntime>? Locate(ActorSystem application)
     {
         ArgumentNullException.ThrowIfNull(application);
@@ -141,19 +155,26 @@ public sealed class RaftRuntime : Setup, IAsyncDisposable, IDisposable
             : null;
     }
 
-    /// <summary>Returns the settings of an actor system's runtime without starting that; null if it has none.</summary>
+    /// <summary>
+    /// Returns the settings of an actor system's runtime, without starting the runtime; null if the system has none.
+    /// </summary>
     internal static RuntimeSettings? SettingsOf(ActorSystem application) =>
         application.Settings.Setup.Get<RaftRuntime>().GetOrElse(null!)?.Settings
         ?? application.Settings.Setup.Get<HostedRuntime>().GetOrElse(null!)?.Settings;
 
-    /// <summary>Returns what a <see cref="RaftFeature"/> has started; null if the builder has no such feature.</summary>
+    /// <summary>
+    /// Returns the service that a <see cref="RaftFeature"/> has started; null if the builder has no such feature.
+    /// </summary>
     internal TService? Find<TService>()
         where TService : class => _services.OfType<TService>().FirstOrDefault();
 
     internal RaftClientSettings ClientSettingsOf(string group) =>
         Settings.ClientOf(group, Settings.ContactsOf(group, ActorSystem));
 
-    /// <summary>A dictionary stays in one slot, so that it has transactions and one order of changes in partitions too.</summary>
+    /// <summary>
+    /// Returns the client for a dictionary. In a partitioned group, the whole dictionary is in one slot, so that transactions
+    /// and the order of changes still work.
+    /// </summary>
     internal RaftClient ClientOfDictionary(string name) => Builder.GroupOfDictionary(name) is { } group
         ? Require(group).IsPartitioned ? GetPartitionClient(group).For(name) : GetClient(group)
         : throw new InvalidOperationException($"The Raft builder has no dictionary '{name}'; call AddDictionary.");
@@ -165,7 +186,9 @@ public sealed class RaftRuntime : Setup, IAsyncDisposable, IDisposable
             : new CoordinationClient(GetClient(group), settings)
         : throw new InvalidOperationException("The Raft builder has no locks; call AddLocks.");
 
-    /// <param name="releasesLocks">False if code may still run under a lock: others then get it when it expires.</param>
+    /// <param name="releasesLocks">
+    /// False if code may still be running under a lock. The locks are then left to expire.
+    /// </param>
     internal Task StopAsync(bool releasesLocks)
     {
         lock (_stopGate)
@@ -205,7 +228,7 @@ public sealed class RaftRuntime : Setup, IAsyncDisposable, IDisposable
         // The host's shutdown timeout does not cut this short: the phases have timeouts of their own.
         await CoordinatedShutdown.Get(ActorSystem).Run(CoordinatedShutdown.ClrExitReason.Instance).ConfigureAwait(false);
 
-        // The last phase gives up after its timeout, and the files are closed only when the system has terminated.
+        // The last phase can time out, and the files are closed only when the system has terminated, so wait for that too.
         try
         {
             await ActorSystem.WhenTerminated.WaitAsync(TerminationTimeout).ConfigureAwait(false);

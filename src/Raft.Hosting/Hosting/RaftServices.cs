@@ -66,7 +66,9 @@ internal static class RaftServices
         });
     }
 
-    /// <summary>Adds a hosted service that passes a dictionary to a callback, at first and after each change.</summary>
+    /// <summary>
+    /// Adds a hosted service that passes a copy of a dictionary to a callback, initially and after each change.
+    /// </summary>
     public static void AddDictionaryFollower(
         this IServiceCollection services,
         string name,
@@ -87,7 +89,8 @@ internal static class RaftServices
 
     private static void AddRaftHealthChecks(this IServiceCollection services, RaftBuilder builder)
     {
-        // First, because Akka.Hosting copies its builder's checks once, and features add theirs to that builder.
+        // Insert this first, because Akka.Hosting copies its builder's checks only once, and features add their checks to
+        // that builder.
         services.AddHealthChecks();
         services.Insert(0, ServiceDescriptor.Singleton<IConfigureOptions<HealthCheckServiceOptions>>(provider =>
             new ConfigureOptions<HealthCheckServiceOptions>(options =>
@@ -100,7 +103,10 @@ internal static class RaftServices
             })));
     }
 
-    /// <summary>Covers an actor system that is resolved before the host starts, if <c>AddAkka</c> came first.</summary>
+    /// <summary>
+    /// Ensures that an actor system is configured even if it is resolved before the host starts. This works only if
+    /// <c>AddAkka</c> was called first.
+    /// </summary>
     private static void ConfigureActorSystemBeforeCreation(this IServiceCollection services)
     {
         if (services.LastOrDefault(static service => !service.IsKeyedService && service.ServiceType == typeof(ActorSystem))
@@ -120,7 +126,10 @@ internal static class RaftServices
     private static PartitionClient DefaultPartitionClient(RaftRuntime runtime) =>
         runtime.GetPartitionClient(DefaultGroup(runtime, isPartitioned: true));
 
-    /// <summary>Never simply the first: reordering the builder's calls would send commands to another group.</summary>
+    /// <summary>
+    /// Chooses the group that is injected without a service key. It never falls back to the first of several, because
+    /// reordering the builder's calls would then send commands to another group.
+    /// </summary>
     private static string DefaultGroup(RaftRuntime runtime, bool isPartitioned)
     {
         var all = runtime.Builder.Groups;

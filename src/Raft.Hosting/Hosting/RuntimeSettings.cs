@@ -23,9 +23,9 @@ internal sealed class RuntimeSettings
 
     /// <param name="builder">The groups and features.</param>
     /// <param name="configuration">The configuration with the section <c>Raft</c>, if there is one.</param>
-    /// <param name="isDevelopment">Whether a local server may stand in for missing settings.</param>
+    /// <param name="isDevelopment">Whether to run a single local server if no server is configured.</param>
     /// <param name="application">The application's HOCON, if the servers run in its actor system.</param>
-    /// <exception cref="RaftConfigurationException">A setting is wrong, or features do not combine.</exception>
+    /// <exception cref="RaftConfigurationException">A setting is invalid, or features conflict.</exception>
     public RuntimeSettings(RaftBuilder builder, IConfiguration? configuration, bool isDevelopment, Config? application)
     {
         Builder = builder;
@@ -60,7 +60,9 @@ internal sealed class RuntimeSettings
     public static Config Reference { get; } =
         ConfigurationFactory.FromResource("Raft.Hosting.reference.conf", typeof(RuntimeSettings).Assembly);
 
-    /// <summary>Akka.NET must not end a hosted actor system on SIGTERM by itself: the host's services still use it.</summary>
+    /// <summary>
+    /// Disables Akka.NET's shutdown on SIGTERM, because the host's services still use the actor system at that point.
+    /// </summary>
     public static Config NoShutdownHook { get; } = "akka.coordinated-shutdown.run-by-clr-shutdown-hook = off";
 
     public RaftBuilder Builder { get; }
@@ -84,7 +86,9 @@ internal sealed class RuntimeSettings
     public RaftClientSettings ClientOf(string group, ImmutableArray<string> contacts) =>
         Builder.ClientSettings(new RaftClientSettings { Group = group, Contacts = contacts });
 
-    /// <summary>Runs a step of the start, and rewrites its errors with the paths that the user has written.</summary>
+    /// <summary>
+    /// Runs a startup step, and rewrites the HOCON paths in its errors to the configuration keys that the user wrote.
+    /// </summary>
     public T WithSettingPaths<T>(Func<T> step)
     {
         try
@@ -97,7 +101,10 @@ internal sealed class RuntimeSettings
         }
     }
 
-    /// <summary>A group's own defaults rank below the user's settings for all groups, so those are left out here.</summary>
+    /// <summary>
+    /// Returns a group's defaults as HOCON. Keys that the user has set for all groups are omitted, because the user's
+    /// settings take precedence.
+    /// </summary>
     private static string SectionOf(GroupDefinition group, Config given)
     {
         var defaults = group.Defaults.Leaves()

@@ -9,23 +9,23 @@ using static Raft.Actors.Settings.HoconText;
 namespace Raft.Hosting;
 
 /// <summary>
-/// Turns a section of .NET's configuration into HOCON. reference.conf says which keys exist and what form their values have, so
-/// a new setting needs no line here.
+/// Converts a .NET configuration section to HOCON. The valid keys and the types of their values are derived from
+/// reference.conf, so a new setting needs no code here.
 /// </summary>
-/// <param name="root">The section.</param>
-/// <param name="systemName">Completes addresses that are only host and port.</param>
-/// <param name="groups">The groups that the process has.</param>
-/// <param name="reference">The defaults of the packages beyond Raft.Actors.</param>
+/// <param name="root">The configuration section.</param>
+/// <param name="systemName">The actor system name used to complete addresses that have only a host and a port.</param>
+/// <param name="groups">The names of this process's groups.</param>
+/// <param name="reference">The default settings of the packages other than Raft.Actors.</param>
 /// <param name="hocon">The application's HOCON, which the section overrides.</param>
 internal sealed partial class SectionReader(
     IConfigurationSection root, string systemName, IReadOnlyList<string> groups, Config reference, Config hocon)
 {
     private const string Tcp = ListeningAddress.Tcp;
 
-    /// <summary>The keys that only the section has. They are shorthands for settings of Akka.NET.</summary>
+    /// <summary>The keys that exist only in the .NET section. They are shorthands for Akka.NET settings.</summary>
     private static readonly string[] Shorthands = ["address", "listen", "hocon", "tls.certificate", "tls.password"];
 
-    /// <summary>The settings whose values are words, which .NET writes with a capital.</summary>
+    /// <summary>The enum-like settings. Their values are capitalized in .NET configuration, and lowercase in HOCON.</summary>
     private static readonly string[] Words =
     [
         "apply-on-follower", "object-formats", "remoting.transport", "tls.identities", "tls.clients", "discovery.join-as",
@@ -39,7 +39,7 @@ internal sealed partial class SectionReader(
     private readonly Config _beside =
         TlsOf(root.GetSection("Tls")).Over(HoconOf(root.GetSection("Hocon"))).Over(hocon);
 
-    /// <exception cref="RaftConfigurationException">A key or the form of a value is wrong.</exception>
+    /// <exception cref="RaftConfigurationException">A key is unknown, or a value is malformed.</exception>
     public Config Read()
     {
         var config = ConfigurationFactory.ParseString($"raft {Section(root, _reference, string.Empty, isOfGroup: false)}")
@@ -47,7 +47,7 @@ internal sealed partial class SectionReader(
         return Listening(config).WithFallback(config);
     }
 
-    /// <summary>Replaces the HOCON paths in an error message by those of the section.</summary>
+    /// <summary>Replaces the HOCON paths in an error message with the corresponding configuration keys.</summary>
     public string ToSectionPaths(string message) => HoconPath().Replace(
         message.Replace(ListeningAddress.HostAndPort, "raft.address", StringComparison.Ordinal)
             .Replace($"{Tcp}.port", "port in raft.servers or raft.address", StringComparison.Ordinal)
@@ -66,7 +66,7 @@ internal sealed partial class SectionReader(
     private static RaftConfigurationException Wrong(IConfigurationSection given, string rule) =>
         new($"{given.Path} = '{given.Value}': {rule}");
 
-    // These two messages leave the value out: it may be a password in the wrong place.
+    // These two messages omit the value, because it may be a password under the wrong key.
     private static RaftConfigurationException Unknown(IConfigurationSection given, IEnumerable<string> known) => new(
         $"{given.Path} is no setting; the nearest is {ConfigurationPath.GetParentPath(given.Path)}:"
         + known.MinBy(key => ConfigurationKeys.Edits(given.Key.ToUpperInvariant(), key.ToUpperInvariant())));
@@ -105,7 +105,10 @@ internal sealed partial class SectionReader(
             }
             """);
 
-    /// <summary>A single value replaces the elements: later sources cannot shorten a list in another way.</summary>
+    /// <summary>
+    /// Converts a list. A single value replaces all elements, because a later configuration source has no other way to
+    /// shorten a list.
+    /// </summary>
     private static string List(IConfigurationSection given, string path)
     {
         var elements = string.IsNullOrEmpty(given.Value) ? given.GetChildren().Select(Text) : [given.Value];
@@ -121,7 +124,9 @@ internal sealed partial class SectionReader(
         _ => throw Wrong(given, "use true or false"),
     };
 
-    /// <summary>A number alone is refused: it means days to .NET, and milliseconds to HOCON.</summary>
+    /// <summary>
+    /// Converts a duration. A bare number is rejected, because it means days in .NET but milliseconds in HOCON.
+    /// </summary>
     private static string Duration(IConfigurationSection given) => Text(given) switch
     {
         var text when HoconDuration().IsMatch(text) => Quote(text),
@@ -212,7 +217,7 @@ internal sealed partial class SectionReader(
             : throw new RaftConfigurationException($"{given.Path} = '{text}': use host and port, such as 10.0.0.1:4053");
     }
 
-    /// <summary>The address at which the others know this server, and the one at which it listens.</summary>
+    /// <summary>Returns the Akka.Remote settings for this server's advertised address and its bind address.</summary>
     private Config Listening(Config config)
     {
         var (known, listening) = (Given("Address"), Given("Listen"));

@@ -4,7 +4,9 @@ using Raft.Actors.LogLines;
 
 namespace Raft.Hosting;
 
-/// <summary>Logs to the host's loggers, without Akka.Remote's repetitions: it warns twice a second of each absent peer.</summary>
+/// <summary>
+/// Logs to the host's loggers, and rate-limits Akka.Remote, which otherwise warns twice a second about each unreachable peer.
+/// </summary>
 internal sealed class SparingLogger : LoggerFactoryLogger
 {
     private readonly RemoteWarnings _warnings = new();

@@ -11,7 +11,10 @@ using Raft.Partitions.Planning;
 
 namespace Raft.Partitions;
 
-/// <summary>The client of a partitioned state. It follows the map and each partition's leader by itself.</summary>
+/// <summary>
+/// The client of a partitioned group. It routes each request by key, and tracks changes of the partition map and of each
+/// partition's leader. Thread-safe.
+/// </summary>
 /// <example><code>await stock.For("apples").ApplyAsync(new Reserve("apples", 3));</code></example>
 public sealed class PartitionClient
 {
@@ -26,47 +29,61 @@ public sealed class PartitionClient
         _slots = [.. Enumerable.Range(0, Slots.Count).Select(ClientOf)];
     }
 
-    /// <summary>A client of the map's group. Add or remove a member there, and all partitions follow.</summary>
+    /// <summary>
+    /// The client of the group that replicates the partition map. Add or remove servers through it; the partitions' replicas
+    /// are then rebalanced automatically.
+    /// </summary>
     public RaftClient MapGroup { get; }
 
-    /// <summary>Starts a client in an actor system, which need not have a server.</summary>
+    /// <summary>Starts a client in an actor system, which need not run a server.</summary>
     /// <param name="system">The actor system.</param>
-    /// <param name="settings">The state's name as the group, and some of its servers as contacts.</param>
-    /// <exception cref="RaftConfigurationException">A setting is wrong.</exception>
+    /// <param name="settings">The partitioned group's name, and some of its servers as contacts.</param>
+    /// <exception cref="RaftConfigurationException">A setting is invalid.</exception>
     internal static PartitionClient Start(ActorSystem system, RaftClientSettings settings) =>
         Start(system, settings, $"partition-client-{settings.Group}");
 
     /// <summary>
-    /// The client for a key's commands and queries. They reach the state machine of the key's slot, which has other keys too. The
-    /// index and the term of an answer are those of the partition that gave it.
+    /// Returns the client for a key's commands and queries. They go to the state machine of the key's slot, which it shares
+    /// with other keys. The index and term in a response are those of the partition that served the request.
     /// </summary>
+    /// <param name="key">The key, which is hashed to a slot by <see cref="Slots.Of"/>.</param>
     public RaftClient For(string key) => _slots[Slots.Of(key)];
 
-    /// <summary>The same for a slot from 0 to 1,023, such as for a query that goes to all of them.</summary>
+    /// <summary>Returns the client of a slot, for example to send a query to every slot.</summary>
+    /// <param name="slot">The slot number, from 0 to 1,023.</param>
+    /// <exception cref="ArgumentOutOfRangeException">The slot number is out of range.</exception>
     public RaftClient ForSlot(int slot) =>
         Slots.Exists(slot) ? _slots[slot] : throw new ArgumentOutOfRangeException(nameof(slot), slot, "Use 0 to 1023.");
 
-    /// <summary>Reads the map, with all changes that were done before.</summary>
-    /// <exception cref="RaftRequestException">The map's group does not answer.</exception>
+    /// <summary>
+    /// Reads the partition map. The read is linearizable: it reflects all changes that completed before the call.
+    /// </summary>
+    /// <param name="cancellation">Cancels the wait.</param>
+    /// <exception cref="RaftRequestException">The map's group did not respond.</exception>
     public async Task<PartitionMap> GetMapAsync(CancellationToken cancellation = default)
     {
         var query = PartitionJson.Write(new ReadMap(Known: -1));
         return MapOf((await MapGroup.ReadAsync(query, cancellation: cancellation).ConfigureAwait(false)).Result);
     }
 
-    /// <summary>Asks all replicas for leaders and load, and says what the planner wants. It takes one to two seconds.</summary>
-    /// <inheritdoc cref="GetMapAsync" path="/exception"/>
+    /// <summary>
+    /// Polls all replicas, and reports each partition's leader, load and planned changes. Takes one to two seconds.
+    /// </summary>
+    /// <param name="cancellation">Cancels the wait.</param>
+    /// <exception cref="RaftRequestException">The map's group did not respond.</exception>
     public async Task<PartitionReport> GetStatusAsync(CancellationToken cancellation = default)
     {
         var map = await GetMapAsync(cancellation).ConfigureAwait(false);
         return SurveyReport.Of(map, await ClientSurvey.TakeAsync(_groups, map, cancellation).ConfigureAwait(false));
     }
 
-    /// <summary>Compares the replicas of one partition now, as <see cref="RaftClient.VerifyReplicasAsync"/> does.</summary>
-    /// <param name="partition">The partition's id in the map.</param>
+    /// <summary>Compares the replicas of one partition, as <see cref="RaftClient.VerifyReplicasAsync"/> does.</summary>
+    /// <param name="partition">The partition's ID in the map.</param>
     /// <param name="source">See <see cref="Actors.Protocol.VerifyReplicas.Source"/>; none by default.</param>
-    /// <param name="cancellation">Stops waiting. The check goes on.</param>
-    /// <exception cref="RaftRequestException">There is no such partition, or no result within 10 minutes.</exception>
+    /// <param name="cancellation">Cancels the wait, but not the check.</param>
+    /// <exception cref="RaftRequestException">
+    /// The partition does not exist, or there was no result within 10 minutes.
+    /// </exception>
     public async Task<ConsistencyCheck> VerifyReplicasAsync(
         int partition, ServerId source = default, CancellationToken cancellation = default)
     {
@@ -88,24 +105,51 @@ public sealed class PartitionClient
         }
     }
 
-    /// <summary>Orders the upper half of a partition's slots to a new one. The servers carry it out.</summary>
-    /// <returns>The map with the order. It is done when the map has neither a reshaping nor a move.</returns>
-    /// <exception cref="RaftRequestException">The order was refused, or its outcome is not known.</exception>
+    /// <summary>
+    /// Starts moving the upper half of a partition's slots to a new partition. The servers complete the split in the
+    /// background.
+    /// </summary>
+    /// <param name="partition">The ID of the partition to split.</param>
+    /// <param name="cancellation">Cancels the wait. The split may still start.</param>
+    /// <returns>
+    /// The updated map. The operation has finished when <see cref="PartitionMap.Reshaping"/> and
+    /// <see cref="PartitionMap.Move"/> are both null.
+    /// </returns>
+    /// <exception cref="RaftRequestException">The request was refused, or its outcome is unknown.</exception>
     public Task<PartitionMap> SplitAsync(int partition, CancellationToken cancellation = default) =>
         ChangeAsync(new SplitPartition(partition), cancellation);
 
-    /// <summary>Orders all of a partition's slots to another one. The empty partition is retired afterwards.</summary>
-    /// <inheritdoc cref="SplitAsync" path="/returns|/exception"/>
+    /// <summary>Starts moving all slots of a partition to another one. The empty partition is retired afterwards.</summary>
+    /// <param name="from">The ID of the partition to empty.</param>
+    /// <param name="into">The ID of the partition that receives the slots.</param>
+    /// <param name="cancellation">Cancels the wait. The merge may still start.</param>
+    /// <returns>
+    /// The updated map. The operation has finished when <see cref="PartitionMap.Reshaping"/> and
+    /// <see cref="PartitionMap.Move"/> are both null.
+    /// </returns>
+    /// <exception cref="RaftRequestException">The request was refused, or its outcome is unknown.</exception>
     public Task<PartitionMap> MergeAsync(int from, int into, CancellationToken cancellation = default) =>
         ChangeAsync(new MergePartitions(from, into), cancellation);
 
-    /// <summary>Ends a split or a merge. The slots that have moved stay where they are.</summary>
-    /// <inheritdoc cref="SplitAsync" path="/returns|/exception"/>
+    /// <summary>Cancels the split or merge in progress. Slots that have already moved are not moved back.</summary>
+    /// <param name="cancellation">Cancels the wait. The request may still be applied.</param>
+    /// <returns>
+    /// The updated map. The operation has finished when <see cref="PartitionMap.Reshaping"/> and
+    /// <see cref="PartitionMap.Move"/> are both null.
+    /// </returns>
+    /// <exception cref="RaftRequestException">The request was refused, or its outcome is unknown.</exception>
     public Task<PartitionMap> CancelReshapingAsync(CancellationToken cancellation = default) =>
         ChangeAsync(new CancelReshaping(), cancellation);
 
-    /// <summary>Has a server emptied of leaders or of replicas, or filled again. You may repeat it.</summary>
-    /// <inheritdoc cref="SplitAsync" path="/exception"/>
+    /// <summary>
+    /// Drains leaders or replicas from a server, or returns it to full service. The servers carry this out in the background.
+    /// Idempotent.
+    /// </summary>
+    /// <param name="server">The server's ID.</param>
+    /// <param name="use">The roles that the server may have from now on.</param>
+    /// <param name="cancellation">Cancels the wait. The request may still be applied.</param>
+    /// <returns>The updated map.</returns>
+    /// <exception cref="RaftRequestException">The request was refused, or its outcome is unknown.</exception>
     public Task<PartitionMap> SetUseAsync(string server, ServerUse use, CancellationToken cancellation = default) =>
         ChangeAsync(new SetUse(server, use), cancellation);
 
@@ -116,7 +160,10 @@ public sealed class PartitionClient
         return new(system, new RaftClient(system.ActorOf(props, actorName), settings), groups);
     }
 
-    /// <summary>Whether a client is one of <see cref="For"/>. Only those have an actor that wraps each request.</summary>
+    /// <summary>
+    /// Whether a client was returned by <see cref="For"/>. Only those clients have an actor reference that wraps each
+    /// request.
+    /// </summary>
     internal static bool IsSlotClient(RaftClient client) => client.Actor is WrappingRef;
 
     internal static GroupAccess GroupsOf(ActorSystem system, RaftClientSettings settings)
@@ -132,7 +179,10 @@ public sealed class PartitionClient
             RaftExtension.NewSeed());
     }
 
-    /// <summary>Stands for a replica of a slot's partition, by its place in the map. It is silent while there is none.</summary>
+    /// <summary>
+    /// Returns a proxy for a replica of a slot's partition, selected by its position in the map. It drops messages while no
+    /// such replica exists.
+    /// </summary>
     internal IActorRef ReplicaOf(int slot, int place) =>
         new WrappingRef(MapGroup.Actor, $"slot-{slot}-replica-{place}", question => new ReplicaQuestion(slot, place, question));
 

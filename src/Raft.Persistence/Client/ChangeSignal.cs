@@ -4,20 +4,23 @@ using Raft.Persistence.Messages;
 
 namespace Raft.Persistence.Client;
 
-/// <summary>The log index and the state that a linearizable read has seen. Servers of 0.1.0 report no state.</summary>
+/// <summary>
+/// The log index and the state version that a linearizable read observed. Servers of 0.1.0 report no version.
+/// </summary>
 internal readonly record struct ReadPoint(long Index, StateVersion? Version);
 
 /// <summary>
-/// Wakes the live queries of a process. While any waits, each server has one long poll that it completes at its next change. The
-/// first response counts, so a server that is dead, cut off or behind delays nobody. A periodic probe of the group covers what
-/// long polls cannot report: a log that was replaced by a restore, and changes that no polled server has.
+/// Wakes the live queries of a process when their topics change. While any query waits, each server has one outstanding long
+/// poll, which it completes on its next change. The first response wins, so a crashed, partitioned or lagging server causes
+/// no delay. A periodic probe of the group covers what long polls cannot report: a log that was replaced by a restore, and
+/// changes that no polled server has.
 /// </summary>
 /// <param name="servers">The servers to poll. These references follow the client's view of the group.</param>
-/// <param name="probe">Reads the group's state linearizably; returns null if the group is unavailable for now.</param>
+/// <param name="probe">Reads the group's state linearizably; returns null if the group is temporarily unavailable.</param>
 /// <param name="probeInterval">The time between two probes.</param>
 internal sealed class ChangeSignal(ImmutableArray<IActorRef> servers, Func<Task<ReadPoint?>> probe, TimeSpan probeInterval)
 {
-    // A long poll dies with its server's process, so it is renewed after this time.
+    // A long poll is lost if its server crashes, so it is reissued after this time.
     private static readonly TimeSpan PollDuration = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(200);
 
@@ -26,22 +29,25 @@ internal sealed class ChangeSignal(ImmutableArray<IActorRef> servers, Func<Task<
     private readonly Dictionary<int, TaskCompletionSource> _sleeping = [];
     private readonly long[] _changedAt = new long[Topics.Count];
 
-    // Up to this index any topic may have changed. From there to below _next, _changedAt has all changes.
+    // Up to this index, any topic may have changed. Above it and below _nextIndex, _changedAt records all changes.
     private long _unknownTo;
     private long _next;
 
-    // The highest index and the newest state that any waiting query has read, and whether two states contradict each other.
+    // The highest index and the newest state version that any waiting query has read, and whether two versions were
+    // inconsistent.
     private long _highestRead;
     private StateVersion _newestRead;
     private bool _hasDiverged;
 
-    // Rises when the indexes above lose their meaning. Waits and long polls of an earlier generation end.
+    // Incremented when the indexes above become invalid, which ends all waits and long polls of earlier generations.
     private int _generation;
     private int _queries;
     private bool _isProbing;
     private bool _isClosed;
 
-    /// <summary>Completes when a topic may have changed after a read, or when only a read can report a failure.</summary>
+    /// <summary>
+    /// Completes when a topic may have changed since a read, or when the caller must read again to observe a failure.
+    /// </summary>
     public async Task WaitAsync(int topic, ReadPoint read, CancellationToken cancellation)
     {
         Interlocked.Increment(ref _queries);
@@ -59,7 +65,7 @@ internal sealed class ChangeSignal(ImmutableArray<IActorRef> servers, Func<Task<
         }
     }
 
-    /// <summary>The actor system has ended. Queries learn of it by their next read.</summary>
+    /// <summary>Wakes all queries when the actor system has terminated. Their next read then fails.</summary>
     public void Close()
     {
         lock (_lock)
@@ -122,7 +128,8 @@ internal sealed class ChangeSignal(ImmutableArray<IActorRef> servers, Func<Task<
             await round.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (!round.IsCompletedSuccessfully)
             {
-                // Waiting does not help, as during a restore. Each query meets the failure in its own read, and reports it.
+                // The failure is not transient, as during a restore. Wake the queries, so that each hits the failure in its
+                // own read and reports it.
                 lock (_lock)
                 {
                     Reset();
@@ -137,7 +144,7 @@ internal sealed class ChangeSignal(ImmutableArray<IActorRef> servers, Func<Task<
         var nextBefore = Volatile.Read(ref _next);
         await Task.Delay(probeInterval).ConfigureAwait(false);
 
-        // Only what was known before the read began is sure to be within its result.
+        // Capture this before the read: the result is guaranteed to include only what was known before the read began.
         (long Index, StateVersion Version) known;
         lock (_lock)
         {
@@ -188,7 +195,7 @@ internal sealed class ChangeSignal(ImmutableArray<IActorRef> servers, Func<Task<
     {
         while (NextPoll(server) is var (request, generation))
         {
-            // Timeouts and failures are no news. The other servers are polled too, and this one is polled again.
+            // Ignore timeouts and failures. The other servers are polled too, and this one is retried.
             var response = server.Ask<object>(request, PollDuration + (5 * Pause));
             await ((Task)response).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (!response.IsCompletedSuccessfully || !Note(await response.ConfigureAwait(false), generation))
@@ -212,7 +219,10 @@ internal sealed class ChangeSignal(ImmutableArray<IActorRef> servers, Func<Task<
         }
     }
 
-    /// <summary>Records a response. Returns false if the server has failed or another was faster: it may pause.</summary>
+    /// <summary>
+    /// Processes a poll response. Returns false if the server failed or another one was faster, in which case the poller
+    /// backs off.
+    /// </summary>
     private bool Note(object response, int generation)
     {
         lock (_lock)
@@ -239,7 +249,7 @@ internal sealed class ChangeSignal(ImmutableArray<IActorRef> servers, Func<Task<
         }
     }
 
-    /// <summary>Wakes all queries, and forgets all that is known of the log.</summary>
+    /// <summary>Wakes all queries and discards all cached knowledge of the log.</summary>
     private void Reset()
     {
         if (!_isClosed)

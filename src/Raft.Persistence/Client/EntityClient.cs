@@ -11,8 +11,8 @@ using Raft.Persistence.Messages;
 namespace Raft.Persistence.Client;
 
 /// <summary>
-/// The way from the plugins to one group, for any thread. It sends the same command again after a failure or silence. All reads
-/// are linearizable. It throws <see cref="RaftPersistenceException"/>.
+/// The persistence plugins' client for one group. It resends a command after a failure or timeout, and all its reads are
+/// linearizable. Failures are thrown as <see cref="RaftPersistenceException"/>. Thread-safe.
 /// </summary>
 [SuppressMessage("Design", "CA1001", Justification = "A semaphore without a wait handle holds nothing.")]
 internal sealed class EntityClient
@@ -21,16 +21,16 @@ internal sealed class EntityClient
     private readonly IActorRef? _ownServer;
     private readonly ITimeProvider _clock;
 
-    // A thousand snapshots at once must leave room for events in the leader's intake.
+    // Limits concurrent commands, so that a burst of snapshots leaves room for events in the leader's admission control.
     private readonly SemaphoreSlim _commands = new(64);
     private long _avoidsOwnServerUntil;
 
-    /// <param name="settings">The settings.</param>
+    /// <param name="settings">The persistence settings.</param>
     /// <param name="client">A client of the group.</param>
-    /// <param name="servers">The servers that wake live queries.</param>
-    /// <param name="clock">The clock of deadlines.</param>
-    /// <param name="place">The group's place among the partitions, from 0 on.</param>
-    /// <param name="ownServer">This process's server, which gets reads first; null sends them to the leader.</param>
+    /// <param name="servers">The servers to poll for changes on behalf of live queries.</param>
+    /// <param name="clock">The clock for deadlines.</param>
+    /// <param name="place">The group's zero-based index among the partitions.</param>
+    /// <param name="ownServer">This process's server, which is tried first for reads; null sends them to the leader.</param>
     public EntityClient(
         EntitySettings settings, RaftClient client, ImmutableArray<IActorRef> servers, ITimeProvider clock, int place = 0,
         IActorRef? ownServer = null)
@@ -45,10 +45,10 @@ internal sealed class EntityClient
 
     public EntitySettings Settings { get; }
 
-    /// <summary>The slots of the group's entities; null if it is no partition.</summary>
+    /// <summary>The slots of the group's entities; null if the group is not a partition.</summary>
     public SlotRange? Slots { get; }
 
-    /// <summary>The group in an error's words, with quotes.</summary>
+    /// <summary>The group's quoted name, for error messages.</summary>
     public string Name { get; }
 
     public EntityMetrics Metrics { get; }
@@ -57,22 +57,27 @@ internal sealed class EntityClient
 
     public ILoggingAdapter Logger { get; init; } = NoLogger.Instance;
 
-    /// <summary>The time by which deadlines are given.</summary>
+    /// <summary>The current time on the monotonic clock that deadlines refer to.</summary>
     public TimeSpan Now => _clock.HighResMonotonicClock;
 
-    /// <summary>Reads the result of a command or a query.</summary>
+    /// <summary>Decodes the result of a command or a query.</summary>
     public static T AnswerOf<T>(object? result)
         where T : EntityAnswer => Expect<T>(Decode(result));
 
-    /// <summary>Whether a read has failed only because the group is unavailable for now.</summary>
+    /// <summary>Whether a read failed only because the group is temporarily unavailable.</summary>
     public static bool IsTransient(RaftPersistenceException failure) =>
         failure.InnerException is RaftRequestException { IsPermanent: false };
 
-    /// <summary>For actors: the answer is <see cref="Applied"/> or a <see cref="RaftFailure"/>, once.</summary>
+    /// <summary>
+    /// Sends a command on behalf of an actor, which receives exactly one <see cref="Applied"/> or <see cref="RaftFailure"/>.
+    /// </summary>
     public void Send(EntityCommand command, TimeSpan timeout, IActorRef answers) =>
         _client.Actor.Tell(new ClientRequest(new Apply(EntityCodec.Encode(command)), timeout) { IsIdempotent = true }, answers);
 
-    /// <summary>Has a command applied, until a deadline by <see cref="Now"/>; without one, within write-timeout.</summary>
+    /// <summary>
+    /// Replicates a command and returns its result. The deadline refers to <see cref="Now"/>, and defaults to
+    /// <c>write-timeout</c> from now.
+    /// </summary>
     public async Task<T> ApplyAsync<T>(EntityCommand command, TimeSpan? deadline = null, CancellationToken cancellation = default)
         where T : EntityAnswer
     {
@@ -93,12 +98,18 @@ internal sealed class EntityClient
         }
     }
 
-    /// <summary>Has a query answered, until a deadline by <see cref="Now"/>; without one, within read-timeout.</summary>
+    /// <summary>
+    /// Runs a linearizable query and returns its result. The deadline refers to <see cref="Now"/>, and defaults to
+    /// <c>read-timeout</c> from now.
+    /// </summary>
     public async Task<T> ReadAsync<T>(EntityQuery query, TimeSpan? deadline = null, CancellationToken cancellation = default)
         where T : EntityAnswer =>
         AnswerOf<T>((await ReadAsync(query, deadline, cancellation).ConfigureAwait(false)).Result);
 
-    /// <summary>Reads within read-timeout, and also returns the log index and the state that the result shows.</summary>
+    /// <summary>
+    /// Runs a query within <c>read-timeout</c>, and also returns the log index and the state version that the result
+    /// reflects.
+    /// </summary>
     public async Task<(T Result, ReadPoint Point)> ReadVersionedAsync<T>(EntityQuery query, CancellationToken cancellation)
         where T : EntityAnswer
     {
@@ -109,7 +120,7 @@ internal sealed class EntityClient
             return (Expect<T>(versioned.Result), new ReadPoint(read.Index, version));
         }
 
-        // A server of 0.1.0 knows only the plain query. Any other refusal is repeated, and thrown then.
+        // Servers of 0.1.0 support only the plain query. Any other refusal will recur, and is thrown then.
         read = await ReadAsync(query, null, cancellation).ConfigureAwait(false);
         return (AnswerOf<T>(read.Result), new ReadPoint(read.Index, null));
     }
@@ -129,7 +140,7 @@ internal sealed class EntityClient
     private static T Expect<T>(EntityAnswer answer)
         where T : EntityAnswer => answer switch
         {
-            // An earlier copy may have met another answer.
+            // The outcome is unknown, because an earlier attempt may have had a different result.
             NotAccepted refusal =>
                 throw new RaftPersistenceException($"The group does not accept it: {refusal.Reason}.", Outcome.Unknown),
             T expected => expected,
@@ -139,7 +150,7 @@ internal sealed class EntityClient
     private static RaftPersistenceException Unreadable(MalformedMessageException error) =>
         new($"The group's answer cannot be read: {error.Message}. Its servers must run EntityLog.", Outcome.Unknown, error);
 
-    /// <summary>Reads from this process's server, or else from the leader.</summary>
+    /// <summary>Reads from this process's server if possible, and otherwise from the leader.</summary>
     private async Task<ReadResult> ReadAsync(EntityQuery query, TimeSpan? deadline, CancellationToken cancellation)
     {
         var timeout = deadline is { } end ? TimeUntil(end) : Settings.ReadTimeout;
@@ -160,7 +171,8 @@ internal sealed class EntityClient
 
             if (answer is null or ReadTimedOut)
             {
-                // It may be catching up for minutes. Each page would wait for it first.
+                // Skip the local server for a while. It may be catching up for minutes, and each page would wait for it
+                // first.
                 Volatile.Write(ref _avoidsOwnServerUntil, (Now + (5 * Settings.ResendAfter)).Ticks);
             }
         }

@@ -8,12 +8,14 @@ using Raft.Persistence.Messages;
 
 namespace Raft.Persistence.Client;
 
-/// <summary>The groups that hold the entities, one or many, and what the plugins of a process share. For any thread.</summary>
-/// <param name="all">The only group, or the partitions in the order of their slots.</param>
-/// <param name="partitions">The client of the partitions; null if there are none.</param>
+/// <summary>
+/// The clients of the groups that store the entities, and the state that a process's plugins share. Thread-safe.
+/// </summary>
+/// <param name="all">The only group, or the partitions in slot order.</param>
+/// <param name="partitions">The partition client; null if there are no partitions.</param>
 internal sealed class EntityGroups(ImmutableArray<EntityClient> all, PartitionClient? partitions)
 {
-    // Of any three replicas one runs, while their partition has a majority.
+    // A partition has three or five replicas, so at least one of any three is running while it has a majority.
     private const int ReplicasToListenTo = 3;
 
     private static readonly TimeSpan HealthPatience = TimeSpan.FromSeconds(3);
@@ -53,7 +55,7 @@ internal sealed class EntityGroups(ImmutableArray<EntityClient> all, PartitionCl
             return new([new(settings, group, [.. servers], system.Scheduler, ownServer: own) { Logger = system.Log }], null);
         }
 
-        // Only operators' orders take a session. The entities' commands say that a copy does no harm.
+        // Only administrative commands use a session. Entity commands are sent as idempotent.
         var router = PartitionClient.Start(system, client with { ExactlyOnce = true }, "entity-router");
         return new([.. Enumerable.Range(0, settings.Partitions).Select(PartitionAt)], router);
 
@@ -68,18 +70,18 @@ internal sealed class EntityGroups(ImmutableArray<EntityClient> all, PartitionCl
         }
     }
 
-    /// <summary>The place of an entity's group in <see cref="All"/>.</summary>
+    /// <summary>Returns the index of an entity's group in <see cref="All"/>.</summary>
     public int PlaceOf(string entity) => all.Length == 1 ? 0 : SlotRange.PlaceOf(Slots.Of(entity), all.Length);
 
     public EntityClient For(string entity) => all[PlaceOf(entity)];
 
-    /// <summary>What each group holds, by a linearizable read.</summary>
+    /// <summary>Reads the statistics of each group, linearizably.</summary>
     public Task<EntityStatistics[]> ReadStatisticsAsync(CancellationToken cancellation) =>
         Task.WhenAll(BeginStatistics(null, cancellation));
 
     /// <summary>
-    /// Healthy if a linearizable read gets through to each group: that takes a leader and a quorum. Degraded if it gets through
-    /// to some, because the process still serves their entities.
+    /// Checks health with a linearizable read of each group, which requires a leader and a quorum. The result is degraded if
+    /// only some reads succeed, because the process still serves the entities of those groups.
     /// </summary>
     public async Task<PersistenceHealthCheckResult> CheckAsync(CancellationToken cancellation)
     {
@@ -105,7 +107,7 @@ internal sealed class EntityGroups(ImmutableArray<EntityClient> all, PartitionCl
         }
     }
 
-    /// <summary>The actor system has ended: live queries wake up, and fail at their next read.</summary>
+    /// <summary>Wakes all live queries when the actor system has terminated. Their next read then fails.</summary>
     public void Close()
     {
         foreach (var group in all)

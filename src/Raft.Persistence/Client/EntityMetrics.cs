@@ -3,7 +3,7 @@ using Raft.Actors.Telemetry;
 
 namespace Raft.Persistence.Client;
 
-/// <summary>What the plugins of a process measure. docs/metrics.md lists it.</summary>
+/// <summary>The metrics of a process's persistence plugins; see docs/metrics.md.</summary>
 internal sealed class EntityMetrics(string group)
 {
     public const string MeterName = "Raft.Persistence";

@@ -14,13 +14,14 @@ internal sealed class EntitySettings
 
     /// <param name="config">The configuration of the servers' actor system, with all defaults.</param>
     /// <param name="name">The group's name without the number of partitions.</param>
-    /// <param name="partitions">The number of partitions; 0 for one ordinary group.</param>
-    /// <exception cref="RaftConfigurationException">A setting is wrong; the message names it.</exception>
+    /// <param name="partitions">The number of partitions; 0 for a single, unpartitioned group.</param>
+    /// <exception cref="RaftConfigurationException">A setting is invalid; the message names it.</exception>
     public EntitySettings(Config config, string name, int partitions)
     {
         _section = config.GetConfig(Path);
 
-        // Servers with different numbers must never form one group: some would acknowledge events that they do not store.
+        // The partition count is part of the name, because servers with different counts must never form one group: some
+        // would acknowledge events that they do not store.
         (Group, Partitions) = (GroupOf(name, partitions), partitions);
         HasServer = !config.GetBoolean("raft.client-only");
         WriteTimeout = Duration("write-timeout");
@@ -40,12 +41,14 @@ internal sealed class EntitySettings
     public static Config Reference { get; } =
         ConfigurationFactory.FromResource("Raft.Persistence.reference.conf", typeof(EntitySettings).Assembly);
 
-    /// <summary>The only group, or the map's group with the number of partitions, such as <c>entities-16</c>.</summary>
+    /// <summary>
+    /// The name of the only group, or of the map's group including the number of partitions, such as <c>entities-16</c>.
+    /// </summary>
     public string Group { get; }
 
     public bool HasServer { get; }
 
-    /// <summary>0: one ordinary group.</summary>
+    /// <summary>The number of partitions; 0 for a single, unpartitioned group.</summary>
     public int Partitions { get; }
 
     public TimeSpan WriteTimeout { get; }
@@ -58,7 +61,7 @@ internal sealed class EntitySettings
 
     public int MaxCommandBytes { get; }
 
-    /// <summary>The room for writes in a command.</summary>
+    /// <summary>The bytes available for writes in one command.</summary>
     public int MaxWriteBytes => MaxCommandBytes - Messages.EntityLimits.AppendOverhead;
 
     public int MaxWaitingBytes { get; }
@@ -67,7 +70,9 @@ internal sealed class EntitySettings
 
     public static string GroupOf(string name, int partitions) => partitions > 0 ? $"{name}-{partitions}" : name;
 
-    /// <summary>Ignoring the section of version 0.1 would start an empty group beside the entities' data.</summary>
+    /// <summary>
+    /// Rejects the settings section of version 0.1. Ignoring it would start an empty group next to the existing data.
+    /// </summary>
     /// <exception cref="RaftConfigurationException">The configuration has a key of that section.</exception>
     public static void RefuseOldSection(Config config)
     {

@@ -5,8 +5,8 @@ using Raft.Persistence.Messages;
 namespace Raft.Persistence.Client;
 
 /// <summary>
-/// The snapshots that recovering actors have loaded. Akka loads a snapshot and replays events in two steps, by two plugins. So
-/// the snapshot store leaves a question here, by which the journal finds a snapshot that was saved in between.
+/// Tracks the snapshot loads of recovering actors. Akka loads a snapshot and replays events in two steps, through two
+/// plugins. The snapshot store records a query here, which the journal uses to detect a snapshot that was saved in between.
 /// </summary>
 internal sealed class LoadedSnapshots
 {
@@ -14,6 +14,8 @@ internal sealed class LoadedSnapshots
 
     public void Note(IActorRef actor, FindSnapshot question) => _asked.AddOrUpdate(actor, question);
 
-    /// <summary>The question of an actor's last load; null if it has loaded nothing since its last replay.</summary>
+    /// <summary>
+    /// Removes and returns the query from an actor's last load; null if it has loaded nothing since its last replay.
+    /// </summary>
     public FindSnapshot? Take(IActorRef actor) => _asked.Remove(actor, out var question) ? question : null;
 }

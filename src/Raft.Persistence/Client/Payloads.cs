@@ -7,9 +7,11 @@ using Raft.Persistence.Messages;
 
 namespace Raft.Persistence.Client;
 
-/// <summary>Turns events and snapshots into bytes and back, by the serializers of the application's actor system.</summary>
+/// <summary>
+/// Serializes and deserializes events and snapshots with the serializers of the application's actor system.
+/// </summary>
 /// <param name="system">The application's actor system.</param>
-/// <param name="plugin">The plugin's section, which may name a serializer for types without a binding.</param>
+/// <param name="plugin">The plugin's configuration, which may name a serializer for types without a binding.</param>
 internal sealed class Payloads(ActorSystem system, Config? plugin = null)
 {
     private readonly string? _unbound = plugin?.GetString("serializer") is { Length: > 0 } name ? name : null;
@@ -18,13 +20,13 @@ internal sealed class Payloads(ActorSystem system, Config? plugin = null)
     {
         var serializer = system.Serialization.FindSerializerFor(payload, _unbound);
 
-        // With the transport, an actor's reference in the payload keeps its address.
+        // With the transport information set, actor references in the payload are serialized with their full address.
         var bytes = Serialization.WithTransport(
             (ExtendedActorSystem)system, (serializer, payload), static work => work.serializer.ToBinary(work.payload));
         return (serializer.Identifier, Serialization.ManifestFor(serializer, payload) ?? string.Empty, bytes);
     }
 
-    /// <summary>An event that has passed its adapter. The timestamp is in ticks (UTC).</summary>
+    /// <summary>Serializes an event after its write adapter has run. The timestamp is in UTC ticks.</summary>
     public EventData Write(IPersistentRepresentation adapted, long timestamp)
     {
         var (payload, tags) = adapted.Payload is Tagged tagged
@@ -37,7 +39,7 @@ internal sealed class Payloads(ActorSystem system, Config? plugin = null)
     public object Read(int serializer, string manifest, byte[] bytes) =>
         system.Serialization.Deserialize(bytes, serializer, manifest);
 
-    /// <summary>An event before its adapter.</summary>
+    /// <summary>Deserializes an event, without applying its read adapter.</summary>
     public IPersistentRepresentation Read(StoredEvent stored)
     {
         var data = stored.Data;

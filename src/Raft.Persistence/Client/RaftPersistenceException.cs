@@ -2,18 +2,23 @@ using Raft.Actors.Protocol;
 
 namespace Raft.Persistence.Client;
 
-/// <summary>Why a write, a deletion, a recovery or a query has failed. Akka hands it to the entity as the cause.</summary>
+/// <summary>
+/// The failure of a write, deletion, recovery or query. Akka passes it to the persistent actor as the cause.
+/// </summary>
 public sealed class RaftPersistenceException : Exception
 {
     internal RaftPersistenceException(string message, Outcome outcome = Outcome.NotDone, Exception? cause = null)
         : base(message, cause) => Outcome = outcome;
 
     /// <summary>
-    /// <see cref="Outcome.NotDone"/>: the change is not stored, and never will be. <see cref="Outcome.Unknown"/>: it may be
-    /// stored, now or later.
+    /// Whether the change may have been stored. <see cref="Outcome.NotDone"/> means that it was not and never will be.
+    /// <see cref="Outcome.Unknown"/> means that it may have been, or may still be later.
     /// </summary>
     public Outcome Outcome { get; }
 
-    /// <summary>Whether another incarnation of the entity has written: two actors have or had the same persistence id.</summary>
+    /// <summary>
+    /// Whether another incarnation of the entity has written concurrently, which means that two actors have or had the same
+    /// persistence ID.
+    /// </summary>
     public bool IsConflict { get; internal init; }
 }

@@ -3,10 +3,13 @@ using Raft.Persistence.Messages;
 
 namespace Raft.Persistence.Client;
 
-/// <summary>Saves, loads and deletes entities' snapshots as bytes, part by part. Have one change under way per entity.</summary>
+/// <summary>
+/// Saves, loads and deletes the serialized snapshots of entities, part by part. Callers must have at most one change in
+/// flight per entity.
+/// </summary>
 internal sealed class SnapshotClient(EntityClient client)
 {
-    /// <summary>The parts of a snapshot, yet without their revisions. The header's count of parts is set here.</summary>
+    /// <summary>Splits a snapshot into parts and sets the header's part count. The caller fills in the revisions.</summary>
     public static IEnumerable<SaveSnapshotPart> Cut(string entity, SnapshotHeader header, ReadOnlyMemory<byte> bytes, int size)
     {
         var change = Guid.NewGuid();
@@ -30,7 +33,7 @@ internal sealed class SnapshotClient(EntityClient client)
         await ChangeAsync(new DeleteSnapshotRange(entity, Guid.NewGuid(), revision, range), deadline).ConfigureAwait(false);
     }
 
-    /// <summary>The snapshot with the highest number in a range; null if there is none.</summary>
+    /// <summary>Loads the snapshot with the highest sequence number in a range; null if there is none.</summary>
     public async Task<(SnapshotHeader Header, byte[] Bytes)?> LoadAsync(string entity, SnapshotRange range)
     {
         var deadline = client.Now + client.Settings.ReadTimeout;
@@ -50,7 +53,9 @@ internal sealed class SnapshotClient(EntityClient client)
         ? throw new RaftPersistenceException($"The group cannot hold this entity: {problem}.")
         : entity;
 
-    /// <summary>Null: it was replaced or deleted meanwhile.</summary>
+    /// <summary>
+    /// Reads the remaining parts of a snapshot. Returns null if it was replaced or deleted in the meantime.
+    /// </summary>
     private async Task<byte[]?> ReadPartsAsync(string entity, SnapshotPart first)
     {
         using var bytes = new MemoryStream();
@@ -72,7 +77,7 @@ internal sealed class SnapshotClient(EntityClient client)
     private async Task<long> RevisionAsync(string entity, TimeSpan? deadline) =>
         (await client.ReadAsync<EntityState>(new ReadEntity(Checked(entity)), deadline).ConfigureAwait(false)).Revision;
 
-    // No second try with the new revision: it could destroy what a later incarnation has saved.
+    // Do not retry with the new revision, because that could destroy a snapshot that a later incarnation has saved.
     private async Task<long> ChangeAsync(SnapshotChange change, TimeSpan? deadline) =>
         await client.ApplyAsync<EntityAnswer>(change, deadline).ConfigureAwait(false) is SnapshotsChanged changed
             ? changed.Revision

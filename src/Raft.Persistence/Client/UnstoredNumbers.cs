@@ -4,18 +4,21 @@ using Akka.Actor;
 namespace Raft.Persistence.Client;
 
 /// <summary>
-/// The actors that have counted beyond their stored events. Akka gives the number of a rejected event to the next snapshot too.
-/// Another incarnation may store an event with that number, and the snapshot would hide it. So the journal notes such actors
-/// here before it answers them, and the snapshot store refuses their snapshots.
+/// Tracks actors whose sequence number is ahead of their stored events. Akka also uses the sequence number of a rejected
+/// event for the next snapshot. Another incarnation may store an event with that number, which the snapshot would then hide.
+/// The journal therefore records such actors here before it responds to them, and the snapshot store rejects their snapshots.
 /// </summary>
 internal sealed class UnstoredNumbers
 {
     private readonly ConditionalWeakTable<IActorRef, Stored> _stored = [];
 
-    /// <summary>An actor has numbers above its last stored one.</summary>
+    /// <summary>Records that an actor has used sequence numbers above its last stored one.</summary>
     public void Note(IActorRef actor, string entity, long stored) => _stored.AddOrUpdate(actor, new Stored(entity, stored));
 
-    /// <summary>The actor has recovered, or its last event is stored: nobody can take a lower number now.</summary>
+    /// <summary>
+    /// Removes an actor after it has recovered or its last event was stored. No other incarnation can use a lower sequence
+    /// number then.
+    /// </summary>
     public void Forget(IActorRef actor) => _stored.Remove(actor);
 
     public bool Has(IActorRef actor, string entity, long number) =>

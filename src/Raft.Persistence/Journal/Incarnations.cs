@@ -5,16 +5,17 @@ using Raft.Persistence.Client;
 namespace Raft.Persistence.Journal;
 
 /// <summary>
-/// What a write does not say of its actor. Nearly always the number before its first is the highest stored one, and nothing is
-/// kept. An entry lives as long as its actor's reference.
+/// Per-actor state that a write request does not carry: a sequence number gap or an earlier failure. Normally a write
+/// directly follows the highest stored sequence number, and nothing is recorded. An entry lives as long as its actor
+/// reference.
 /// </summary>
 internal sealed class Incarnations
 {
     private readonly ConditionalWeakTable<IActorRef, object> _known = [];
 
     /// <summary>
-    /// An actor has counted up to a number. That is above the highest stored one after a rejected event, and after a snapshot
-    /// that is ahead of the events.
+    /// Records the sequence number that an actor has reached. It exceeds the highest stored one after a rejected event, or
+    /// after a snapshot that is ahead of the events.
     /// </summary>
     public void Note(IActorRef actor, string entity, long counted, long highest)
     {
@@ -28,14 +29,17 @@ internal sealed class Incarnations
         }
     }
 
-    /// <summary>The actor will stop. A further write that it has sent might fit behind another incarnation's events.</summary>
+    /// <summary>
+    /// Records a failed write. The actor will stop, and its later writes must fail too, because they could otherwise be
+    /// appended after another incarnation's events.
+    /// </summary>
     public void NoteFailure(OpenWrite write, RaftPersistenceException failure) =>
         _known.AddOrUpdate(write.Actor, new Failure(write.Instance, failure));
 
     public RaftPersistenceException? EarlierFailureOf(OpenWrite write) =>
         Of(write) is Failure failure && failure.Instance == write.Instance ? failure.Cause : null;
 
-    /// <summary>The highest number that a write's actor knows to be stored.</summary>
+    /// <summary>Returns the highest sequence number that a write's actor knows to be stored.</summary>
     public long AfterOf(OpenWrite write) =>
         Of(write) is Hole hole && hole.Entity == write.Entity && hole.Counted == write.FirstNumber - 1
             ? hole.Highest

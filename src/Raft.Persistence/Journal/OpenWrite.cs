@@ -8,8 +8,9 @@ using Raft.Persistence.Messages;
 namespace Raft.Persistence.Journal;
 
 /// <summary>
-/// One <see cref="WriteMessages"/> as bytes, until it is answered. What does not fit into one command goes in pieces, one after
-/// the other; a piece never cuts a <c>PersistAll</c>. The journal makes it, and then it is the <see cref="WriteActor"/>'s alone.
+/// A serialized <see cref="WriteMessages"/> request that awaits its response. If it does not fit in one command, it is sent
+/// in sequential chunks; a chunk never splits a <c>PersistAll</c>. The journal creates it, after which only the
+/// <see cref="WriteActor"/> accesses it.
 /// </summary>
 internal sealed class OpenWrite : INoSerializationVerificationNeeded
 {
@@ -21,10 +22,10 @@ internal sealed class OpenWrite : INoSerializationVerificationNeeded
     private int _done;
     private int _pieceEnd;
 
-    /// <param name="request">The request.</param>
-    /// <param name="encode">Adapts and serializes an event. What it throws rejects the event's atomic write.</param>
-    /// <param name="maxSize">The room in a command, in bytes.</param>
-    /// <param name="arrival">The time.</param>
+    /// <param name="request">The write request.</param>
+    /// <param name="encode">Adapts and serializes an event. An exception rejects the event's atomic write.</param>
+    /// <param name="maxSize">The bytes available in one command.</param>
+    /// <param name="arrival">The time at which the request arrived.</param>
     public OpenWrite(WriteMessages request, Func<IPersistentRepresentation, EventData> encode, int maxSize, TimeSpan arrival)
     {
         (Actor, Instance, Arrival, _maxSize) = (request.PersistentActor, request.ActorInstanceId, arrival, maxSize);
@@ -38,7 +39,7 @@ internal sealed class OpenWrite : INoSerializationVerificationNeeded
 
             if (Entity is null)
             {
-                // Akka's actors always name their writer. Two tools that name none must not count as the same one.
+                // Persistent actors always set a writer ID. Two tools that set none must not be treated as the same writer.
                 _writer = EventOf(atom, 0).WriterGuid is { Length: > 0 } writer ? writer : Guid.NewGuid().ToString();
                 (Entity, FirstNumber) = (atom.PersistenceId, Math.Max(1, atom.LowestSequenceNr));
                 _headSize = EntityWrite.SizeWithoutEvents(Entity, _writer);
@@ -57,29 +58,29 @@ internal sealed class OpenWrite : INoSerializationVerificationNeeded
     /// <summary>The persistence id; null if the request has only deferred handlers.</summary>
     public string? Entity { get; set; }
 
-    /// <summary>The place of the entity's group in <see cref="EntityGroups.All"/>.</summary>
+    /// <summary>The index of the entity's group in <see cref="EntityGroups.All"/>.</summary>
     public int Place { get; set; }
 
-    /// <summary>The first number, rejected or not; 0 if there is no event.</summary>
+    /// <summary>The first sequence number, including rejected events; 0 if there is no event.</summary>
     public long FirstNumber { get; }
 
-    /// <summary>The last number, rejected or not.</summary>
+    /// <summary>The last sequence number, including rejected events.</summary>
     public long LastNumber { get; private set; }
 
     public long Bytes { get; private set; }
 
-    /// <summary>The highest number that the writer knows to be stored.</summary>
+    /// <summary>The highest sequence number that the writer knows to be stored.</summary>
     public long After { get; set; }
 
-    /// <summary>What is to be sent now.</summary>
+    /// <summary>The chunk to send next.</summary>
     public EntityWrite Piece { get; private set; } = null!;
 
     public int PieceSize { get; private set; }
 
-    /// <summary>What is known of the copies of the piece that were sent.</summary>
+    /// <summary>The combined outcome of all attempts to send the current chunk.</summary>
     public Outcome Outcome { get; set; } = Outcome.NotDone;
 
-    /// <summary>Takes the piece so far as stored, and makes the next; false: all is stored.</summary>
+    /// <summary>Marks the current chunk as stored and builds the next one. Returns false if everything is stored.</summary>
     public bool NextPiece()
     {
         After = Piece?.Events[^1].Number ?? After;
@@ -99,7 +100,10 @@ internal sealed class OpenWrite : INoSerializationVerificationNeeded
         return true;
     }
 
-    /// <summary>Tells the actor of each event, in the order that Akka expects. Pieces that were stored stay successes.</summary>
+    /// <summary>
+    /// Sends the actor the result of each event, in the order that Akka expects. Events of chunks that were stored are
+    /// reported as successful even if a later chunk failed.
+    /// </summary>
     public void Answer(RaftPersistenceException? failure, IActorRef journal, EntityMetrics metrics)
     {
         Actor.Tell(failure is null ? WriteMessagesSuccessful.Instance : new WriteMessagesFailed(failure, _atoms.Count), journal);
@@ -130,7 +134,7 @@ internal sealed class OpenWrite : INoSerializationVerificationNeeded
         }
     }
 
-    // By place: most of these lists have one event, and an enumerator for each would be garbage.
+    // Access by index, because most of these lists have one event and an enumerator would be a needless allocation.
     private static IPersistentRepresentation EventOf(AtomicWrite atom, int place) =>
         ((IImmutableList<IPersistentRepresentation>)atom.Payload)[place];
 

@@ -9,8 +9,9 @@ using Raft.Persistence.Messages;
 namespace Raft.Persistence.Journal;
 
 /// <summary>
-/// Akka.Persistence's journal. It is no <see cref="AsyncWriteJournal"/>: that one's breaker fails all entities after the failures
-/// of a few, and its answers wait for those of all other entities. It has no state, so its tasks may run on any thread.
+/// The Akka.Persistence journal plugin. It does not derive from <see cref="AsyncWriteJournal"/>, whose circuit breaker fails
+/// all entities after a few have failed, and whose responses wait for those of all other entities. It has no mutable state,
+/// so its tasks may run on any thread.
 /// </summary>
 internal sealed class RaftJournal : WriteJournalBase
 {
@@ -70,7 +71,8 @@ internal sealed class RaftJournal : WriteJournalBase
         var (actor, began) = (replay.PersistentActor, _groups.Now);
         try
         {
-            // A write of the incarnation before might land after the read, and the group would refuse the new one's first.
+            // Wait for the previous incarnation's writes. If one were applied after the read, the group would refuse the new
+            // incarnation's first write.
             await AwaitWritesAsync(replay.PersistenceId).ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
             var highest = await ReplayAsync(replay).ConfigureAwait(false);
             _writes.Tell(new Recovered(actor, replay.PersistenceId, replay.FromSequenceNr - 1, highest), _self);
@@ -86,7 +88,10 @@ internal sealed class RaftJournal : WriteJournalBase
         }
     }
 
-    /// <summary>Returns the highest number of the first page. The group refuses the actor if another has written since.</summary>
+    /// <summary>
+    /// Replays events, and returns the highest sequence number as of the first page. If another incarnation writes after
+    /// that, the group refuses this actor's writes.
+    /// </summary>
     private async Task<long> ReplayAsync(ReplayMessages replay)
     {
         var group = _groups.For(replay.PersistenceId);
@@ -126,8 +131,9 @@ internal sealed class RaftJournal : WriteJournalBase
     }
 
     /// <summary>
-    /// Whether the first events have gone into a snapshot since the actor loaded its own. It would go on with a wrong state and
-    /// the right number. A gap alone is no fault: entities may delete events without a snapshot.
+    /// Whether the first events were replaced by a newer snapshot after the actor loaded its own. The actor would then
+    /// continue with the correct sequence number but a wrong state. A gap alone is not an error, because entities may delete
+    /// events without a snapshot.
     /// </summary>
     private async Task<bool> HasMissedSnapshotAsync(ReplayMessages replay, HistoryPage first) =>
         _groups.Loaded.Take(replay.PersistentActor) is { } newer && newer.Entity == replay.PersistenceId
@@ -144,7 +150,8 @@ internal sealed class RaftJournal : WriteJournalBase
         {
             await AwaitWritesAsync(entity).ConfigureAwait(false);
 
-            // A late copy with a number above the highest would delete events that do not exist yet.
+            // Cap the deletion at the highest stored sequence number. Otherwise a delayed duplicate could delete events that
+            // are written later.
             var group = _groups.For(entity);
             var state = await group.ReadAsync<EntityState>(new ReadEntity(entity), deadline).ConfigureAwait(false);
             var to = Math.Min(delete.ToSequenceNr, state.Highest);

@@ -6,16 +6,20 @@ using Raft.Persistence.Messages;
 
 namespace Raft.Persistence.Journal;
 
-/// <summary>Completes its task when the writes of an entity that came before it are answered.</summary>
+/// <summary>A barrier whose task completes when all earlier writes of an entity have finished.</summary>
 internal sealed record AwaitWrites(string Entity, TaskCompletionSource Answered) : INoSerializationVerificationNeeded;
 
-/// <summary>An actor has recovered: from a snapshot with the number <c>Counted</c>, or from none (0).</summary>
+/// <summary>
+/// Reports that an actor has recovered. <c>SnapshotNumber</c> is the sequence number of the snapshot that it started from, or
+/// 0.
+/// </summary>
 internal sealed record Recovered(IActorRef Actor, string Entity, long Counted, long Highest) : INoSerializationVerificationNeeded;
 
 /// <summary>
-/// Sends writes to their groups, one at a time for each entity, and answers them. A free lane takes all that wait for its group
-/// into one command. So a single write goes at once, and many share a commit. It runs no code of the application, because an
-/// answer brings it onto a thread of the server.
+/// Batches writes, sends them to their groups and responds to the persistent actors. Each entity has one write in flight at a
+/// time. Whenever a group is below its limit of batches in flight, all its ready writes are sent as one command, so a lone
+/// write goes out immediately and concurrent writes share a commit. The actor runs no application code, because a response
+/// may run it on one of the server's threads.
 /// </summary>
 internal sealed class WriteActor(EntityGroups groups) : UntypedActor
 {
@@ -23,7 +27,7 @@ internal sealed class WriteActor(EntityGroups groups) : UntypedActor
     private readonly Incarnations _incarnations = new();
     private readonly ActorPath _name = AnswerRef.NameClient(Context.Self, "entities");
 
-    // The entities with a write under way, and what waits behind it; null: nothing.
+    // For each entity with a write in flight, the work queued behind that write; null if there is none.
     private readonly Dictionary<string, Queue<object>?> _lines = [];
     private readonly Dictionary<IActorRef, OpenWrite> _latest = new(ReferenceEqualityComparer.Instance);
     private readonly Lanes[] _lanes = [.. groups.All.Select(static group => new Lanes(group))];
@@ -58,7 +62,7 @@ internal sealed class WriteActor(EntityGroups groups) : UntypedActor
 
     private void OnWrite(OpenWrite write)
     {
-        // Deferred handlers must not overtake their actor's events.
+        // Queue deferred handlers under their actor's entity, so that they cannot overtake its events.
         write.Entity ??= _latest.GetValueOrDefault(write.Actor)?.Entity ?? string.Empty;
         _latest[write.Actor] = write;
         write.Place = groups.PlaceOf(write.Entity);
@@ -78,7 +82,7 @@ internal sealed class WriteActor(EntityGroups groups) : UntypedActor
         }
     }
 
-    /// <summary>False: it has ended at once.</summary>
+    /// <summary>Starts a write or barrier. Returns false if it completed immediately.</summary>
     private bool Begin(object work)
     {
         if (work is not OpenWrite write)
@@ -112,7 +116,7 @@ internal sealed class WriteActor(EntityGroups groups) : UntypedActor
     {
         if (lanes is { IsFlushDue: false, Free: > 0, Ready.Count: > 0 })
         {
-            // It comes behind the writes in the mailbox, so they share the command.
+            // The flush is queued behind the writes that are already in the mailbox, so they share one command.
             lanes.IsFlushDue = true;
             Self.Tell(new Flush(lanes));
         }
@@ -123,7 +127,8 @@ internal sealed class WriteActor(EntityGroups groups) : UntypedActor
         lanes.IsFlushDue = false;
         while (lanes.Free > 0 && TakeReady(lanes.Ready) is { Count: > 0 } writes)
         {
-            // Younger writes go again afterwards. The floor keeps a thousand deadlines from making a thousand commands.
+            // Use the oldest write's deadline; newer writes are retried if it passes. The lower bound keeps many distinct
+            // deadlines from causing as many commands.
             var left = writes.Min(static write => write.Arrival) + _settings.WriteTimeout - groups.Now;
             lanes.Free--;
             groups.Metrics.SentCommand();
@@ -205,7 +210,7 @@ internal sealed class WriteActor(EntityGroups groups) : UntypedActor
                 End(write, FailureOf(write, "its servers take the write for malformed; they may run another version"));
                 break;
             default:
-                // A failure, and never a rejection: the actor would go on with a state that is no longer the entity's.
+                // Report a failure and never a rejection. After a rejection, the actor would continue with a stale state.
                 var conflict = $"Another incarnation of '{write.Entity}' has written: the group has its events up to "
                     + $"{result.Highest}, and this actor knows them up to {write.After}. Start the actor again.";
                 var isFinal = result.Fate == WriteFate.Refused && result.Highest > write.After;
@@ -254,7 +259,7 @@ internal sealed class WriteActor(EntityGroups groups) : UntypedActor
 
     private void NoteUnstored(OpenWrite write)
     {
-        // A write behind a failed one does not know what is stored.
+        // A write that follows a failed one has no reliable last stored sequence number.
         if (write.FirstNumber == 0 || _incarnations.EarlierFailureOf(write) is not null)
         {
             return;
@@ -275,7 +280,10 @@ internal sealed class WriteActor(EntityGroups groups) : UntypedActor
         + $"the events of '{write.Entity}' after {write.After}: {reason}.",
         write.Outcome);
 
-    /// <summary>The lanes to one group, and the writes that wait for them. A group that is away holds up no other.</summary>
+    /// <summary>
+    /// The ready writes of one group, and its remaining budget of batches in flight. Each group has its own, so that an
+    /// unavailable group does not block the others.
+    /// </summary>
     private sealed class Lanes(EntityClient group)
     {
         public EntityClient Group => group;

@@ -3,8 +3,8 @@ using Raft.Actors.Serialization;
 namespace Raft.Persistence.Messages;
 
 /// <summary>
-/// The bytes of commands, queries and answers: the version, the kind, and the fields. Commands stay in logs, so a kind's number
-/// and fields are for ever. Decoding throws <see cref="MalformedMessageException"/> and nothing else.
+/// The binary format of commands, queries and results: a version byte, a kind byte and the fields. Commands remain in logs,
+/// so a kind's number and fields must never change. Decoding throws only <see cref="MalformedMessageException"/>.
 /// </summary>
 internal static class EntityCodec
 {
@@ -168,7 +168,7 @@ internal static class EntityCodec
         }
     }
 
-    // A wrapper holds no further wrapper, so no input makes this recurse.
+    // A wrapper cannot contain another wrapper, so no input causes recursion.
     private static EntityQuery ReadQuery(ref WireReader reader) => reader.Byte() switch
     {
         40 => new ReadVersioned(ReadPlainQuery(reader.Byte(), ref reader)),

@@ -1,30 +1,40 @@
 namespace Raft.Persistence.Messages;
 
-/// <summary>A change of entities. Each may be applied late or twice without harm, so it needs no session.</summary>
+/// <summary>A command that changes entities. Each is safe to apply late or twice, so none needs a session.</summary>
 internal abstract record EntityCommand;
 
-/// <summary>Writes of many entities, each with its own fate. The answer is <see cref="EventsAppended"/>.</summary>
+/// <summary>
+/// A batch of writes for several entities, each of which succeeds or fails independently. The result is
+/// <see cref="EventsAppended"/>.
+/// </summary>
 internal sealed record AppendEvents(ImmutableArray<EntityWrite> Writes) : EntityCommand;
 
-/// <summary>Deletes an entity's first events. Its highest number stays. The answer is <see cref="EntityState"/>.</summary>
-/// <param name="Entity">The persistence id.</param>
-/// <param name="To">The last number to delete. Send no more than a highest number that you have read: a late copy with a higher
-/// one would delete later events.</param>
+/// <summary>
+/// Deletes a prefix of an entity's events, and keeps its highest sequence number. The result is <see cref="EntityState"/>.
+/// </summary>
+/// <param name="Entity">The persistence ID.</param>
+/// <param name="To">
+/// The last sequence number to delete. It must not exceed a highest sequence number that the caller has read; otherwise a
+/// delayed duplicate could delete later events.
+/// </param>
 internal sealed record DeleteEvents(string Entity, long To) : EntityCommand;
 
 /// <summary>
-/// A change of an entity's snapshots, as a compare-and-set: a late copy finds another revision, and destroys nothing. The answer
-/// is <see cref="SnapshotsChanged"/>, also for a copy of the last change, or <see cref="RevisionOutdated"/>. Have one under way
-/// per entity.
+/// A compare-and-set change of an entity's snapshots: a delayed duplicate finds a different revision and has no effect. The
+/// result is <see cref="SnapshotsChanged"/>, also for a duplicate of the last change, or <see cref="RevisionOutdated"/>. Only
+/// one change per entity may be in flight.
 /// </summary>
-/// <param name="Entity">The persistence id.</param>
-/// <param name="Change">An id for one saving (all of its parts) or one deletion.</param>
-/// <param name="Revision">From <see cref="EntityState"/> or from the last answer. 0 is a safe guess.</param>
+/// <param name="Entity">The persistence ID.</param>
+/// <param name="Change">The ID of one save, shared by all its parts, or of one deletion.</param>
+/// <param name="Revision">
+/// The expected revision, from <see cref="EntityState"/> or the last result. 0 is a safe guess.
+/// </param>
 internal abstract record SnapshotChange(string Entity, Guid Change, long Revision) : EntityCommand;
 
 /// <summary>
-/// One part of a snapshot. Parts count from 0, and go one after the other, each with the revision that the one before was
-/// answered. The last makes the snapshot count, instead of one with the same number. Any other change drops the parts so far.
+/// Saves one part of a snapshot. Parts are numbered from 0 and sent sequentially, each with the revision returned for the
+/// previous one. The last part makes the snapshot visible, replacing any with the same sequence number. Any other change
+/// discards an incomplete snapshot's parts.
 /// </summary>
 internal sealed record SaveSnapshotPart(
     string Entity, Guid Change, long Revision, SnapshotHeader Header, int Part, ReadOnlyMemory<byte> Bytes)

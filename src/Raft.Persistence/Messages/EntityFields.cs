@@ -7,7 +7,10 @@ internal delegate T FieldReader<out T>(ref WireReader reader);
 
 internal delegate void FieldWriter<in T>(ref WireWriter writer, T value);
 
-/// <summary>The bytes of the values that messages and transfers share. Payloads that are read are slices of the source.</summary>
+/// <summary>
+/// The binary encoding of values that are used in both messages and state transfers. Decoded payloads are slices of the
+/// source buffer.
+/// </summary>
 internal static class EntityFields
 {
     public static void List<T>(this ref WireWriter writer, ImmutableArray<T> values, FieldWriter<T> write)

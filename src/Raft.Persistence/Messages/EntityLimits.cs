@@ -4,34 +4,34 @@ using System.Text;
 namespace Raft.Persistence.Messages;
 
 /// <summary>
-/// What a server takes. A client asks the same rules first, and rejects what can never be stored. They decide what a command
-/// does, so a change of them needs a new <see cref="EntityCodec.Version"/>.
+/// The limits that a server enforces on commands. The client checks the same rules first, and rejects what can never be
+/// stored. The limits determine a command's effect, so changing them requires a new <see cref="EntityCodec.Version"/>.
 /// </summary>
 internal static class EntityLimits
 {
-    /// <summary>The characters of a persistence id, a writer or a tag.</summary>
+    /// <summary>The maximum length of a persistence ID, writer ID or tag, in characters.</summary>
     public const int MaxNameLength = 1024;
 
-    /// <summary>The characters of a manifest. Names of generic types are long.</summary>
+    /// <summary>The maximum length of a manifest, in characters. It allows for the long names of generic types.</summary>
     public const int MaxManifestLength = 8192;
 
-    /// <summary>The bytes of an event, or of a snapshot's part. Each must fit into a block of a transfer.</summary>
+    /// <summary>The maximum size of an event or a snapshot part. Each must fit in one block of a state transfer.</summary>
     public const int MaxItemBytes = 3 * 1024 * 1024;
 
-    /// <summary>A query that asks for a larger page gets one of this size.</summary>
+    /// <summary>The maximum page size. A query that requests more is capped at this size.</summary>
     public const int MaxPageBytes = 1024 * 1024;
 
-    /// <summary>What an <see cref="AppendEvents"/> takes beside its writes, at most, in bytes.</summary>
+    /// <summary>The maximum size of an <see cref="AppendEvents"/> command without its writes, in bytes.</summary>
     public const int AppendOverhead = 8;
 
-    /// <summary>A text takes at most this many bytes in a message.</summary>
+    /// <summary>Returns an upper bound on a string's encoded size, in bytes.</summary>
     public static int SizeOf(string text) => 3 + (text.Length == 0 ? 0 : Encoding.UTF8.GetByteCount(text));
 
-    /// <summary>What is wrong with a persistence id; null if nothing is.</summary>
+    /// <summary>Returns why a persistence ID is invalid, or null if it is valid.</summary>
     public static string? ProblemOfEntity(string entity) =>
         entity.Length == 0 ? "the persistence id is empty" : ProblemOf("persistence id", entity, MaxNameLength);
 
-    /// <summary>What is wrong with an event; null if nothing is.</summary>
+    /// <summary>Returns why an event is invalid, or null if it is valid.</summary>
     public static string? ProblemOf(EventData data)
     {
         var problem = ProblemOf("manifest", data.SerializerManifest, MaxManifestLength)
@@ -44,7 +44,7 @@ internal static class EntityLimits
         return problem ?? (data.Size > MaxItemBytes ? $"an event has {data.Size} bytes; the limit is {MaxItemBytes}" : null);
     }
 
-    /// <summary>What is wrong with a write; null if nothing is.</summary>
+    /// <summary>Returns why a write is invalid, or null if it is valid.</summary>
     public static string? ProblemOf(EntityWrite write)
     {
         var problem = ProblemOfEntity(write.Entity) ?? ProblemOf("writer", write.Writer, MaxNameLength);
@@ -58,11 +58,13 @@ internal static class EntityLimits
         return problem ?? (write.Events.IsEmpty ? "a write has no event" : null);
     }
 
-    /// <summary>What is wrong with an event from elsewhere that follows a number; null if nothing is.</summary>
+    /// <summary>
+    /// Returns why an imported or restored event cannot follow the given sequence number, or null if it can.
+    /// </summary>
     public static string? ProblemOf(StoredEvent stored, long after) =>
         ProblemOf(new EntityWrite(stored.Entity, stored.Writer, after, [stored.Data]));
 
-    /// <summary>What is wrong with a part of a snapshot; null if nothing is.</summary>
+    /// <summary>Returns why a snapshot part is invalid, or null if it is valid.</summary>
     public static string? ProblemOf(SaveSnapshotPart save) =>
         ProblemOfEntity(save.Entity)
         ?? ProblemOf("manifest", save.Header.Manifest, MaxManifestLength)
@@ -74,7 +76,7 @@ internal static class EntityLimits
         : HasLoneSurrogate(text) ? $"a {what} holds half of a surrogate pair, which UTF-8 cannot store"
         : null;
 
-    // UTF-8 would give two such ids the same bytes.
+    // UTF-8 replaces lone surrogates, so two different IDs could be encoded as the same bytes.
     private static bool HasLoneSurrogate(ReadOnlySpan<char> text)
     {
         while (text.IndexOfAnyInRange('\uD800', '\uDFFF') is >= 0 and var place)

@@ -1,13 +1,13 @@
 namespace Raft.Persistence.Messages;
 
-/// <summary>An event as a server knows it. No server looks into the payload.</summary>
-/// <param name="Number">Its sequence number within its entity, from 1 on. Numbers may have holes.</param>
-/// <param name="Timestamp">When it was written, in ticks (UTC), by the writer's clock.</param>
-/// <param name="Serializer">The id of Akka's serializer.</param>
+/// <summary>A serialized event. The payload is opaque to servers.</summary>
+/// <param name="Number">The sequence number within the entity, starting at 1. There may be gaps.</param>
+/// <param name="Timestamp">The time of the write by the writer's clock, in UTC ticks.</param>
+/// <param name="Serializer">The ID of the Akka serializer.</param>
 /// <param name="SerializerManifest">The serializer's manifest, or empty.</param>
 /// <param name="AdapterManifest">The event adapter's manifest, or empty.</param>
-/// <param name="Payload">What the serializer wrote.</param>
-/// <param name="Tags">Its tags; never the default.</param>
+/// <param name="Payload">The serialized event.</param>
+/// <param name="Tags">The event's tags; never a default array.</param>
 internal sealed record EventData(
     long Number,
     long Timestamp,
@@ -17,7 +17,7 @@ internal sealed record EventData(
     ReadOnlyMemory<byte> Payload,
     ImmutableArray<string> Tags)
 {
-    /// <summary>It takes at most this many bytes in a message.</summary>
+    /// <summary>An upper bound on the encoded size, in bytes.</summary>
     public int Size
     {
         get
@@ -33,25 +33,25 @@ internal sealed record EventData(
     }
 }
 
-/// <summary>An event at its place among all events of the group.</summary>
-/// <param name="Position">From 1 on, in the order of the log; the same on each server, for ever.</param>
-/// <param name="Entity">The persistence id.</param>
-/// <param name="Writer">The incarnation that wrote it.</param>
+/// <summary>An event with its global position in the group.</summary>
+/// <param name="Position">The position in log order, starting at 1. It is the same on every server and never changes.</param>
+/// <param name="Entity">The persistence ID.</param>
+/// <param name="Writer">The ID of the incarnation that wrote the event.</param>
 /// <param name="Data">The event.</param>
 internal sealed record StoredEvent(long Position, string Entity, string Writer, EventData Data)
 {
-    /// <summary>It takes at most this many bytes in a message.</summary>
+    /// <summary>An upper bound on the encoded size, in bytes.</summary>
     public int Size => 9 + EntityLimits.SizeOf(Entity) + EntityLimits.SizeOf(Writer) + Data.Size;
 }
 
-/// <summary>Events of one entity: all are stored, or none. A writer has one write under way at a time.</summary>
-/// <param name="Entity">The persistence id.</param>
-/// <param name="Writer">The incarnation: Akka's <c>WriterGuid</c>.</param>
-/// <param name="After">The highest number that the writer knows to be stored; 0 for none.</param>
-/// <param name="Events">At least one, with rising numbers above <paramref name="After"/>.</param>
+/// <summary>An atomic write of one entity's events. A writer has at most one write in flight.</summary>
+/// <param name="Entity">The persistence ID.</param>
+/// <param name="Writer">The ID of the incarnation: Akka's <c>WriterGuid</c>.</param>
+/// <param name="After">The highest sequence number that the writer knows to be stored; 0 for none.</param>
+/// <param name="Events">At least one event, with increasing sequence numbers above <paramref name="After"/>.</param>
 internal sealed record EntityWrite(string Entity, string Writer, long After, ImmutableArray<EventData> Events)
 {
-    /// <summary>It takes at most this many bytes in a command.</summary>
+    /// <summary>An upper bound on the encoded size, in bytes.</summary>
     public int Size
     {
         get
@@ -66,20 +66,20 @@ internal sealed record EntityWrite(string Entity, string Writer, long After, Imm
         }
     }
 
-    /// <summary>A write takes at most this many bytes beside its events.</summary>
+    /// <summary>Returns an upper bound on a write's encoded size without its events, in bytes.</summary>
     public static int SizeWithoutEvents(string entity, string writer) =>
         14 + EntityLimits.SizeOf(entity) + EntityLimits.SizeOf(writer);
 }
 
-/// <summary>All about an entity's snapshot but its bytes.</summary>
-/// <param name="Number">The sequence number, from 0 on. An entity has at most one snapshot per number.</param>
-/// <param name="Timestamp">When it was taken, in ticks (UTC).</param>
-/// <param name="Serializer">The id of Akka's serializer.</param>
+/// <summary>The metadata of an entity's snapshot.</summary>
+/// <param name="Number">The sequence number, starting at 0. An entity has at most one snapshot per sequence number.</param>
+/// <param name="Timestamp">The time at which the snapshot was taken, in UTC ticks.</param>
+/// <param name="Serializer">The ID of the Akka serializer.</param>
 /// <param name="Manifest">The serializer's manifest, or empty.</param>
-/// <param name="Parts">How many parts its bytes have; at least 1.</param>
+/// <param name="Parts">The number of parts; at least 1.</param>
 internal sealed record SnapshotHeader(long Number, long Timestamp, int Serializer, string Manifest, int Parts);
 
-/// <summary>Akka's criteria for snapshots. All bounds are included; timestamps are ticks (UTC).</summary>
+/// <summary>Akka's snapshot selection criteria. All bounds are inclusive, and timestamps are UTC ticks.</summary>
 internal sealed record SnapshotRange(long MinNumber, long MaxNumber, long MinTimestamp, long MaxTimestamp)
 {
     public static readonly SnapshotRange All = new(0, long.MaxValue, long.MinValue, long.MaxValue);

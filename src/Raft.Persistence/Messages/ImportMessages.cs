@@ -1,34 +1,41 @@
 namespace Raft.Persistence.Messages;
 
 /// <summary>
-/// Events of one entity from another journal. They get new positions. The answer is <see cref="EntityState"/> or
-/// <see cref="WrittenOn"/>.
+/// Imports events of one entity from another journal, and assigns them new positions. The result is <see cref="EntityState"/>
+/// or <see cref="WrittenOn"/>.
 /// </summary>
-/// <param name="Entity">The persistence id.</param>
-/// <param name="After">Nothing changes unless this is the entity's highest number.</param>
-/// <param name="Events">The events, perhaps none.</param>
-/// <param name="Highest">The entity's highest number afterwards; above the last event's if later ones are deleted.</param>
+/// <param name="Entity">The persistence ID.</param>
+/// <param name="After">The entity's expected highest sequence number. Nothing changes if it differs.</param>
+/// <param name="Events">The events; may be empty.</param>
+/// <param name="Highest">
+/// The entity's highest sequence number afterwards. It exceeds the last event's if later events were deleted in the source.
+/// </param>
 internal sealed record ImportEvents(string Entity, long After, ImmutableArray<StoredEvent> Events, long Highest) : EntityCommand;
 
-/// <summary>A part of a snapshot from another store. The answer is that of the part, or <see cref="WrittenOn"/>.</summary>
+/// <summary>
+/// Imports one part of a snapshot from another store. The result is the same as for saving the part, or
+/// <see cref="WrittenOn"/>.
+/// </summary>
 internal sealed record ImportSnapshotPart(SaveSnapshotPart Save) : EntityCommand;
 
-/// <summary>Nothing was imported: the entity itself has written here, after imports up to this number.</summary>
+/// <summary>
+/// Nothing was imported, because the entity has written events of its own since it was imported up to this sequence number.
+/// </summary>
 internal sealed record WrittenOn(long ImportedTo) : EntityAnswer;
 
-/// <summary>An entity of a backup. Its numbers rise to these.</summary>
+/// <summary>An entity in a backup. A restore raises the entity's sequence numbers to these values.</summary>
 internal sealed record RestoredEntity(string Entity, long DeletedTo, long Highest);
 
 /// <summary>
-/// The next items of a backup, all of one kind. Only an empty group begins a restore, and takes nothing else until the end. The
-/// answer is <see cref="RestoreProgress"/>.
+/// Restores the next batch of a backup's items, all of one kind. Only an empty group can start a restore, and it accepts no
+/// other commands until the restore ends. The result is <see cref="RestoreProgress"/>.
 /// </summary>
-/// <param name="Backup">Tells the backup from others.</param>
-/// <param name="After">Nothing changes unless the group has exactly this many of its items.</param>
-/// <param name="Entities">Entities, in their order.</param>
+/// <param name="Backup">The backup's ID.</param>
+/// <param name="After">The number of items that the group must have restored so far. Nothing changes if it differs.</param>
+/// <param name="Entities">Entities, in their original order.</param>
 /// <param name="Events">Events, which keep their positions.</param>
-/// <param name="Parts">Parts of snapshots. Their ids and revisions do not count.</param>
-/// <param name="EndPosition">Ends the restore, with this as the last position; -1 if more follows.</param>
+/// <param name="Parts">Snapshot parts. Their change IDs and revisions are ignored.</param>
+/// <param name="EndPosition">The last position, which ends the restore; -1 if more items follow.</param>
 internal sealed record RestoreItems(
     Guid Backup,
     long After,
@@ -40,5 +47,5 @@ internal sealed record RestoreItems(
     public int Count => Entities.Length + Events.Length + Parts.Length;
 }
 
-/// <summary>How many items of the backup the group has, and whether the restore has ended.</summary>
+/// <summary>The number of the backup's items that the group has restored, and whether the restore is complete.</summary>
 internal sealed record RestoreProgress(long Items, bool IsComplete) : EntityAnswer;

@@ -1,9 +1,9 @@
 namespace Raft.Persistence.Messages;
 
 /// <summary>
-/// Divides positions into ranges, so that the offsets of an import's source are never valid in its target. A group starts in
+/// Divides positions into epochs, so that the offsets of an import's source are never valid in its target. A group starts in
 /// epoch 0, like any journal that counts from 1. An import starts its empty target in the epoch after the source's. The epoch
-/// follows from the last position, so snapshots and backups need no field for it.
+/// is derived from the last position, so snapshots and backups need no field for it.
 /// </summary>
 internal static class OffsetEpoch
 {

@@ -3,18 +3,22 @@ using System.Buffers.Binary;
 namespace Raft.Persistence.Messages;
 
 /// <summary>
-/// What a command has touched, for live queries: the hashes of its persistence ids and tags, two bytes each, as the key of a
-/// change. An empty key means that it may have touched anything. Equal hashes only cost a read in vain.
+/// Encodes the persistence IDs and tags that a command touched, for waking live queries. Each is hashed to a two-byte topic,
+/// and the topics form the key of a change. An empty key means that anything may have changed. A hash collision only causes
+/// an unnecessary read.
 /// </summary>
 internal static class Topics
 {
-    /// <summary>Topics are below this number.</summary>
+    /// <summary>The number of topics, which is their exclusive upper bound.</summary>
     public const int Count = 1 << 14;
 
-    /// <summary>The topic of each change.</summary>
+    /// <summary>The topic that is included in every change.</summary>
     public const int Any = 0;
 
-    /// <summary>FNV-1a: all processes must agree, and <see cref="string.GetHashCode()"/> differs between them.</summary>
+    /// <summary>
+    /// Hashes a name to a topic. It uses FNV-1a because all processes must agree, and <see cref="string.GetHashCode()"/>
+    /// differs between them.
+    /// </summary>
     public static int Of(string name)
     {
         var hash = 2166136261;

@@ -9,12 +9,15 @@ using Raft.Persistence.Store.Sqlite;
 
 namespace Raft.Persistence.Migration;
 
-/// <summary>A backup: one commit of a server's database, as a SQLite file of its own.</summary>
+/// <summary>A backup: a copy of a server's database at one commit, in a separate SQLite file.</summary>
 internal sealed class BackupFile : IDisposable
 {
     private readonly SqliteRows _rows;
 
-    /// <summary>Opens it, and verifies all its pages. A backup of release 0.1.0 has only its structure to check.</summary>
+    /// <summary>
+    /// Opens a backup and verifies all its pages. A backup from release 0.1.0 has no checksums, so only its structure is
+    /// checked.
+    /// </summary>
     public BackupFile(string path)
     {
         var database = new Database(path, isReadOnly: true);
@@ -37,13 +40,13 @@ internal sealed class BackupFile : IDisposable
                 throw new InvalidDataException($"{path} holds only a part of a backup: its restore never ended. Use the backup.");
             }
 
-            // The bookmark names the group and the place in its log.
+            // The bookmark identifies the group and the log index, so its hash identifies the backup.
             var bookmark = StateRow.ReadBookmark(database);
             (Id, Partition) = (new Guid(SHA256.HashData(bookmark).AsSpan(0, 16)), FixedPartitionMachine.PartitionOf(bookmark));
         }
         catch (StateDamagedException damage)
         {
-            // No server's state is damaged.
+            // Use another exception type, because the damage is in a backup and not in a server's state.
             _rows.Dispose();
             throw new InvalidDataException($"{damage.Message} Take another backup.", damage);
         }
@@ -56,18 +59,18 @@ internal sealed class BackupFile : IDisposable
 
     public Guid Id { get; }
 
-    /// <summary>Its partition; null if it is of an ordinary group.</summary>
+    /// <summary>The partition that was backed up; null for an unpartitioned group.</summary>
     public FixedPartition? Partition { get; }
 
     public Totals Totals => _rows.Totals;
 
     /// <summary>
-    /// Copies the last commit of a database, whose pages are verified as they are read. The file has checksums, and gets its name
-    /// only when all of it is on the disk.
+    /// Copies a database as of its last commit, verifying pages as they are read. The copy has checksums, and is renamed to
+    /// its final path only after an fsync.
     /// </summary>
     public static Totals Write(Database source, string path)
     {
-        // A name of its own: of two backups at once, neither may finish with the other's half.
+        // Use a unique temporary name, so that concurrent backups cannot publish each other's partial files.
         var partial = $"{path}.{Path.GetRandomFileName()}.partial";
         try
         {
@@ -89,7 +92,10 @@ internal sealed class BackupFile : IDisposable
         return StateRow.Read(copy).Totals;
     }
 
-    /// <summary>The commands that restore all but so many items. The items and their order depend on the file alone.</summary>
+    /// <summary>
+    /// Returns the commands that restore the backup, skipping the items that are already restored. The items and their order
+    /// depend only on the file.
+    /// </summary>
     public IEnumerable<RestoreItems> Commands(long done, int maxBytes)
     {
         var none = new RestoreItems(Id, 0, [], [], [], -1);
@@ -97,7 +103,7 @@ internal sealed class BackupFile : IDisposable
         var events = _rows.Events(null, 0).Select(static found => found.Row).OfType<EventRow>().Where(IsMissing)
             .Select(row => new StoredEvent(row.Position, _rows.NameOf(row.Entity), row.Writer, row.Data));
 
-        // Events raise the highest number. Only an import can have left it above the last of them.
+        // Restoring events raises the highest sequence number. Only an import can have left it above the last event's.
         var raised = _rows.Heads(0).Where(head => head.Highest > head.DeletedTo && !_rows.HasEventAtHighest(head));
         var commands = Entities(_rows.Heads(0), static head => head.DeletedTo)
             .Concat(events.InBatches(maxBytes, static stored => stored.Size).Select(batch => none with { Events = batch }))

@@ -1,9 +1,9 @@
 namespace Raft.Persistence.Migration;
 
-/// <summary>Cuts items into what one command holds.</summary>
+/// <summary>Splits items into batches that each fit in one command.</summary>
 internal static class Batches
 {
-    /// <summary>Batches of at most so many bytes; an item that is larger comes alone.</summary>
+    /// <summary>Returns batches of at most the given size in bytes. A larger item gets a batch of its own.</summary>
     public static IEnumerable<ImmutableArray<T>> InBatches<T>(this IEnumerable<T> items, int maxBytes, Func<T, int> sizeOf)
     {
         var (batch, bytes) = (ImmutableArray.CreateBuilder<T>(), 0);

@@ -10,35 +10,45 @@ using Raft.Persistence.Transfer;
 
 namespace Raft.Persistence.Migration;
 
-/// <summary>What a backup holds.</summary>
-/// <param name="Entities">How many persistence ids.</param>
-/// <param name="LastOffset">The last offset that its group had given out.</param>
+/// <summary>A summary of a backup's contents.</summary>
+/// <param name="Entities">The number of persistence IDs.</param>
+/// <param name="LastOffset">The last offset that the group had assigned.</param>
 public sealed record BackupReport(long Entities, long LastOffset)
 {
-    /// <summary>The partition that it is of, from 1 on; 0 if one group has all entities.</summary>
+    /// <summary>The number of the partition that was backed up, starting at 1; 0 for an unpartitioned group.</summary>
     public int Partition { get; init; }
 }
 
-/// <summary>Backups of a group's entities (docs/entities-operations.md). They need none of the application's types.</summary>
+/// <summary>
+/// Backs up and restores a group's entities (docs/entities-operations.md). Neither needs the application's types.
+/// </summary>
 public static class EntityBackup
 {
     private const int MaxWalAttempts = 10;
 
-    // Another process tells nobody of its commits. It makes one each 100 ms.
+    // Commits of another process can only be detected by polling. A server commits every 100 ms.
     private static readonly TimeSpan LookInterval = TimeSpan.FromMilliseconds(25);
 
     /// <summary>
-    /// Writes a backup from any running server, while the group goes on. It shows one moment, holds all that was acknowledged
-    /// before the call, and is synced. Call it in the server's process, or in another one on its machine.
+    /// Writes an online backup from any running server. The backup is a consistent point-in-time copy, contains every write
+    /// that was acknowledged before the call, and is fsynced. Call this in the server's process, or in another process on its
+    /// machine.
     /// </summary>
-    /// <param name="group">The way to the group, which must have a leader.</param>
-    /// <param name="stateDirectory">The server's <c>{raft.storage.directory}/{group}/{server}/state</c>. With partitions it is a
-    /// replica's, such as <c>data/entities-16.p3/a/state</c>, and the backup has that partition.</param>
+    /// <param name="group">The connection to the group, which must have a leader.</param>
+    /// <param name="stateDirectory">
+    /// The server's <c>{raft.storage.directory}/{group}/{server}/state</c>. With partitions, pass the directory of one
+    /// replica, such as <c>data/entities-16.p3/a/state</c>; the backup then contains that partition.
+    /// </param>
     /// <param name="file">The backup's path. Its directory must exist, and the file must not.</param>
-    /// <param name="cancellation">Interrupts it. No file is left.</param>
-    /// <exception cref="StateDamagedException">The server's state is damaged or outvoted.</exception>
+    /// <param name="cancellation">Cancels the backup, leaving no file behind.</param>
+    /// <returns>A summary of the backup.</returns>
+    /// <exception cref="StateDamagedException">
+    /// The server's state is corrupt, or has diverged from the majority of replicas.
+    /// </exception>
     /// <exception cref="IOException">A file cannot be read or written.</exception>
-    /// <exception cref="RaftPersistenceException">The group does not answer, or the state does not match it.</exception>
+    /// <exception cref="RaftPersistenceException">
+    /// The group does not respond, or the server's state does not match it.
+    /// </exception>
     public static async Task<BackupReport> WriteAsync(
         EntityStore group, string stateDirectory, string file, CancellationToken cancellation = default)
     {
@@ -69,25 +79,42 @@ public static class EntityBackup
     }
 
     /// <summary>
-    /// Fills a new group from a backup, through its log. Events keep their offsets. Until its end the group serves
-    /// no entity. It may be interrupted and run again with the same file; after its end that changes nothing.
+    /// Restores a backup into a new group, through its log. Events keep their offsets. The group serves no entity until the
+    /// restore is complete. An interrupted restore can be resumed with the same file, and repeating a completed one has no
+    /// effect.
     /// </summary>
-    /// <param name="group">The way to the group. No entity may have written there.</param>
+    /// <param name="group">The connection to the group. No entity may have written to it.</param>
     /// <param name="file">The backup's path.</param>
-    /// <param name="cancellation">Interrupts it.</param>
+    /// <param name="cancellation">Interrupts the restore.</param>
+    /// <returns>A summary of the restored backup.</returns>
     /// <exception cref="IOException">The file cannot be read.</exception>
-    /// <exception cref="InvalidDataException">The file is damaged, of a newer version, or no backup.</exception>
-    /// <exception cref="RaftPersistenceException">The group is not new, does not answer, or has other partitions.</exception>
+    /// <exception cref="InvalidDataException">
+    /// The file is corrupt, was written by a newer version, or is not a backup.
+    /// </exception>
+    /// <exception cref="RaftPersistenceException">
+    /// The group is not empty, does not respond, or has a different number of partitions.
+    /// </exception>
     public static async Task<BackupReport> RestoreAsync(
         EntityStore group, string file, CancellationToken cancellation = default) =>
         (await RestoreAsync(group, [file], cancellation).ConfigureAwait(false))[0];
 
-    /// <summary>Does the same for partitions. None of them serves an entity before its own backup is in.</summary>
-    /// <param name="group">The way to the partitions, which must be as many as when the backups were written.</param>
+    /// <summary>
+    /// Restores one backup per partition into a new partitioned group. A partition serves no entity until its own backup is
+    /// restored. An interrupted restore can be resumed with the same files.
+    /// </summary>
+    /// <param name="group">
+    /// The connection to the partitions. Their number must be the same as when the backups were written.
+    /// </param>
     /// <param name="files">One backup of each partition, in any order.</param>
-    /// <param name="cancellation">Interrupts it.</param>
-    /// <returns>A report for each partition, from the first on.</returns>
-    /// <inheritdoc cref="RestoreAsync(EntityStore, string, CancellationToken)" path="/exception"/>
+    /// <param name="cancellation">Interrupts the restore.</param>
+    /// <returns>A summary for each partition, in partition order.</returns>
+    /// <exception cref="IOException">A file cannot be read.</exception>
+    /// <exception cref="InvalidDataException">
+    /// A file is corrupt, was written by a newer version, or is not a backup.
+    /// </exception>
+    /// <exception cref="RaftPersistenceException">
+    /// A partition is not empty or does not respond, or the files do not match the partitions.
+    /// </exception>
     public static async Task<IReadOnlyList<BackupReport>> RestoreAsync(
         EntityStore group, IEnumerable<string> files, CancellationToken cancellation = default)
     {
@@ -106,10 +133,12 @@ public static class EntityBackup
                 throw new RaftPersistenceException($"No file has group {missing.Name}. Name one backup of each partition.");
             }
 
-            // Items out of their turn change nothing, but a partition in use refuses them. Then no other one is closed in vain.
+            // Dry run: out-of-order items change nothing, but a partition that is in use refuses them. This fails before any
+            // other partition is locked for the restore.
             await AskAllAsync(after: int.MaxValue).ConfigureAwait(false);
 
-            // All begin first, so that no partition looks empty to its entities while another is filled.
+            // Start the restore on all partitions first, so that none looks empty to its entities while another is being
+            // restored.
             var begun = await AskAllAsync(after: 0).ConfigureAwait(false);
             foreach (var (one, progress) in groups.All.Zip(begun))
             {
@@ -127,7 +156,10 @@ public static class EntityBackup
             one.ApplyAsync<RestoreProgress>(new RestoreItems(backups[one].Id, after, [], [], [], -1), null, cancellation)));
     }
 
-    /// <summary>A running checkpoint may rewrite its mark between the two reads, so only a lasting mismatch is damage.</summary>
+    /// <summary>
+    /// Verifies the write-ahead log, with retries. A concurrent checkpoint may rewrite its mark between the two reads, so
+    /// only a persistent mismatch is corruption.
+    /// </summary>
     private static void VerifyWal(Database source)
     {
         for (var attempt = 1; source.HasChecksums; attempt++)
@@ -156,7 +188,9 @@ public static class EntityBackup
     private static BackupReport ReportOf(EntityGroups groups, EntityClient group, Totals totals) =>
         new(totals.Entities, totals.LastPosition) { Partition = group.Slots is null ? 0 : groups.All.IndexOf(group) + 1 };
 
-    /// <summary>Entities in another group than their own would look as if they had no events.</summary>
+    /// <summary>
+    /// Finds the group that serves the given slots. Entities restored into any other group would appear to have no events.
+    /// </summary>
     private static EntityClient GroupOf(EntityGroups groups, SlotRange? slots, string path) =>
         groups.All.FirstOrDefault(group => group.Slots == slots) ?? throw new RaftPersistenceException(
             $"{path} has {(slots is { } some ? $"a partition with {some.Count} of the 1,024 slots" : "a whole group")}, and "
@@ -195,14 +229,17 @@ public static class EntityBackup
                 progress = await group.ApplyAsync<RestoreProgress>(command, null, cancellation).ConfigureAwait(false);
                 if (progress.Items != command.After + command.Count)
                 {
-                    // A command of another run has come between.
+                    // A command from another run was applied in between, so resume from the group's progress.
                     break;
                 }
             }
         }
     }
 
-    /// <summary>A new replica says which partition it is of with its first commit, which may be under way.</summary>
+    /// <summary>
+    /// Finds the group that a database belongs to. A new replica records its partition with its first commit, so this may
+    /// have to wait for it.
+    /// </summary>
     private static async Task<EntityClient> OwnerOfAsync(EntityGroups groups, Database source, CancellationToken cancellation)
     {
         var deadline = groups.Now + groups.Settings.ReadTimeout;
@@ -221,7 +258,10 @@ public static class EntityBackup
         SlotRange? SlotsOf() => FixedPartitionMachine.PartitionOf(StateRow.ReadBookmark(source))?.Slots;
     }
 
-    /// <summary>A server applies only what is committed, so a later read of its own group shows all that it has.</summary>
+    /// <summary>
+    /// Rejects a database that is ahead of the group. A server applies only committed entries, so a later read of its own
+    /// group must include all of them.
+    /// </summary>
     private static async Task RefuseIfAheadAsync(EntityClient group, Database source, CancellationToken cancellation)
     {
         var own = StateMark.Of(StateRow.Read(source).Totals);

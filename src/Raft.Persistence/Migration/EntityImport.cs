@@ -4,7 +4,10 @@ using Raft.Persistence.Messages;
 
 namespace Raft.Persistence.Migration;
 
-/// <summary>Copies one entity: its snapshots, then its events. Only the group knows how far an earlier run has come.</summary>
+/// <summary>
+/// Imports one entity: first its snapshots, then its events. The progress of an earlier run is read from the group, so an
+/// import can be resumed.
+/// </summary>
 internal sealed class EntityImport(IEntitySource source, EntityClient group, string entity, CancellationToken cancellation)
 {
     private long _events;
@@ -29,7 +32,8 @@ internal sealed class EntityImport(IEntitySource source, EntityClient group, str
         var highest = await source.HighestAsync(entity, cancellation).ConfigureAwait(false);
         var first = await ApplyAsync(new ImportEvents(entity, 0, [], 0)).ConfigureAwait(false);
 
-        // Snapshots first: an entity that has got its last number before it writes on has then got everything.
+        // Copy snapshots first, so that an entity whose last sequence number was imported is complete when it resumes
+        // writing.
         var answer = first is EntityState begun ? await CopySnapshotsAsync(begun.Revision).ConfigureAwait(false) ?? first : first;
         while (answer is EntityState state && state.Highest < highest)
         {
@@ -57,7 +61,7 @@ internal sealed class EntityImport(IEntitySource source, EntityClient group, str
             (after, _events) = (last, _events + batch.Length);
         }
 
-        // The numbers of deleted events must not come again.
+        // Import the highest sequence number even without events, so that those of deleted events are not reused.
         return answer ?? await ApplyAsync(new ImportEvents(entity, after, [], highest)).ConfigureAwait(false);
     }
 
@@ -76,7 +80,7 @@ internal sealed class EntityImport(IEntitySource source, EntityClient group, str
                         (revision, _snapshots) = (changed.Revision, _snapshots + 1);
                         break;
                     case RevisionOutdated outdated:
-                        // A late part of an earlier run has come between.
+                        // A delayed part from an earlier run was applied in between, so retry with the new revision.
                         revision = outdated.Revision;
                         break;
                     case var other:

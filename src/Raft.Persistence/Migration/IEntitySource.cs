@@ -2,15 +2,18 @@ using Raft.Persistence.Messages;
 
 namespace Raft.Persistence.Migration;
 
-/// <summary>Where an import reads.</summary>
+/// <summary>The journal and snapshot store that an import reads from.</summary>
 internal interface IEntitySource
 {
-    /// <summary>The highest number that an entity ever stored.</summary>
+    /// <summary>Returns the highest sequence number that an entity ever stored.</summary>
     Task<long> HighestAsync(string entity, CancellationToken cancellation);
 
-    /// <summary>The first events above one number and up to another; none if all of them are deleted.</summary>
+    /// <summary>
+    /// Returns the first page of events in a range of sequence numbers, with an exclusive lower and an inclusive upper bound;
+    /// empty if all of them are deleted.
+    /// </summary>
     Task<StoredEvent[]> ReadAsync(string entity, long after, long to, CancellationToken cancellation);
 
-    /// <summary>The last snapshot up to a number, as one part.</summary>
+    /// <summary>Loads the latest snapshot up to a sequence number, as a single part; null if there is none.</summary>
     Task<(SnapshotHeader Header, byte[] Bytes)?> LoadAsync(string entity, long to, CancellationToken cancellation);
 }

@@ -3,75 +3,92 @@ using Raft.Persistence.Query;
 
 namespace Raft.Persistence.Migration;
 
-/// <summary>Where <see cref="JournalImport"/> reads.</summary>
-/// <param name="Journal">The journal's plugin id, such as <c>akka.persistence.journal.sql</c>. Give it no event adapters: events
-/// are copied in the form in which they are stored.</param>
-/// <param name="SnapshotStore">The snapshot store's plugin id; null: no snapshots are copied.</param>
-/// <param name="Queries">The journal's read journal. It must answer <see cref="ICurrentPersistenceIdsQuery"/> and
-/// <see cref="ICurrentEventsByPersistenceIdQuery"/>, whose envelopes give the tags.</param>
+/// <summary>The source and the options of a <see cref="JournalImport"/>.</summary>
+/// <param name="Journal">
+/// The source journal's plugin ID, such as <c>akka.persistence.journal.sql</c>. Configure it without event adapters, because
+/// events are copied in their stored form.
+/// </param>
+/// <param name="SnapshotStore">The source snapshot store's plugin ID; null to copy no snapshots.</param>
+/// <param name="Queries">
+/// The source's read journal. It must implement <see cref="ICurrentPersistenceIdsQuery"/> and
+/// <see cref="ICurrentEventsByPersistenceIdQuery"/>, whose envelopes supply the tags.
+/// </param>
 public sealed record ImportOptions(string Journal, string? SnapshotStore, IReadJournal Queries)
 {
     internal const int DefaultParallelism = 16;
 
     /// <summary>
-    /// Persistence ids beside those that the read journal lists; they may repeat those. Akka.Persistence.Sql lists no entity that
-    /// has deleted all its events, or has only snapshots. Take <see cref="JournalImport.UnlistedSqlEntities"/> for it.
+    /// Persistence IDs to import in addition to those that the read journal lists; duplicates are allowed.
+    /// Akka.Persistence.Sql does not list entities that have deleted all their events or have only snapshots, so use
+    /// <see cref="JournalImport.UnlistedSqlEntities"/> for it.
     /// </summary>
     public required IAsyncEnumerable<string> MoreEntities { get; init; }
 
-    /// <summary>Which persistence ids are copied; by default all.</summary>
+    /// <summary>A filter that selects the persistence IDs to copy; all by default.</summary>
     public Func<string, bool> Includes { get; init; } = static _ => true;
 
-    /// <summary>How many entities are copied at a time; at least 1. Each holds 500 events or one snapshot in memory.</summary>
+    /// <summary>
+    /// The number of entities that are copied concurrently; at least 1, and 16 by default. Each holds up to 500 events or one
+    /// snapshot in memory.
+    /// </summary>
     public int Parallelism { get; init; } = DefaultParallelism;
 
-    /// <summary>How long the source may take for one answer; above zero.</summary>
+    /// <summary>The timeout of each request to the source; greater than zero, and 1 minute by default.</summary>
     public TimeSpan Timeout { get; init; } = TimeSpan.FromMinutes(1);
 
     /// <summary>
-    /// Allows an import into a group that had data before its first import; false by default. Such a group keeps its own offsets,
-    /// so a query cannot tell them from the source's. A projection that keeps an offset of the source then skips or repeats
-    /// events without an error.
+    /// Whether to allow an import into a group that had data before its first import; false by default. Such a group keeps
+    /// its own offsets, so a query cannot distinguish them from the source's. A projection that still uses an offset of the
+    /// source then silently skips or repeats events.
     /// </summary>
     public bool AllowOverlappingOffsets { get; init; }
 
-    /// <summary>Is told of each entity when it is done, one call at a time.</summary>
+    /// <summary>A callback that is invoked when an entity has been processed. Calls are never concurrent.</summary>
     public Action<ImportedEntity>? OnEntity { get; init; }
 }
 
-/// <summary>What an import has done with an entity.</summary>
+/// <summary>The outcome of importing one entity.</summary>
 public enum ImportOutcome
 {
-    /// <summary>Something was copied, and now the group has all of it.</summary>
+    /// <summary>Events or snapshots were copied, and the group now has all of the entity's data.</summary>
     Copied,
 
-    /// <summary>The group had all of it, or the source has nothing.</summary>
+    /// <summary>Nothing was copied, because the group already had everything or the source has no data.</summary>
     Unchanged,
 
-    /// <summary>It was left alone: it has written in the group, after all of its events were copied.</summary>
+    /// <summary>
+    /// The entity was skipped, because it has written to the group after all its events were copied. No events are missing.
+    /// </summary>
     WrittenOn,
 
-    /// <summary>It was left alone: it has written in the group, and the source has events that it did not know.</summary>
+    /// <summary>
+    /// The entity was skipped, because it has written to the group although the source has events that were never copied. The
+    /// two histories have diverged.
+    /// </summary>
     Conflict,
 }
 
-/// <summary>One entity of an import.</summary>
-/// <param name="PersistenceId">The entity.</param>
-/// <param name="Outcome">What was done.</param>
-/// <param name="Events">How many events this run has copied.</param>
-/// <param name="Snapshots">How many snapshots this run has copied.</param>
+/// <summary>The result of importing one entity.</summary>
+/// <param name="PersistenceId">The entity's persistence ID.</param>
+/// <param name="Outcome">The outcome.</param>
+/// <param name="Events">The number of events that this run copied.</param>
+/// <param name="Snapshots">The number of snapshots that this run copied.</param>
 public sealed record ImportedEntity(string PersistenceId, ImportOutcome Outcome, long Events, long Snapshots);
 
-/// <summary>What one run of an import has done. An entity that is listed twice counts twice.</summary>
-/// <param name="Copied">The entities with <see cref="ImportOutcome.Copied"/>.</param>
-/// <param name="Unchanged">The entities with <see cref="ImportOutcome.Unchanged"/>.</param>
-/// <param name="WrittenOn">The entities with <see cref="ImportOutcome.WrittenOn"/>.</param>
-/// <param name="Conflicts">The entities with <see cref="ImportOutcome.Conflict"/>. Somebody must look at each.</param>
-/// <param name="Events">How many events were copied.</param>
-/// <param name="Snapshots">How many snapshots were copied.</param>
-/// <param name="LastOffset">The offset of the last imported event. A projection that has read the whole source continues here,
-/// unless a run has copied events after the application began to write: then it would skip the application's events.
-/// With partitions it is their sum, and a projection takes <see cref="LastOffsets"/>.</param>
+/// <summary>The totals of one import run. An entity that is listed twice is counted twice.</summary>
+/// <param name="Copied">The number of entities with <see cref="ImportOutcome.Copied"/>.</param>
+/// <param name="Unchanged">The number of entities with <see cref="ImportOutcome.Unchanged"/>.</param>
+/// <param name="WrittenOn">The number of entities with <see cref="ImportOutcome.WrittenOn"/>.</param>
+/// <param name="Conflicts">
+/// The number of entities with <see cref="ImportOutcome.Conflict"/>. An operator must review each of them.
+/// </param>
+/// <param name="Events">The number of events copied.</param>
+/// <param name="Snapshots">The number of snapshots copied.</param>
+/// <param name="LastOffset">
+/// The offset of the last imported event. A projection that has read the whole source can resume from it, unless a run copied
+/// events after the application began to write; the projection would then skip the application's events. With partitions,
+/// this is the sum of their offsets, and a projection must use <see cref="LastOffsets"/>.
+/// </param>
 public sealed record ImportReport(
     long Copied, long Unchanged, long WrittenOn, long Conflicts, long Events, long Snapshots, long LastOffset)
 {

@@ -28,15 +28,15 @@ internal static class ImportedOffsets
             }
         }
 
-        // The restore of an empty backup sets the last position, and servers of every release apply it alike.
+        // Restoring an empty backup sets the last position, and servers of every release apply that command identically.
         var start = new RestoreItems(Guid.NewGuid(), 0, [], [], [], OffsetEpoch.StartOf(sourceEpoch + 1));
         await Task.WhenAll(empty.Select(group => group.ApplyAsync<RestoreProgress>(start, null, cancellation)))
             .ConfigureAwait(false);
     }
 
     /// <summary>
-    /// Finds the position of the last imported event. After the application has started, that is not the group's last position:
-    /// a projection that continued there would skip the application's events.
+    /// Finds the position of the last imported event. Once the application has started writing, this differs from the group's
+    /// last position, and a projection that resumed from the latter would skip the application's events.
     /// </summary>
     public static async Task<long> FindEndAsync(EntityClient group, CancellationToken cancellation)
     {
@@ -68,7 +68,7 @@ internal static class ImportedOffsets
         Task<T> ReadAsync<T>(EntityQuery query)
             where T : EntityAnswer => group.ReadAsync<T>(query, null, cancellation);
 
-        // An import of no events changes nothing, and reports whether the entity has written after its import.
+        // Importing zero events changes nothing, but reports whether the entity has written events since its import.
         async Task<long> LastImportedAsync(IGrouping<string, StoredEvent> entity)
         {
             var state = await group.ApplyAsync<EntityAnswer>(new ImportEvents(entity.Key, 0, [], 0), null, cancellation)

@@ -8,21 +8,33 @@ using Raft.Persistence.Messages;
 
 namespace Raft.Persistence.Migration;
 
-/// <summary>
-/// Copies the events and snapshots of another journal into a group (docs/entities-operations.md). It may be interrupted and run
-/// again, and then copies what is missing. It never changes the source, nor an entity that has written in the group. The
-/// group's offsets start at 10^15 or a multiple of it, and its queries refuse every offset of the source.
-/// </summary>
+/// <summary>Imports the events and snapshots of another journal into a Raft group. See docs/entities-operations.md.</summary>
+/// <remarks>
+/// An import can be interrupted and run again; the next run copies only what is missing. It never modifies the source, or an
+/// entity that has already written to the target group.
+/// <para>After an import, the group's offsets start at a multiple of 10^15, and its queries reject every offset of the
+/// source.</para>
+/// </remarks>
 public static class JournalImport
 {
-    /// <summary>Copies all entities. Numbers, timestamps, tags, manifests and writers stay; offsets are new.</summary>
-    /// <param name="application">An actor system with the application's serializers, the source's plugins, and
-    /// a <c>RaftRuntime</c> with <c>AddPersistence</c> among its setups.</param>
-    /// <param name="options">The source.</param>
-    /// <param name="cancellation">Interrupts it.</param>
-    /// <exception cref="ArgumentException">An option is wrong, or the journal has event adapters.</exception>
-    /// <exception cref="RaftPersistenceException">An entity cannot be read or stored; the message names it. Or the target had
-    /// data before its first import, so that its offsets overlap the source's.</exception>
+    /// <summary>
+    /// Imports all entities from another Akka.Persistence journal. Sequence numbers, timestamps, tags, manifests and writer
+    /// IDs are preserved; events get new offsets.
+    /// </summary>
+    /// <param name="application">
+    /// An actor system with the application's serializers, the source's plugins, and a <c>RaftRuntime</c> with
+    /// <c>AddPersistence</c> among its setups.
+    /// </param>
+    /// <param name="options">The source plugins and the import settings.</param>
+    /// <param name="cancellation">Interrupts the import. A later run resumes it.</param>
+    /// <returns>A summary of what was imported.</returns>
+    /// <exception cref="ArgumentException">
+    /// An option is invalid, or the source journal has event adapters configured.
+    /// </exception>
+    /// <exception cref="RaftPersistenceException">
+    /// An entity, named in the message, could not be read or stored. Or the target had data before its first import, so its
+    /// offsets overlap the source's.
+    /// </exception>
     public static async Task<ImportReport> RunAsync(
         ActorSystem application, ImportOptions options, CancellationToken cancellation = default)
     {
@@ -33,7 +45,7 @@ public static class JournalImport
         using var materializer = ActorMaterializer.Create(application);
         var source = new SourceJournal(application, options, materializer);
 
-        // One list after the other, so that an entity of both is not copied twice at a time.
+        // The lists are processed sequentially, so an entity that appears in both is never imported twice concurrently.
         var lists = new[] { source.Entities(), options.MoreEntities }.Select(list => list.Where(options.Includes));
         var target = RaftPersistence.Get(application).Groups;
         await ImportedOffsets.StartEpochAsync(target, 0, options.AllowOverlappingOffsets, cancellation).ConfigureAwait(false);
@@ -41,15 +53,23 @@ public static class JournalImport
     }
 
     /// <summary>
-    /// Copies all entities from one Raft journal to another, such as one with another number of partitions. It needs none of the
-    /// application's types. Numbers, timestamps, tags, manifests and writers stay; offsets are new.
+    /// Copies all entities from one Raft journal to another, for example to change the number of partitions. The
+    /// application's types are not required. Sequence numbers, timestamps, tags, manifests and writer IDs are preserved;
+    /// events get new offsets.
     /// </summary>
-    /// <param name="source">The way to the old group or partitions.</param>
-    /// <param name="target">The way to the new ones. Give them the source's <c>max-command-bytes</c>, or more.</param>
-    /// <param name="onEntity">Is told of each entity when it is done, one call at a time.</param>
-    /// <param name="cancellation">Interrupts it.</param>
-    /// <exception cref="RaftPersistenceException">An entity cannot be read or stored; the message names it. Or the target had
-    /// data before its first import, so that its offsets overlap the source's.</exception>
+    /// <param name="source">The client of the group or partitions to copy from.</param>
+    /// <param name="target">
+    /// The client of the group or partitions to copy to. Their <c>max-command-bytes</c> must be at least the source's.
+    /// </param>
+    /// <param name="onEntity">
+    /// An optional callback, invoked after each entity has been copied. Calls are never concurrent.
+    /// </param>
+    /// <param name="cancellation">Interrupts the copy. A later run resumes it.</param>
+    /// <returns>A summary of what was copied.</returns>
+    /// <exception cref="RaftPersistenceException">
+    /// An entity, named in the message, could not be read or stored. Or the target had data before its first import, so its
+    /// offsets overlap the source's.
+    /// </exception>
     public static async Task<ImportReport> CopyAsync(
         EntityStore source,
         EntityStore target,
@@ -67,19 +87,26 @@ public static class JournalImport
             .ConfigureAwait(false);
     }
 
-    /// <summary>
-    /// Moves a projection that stores its offset in the journal to the end of the imported events. It checks that the projection
-    /// has read the whole source, then appends an event with the new offset, or replaces the snapshot that has the old one.
-    /// Call it after the last import, while the projection is stopped. A repeated call changes nothing.
-    /// </summary>
-    /// <param name="application">An actor system with the application's serializers, and the way to the import's target.</param>
-    /// <param name="report">The result of the last <see cref="RunAsync(ActorSystem, ImportOptions, CancellationToken)"/> or
-    /// <see cref="CopyAsync"/>.</param>
-    /// <param name="projection">The projection.</param>
-    /// <param name="cancellation">Interrupts it. There is no other limit on the source's query.</param>
-    /// <returns>The offset that the projection now recovers.</returns>
-    /// <exception cref="RaftPersistenceException">The projection has unread events in the source, or has no stored offset, or the
-    /// group's offsets overlap the source's; nothing was changed. Or the group is unavailable; call it again.</exception>
+    /// <summary>Moves the offset of a projection that stores it in the journal to the end of the imported events.</summary>
+    /// <param name="application">
+    /// An actor system with the application's serializers and a connection to the import's target.
+    /// </param>
+    /// <param name="report">
+    /// The result of the last <see cref="RunAsync(ActorSystem, ImportOptions, CancellationToken)"/> or
+    /// <see cref="CopyAsync"/>.
+    /// </param>
+    /// <param name="projection">Describes the projection and how it stores its offset.</param>
+    /// <param name="cancellation">Cancels the operation. The query on the source has no other timeout.</param>
+    /// <returns>The offset that the projection will recover from now on.</returns>
+    /// <exception cref="RaftPersistenceException">
+    /// The projection has unread events in the source or has no stored offset, or the group's offsets overlap the source's;
+    /// nothing was changed. Or the group is unavailable; retry the call.
+    /// </exception>
+    /// <remarks>
+    /// Verifies that the projection has read the whole source, then appends an event with the new offset or replaces the
+    /// snapshot that contains the old one. Call this method after the last import, while the projection is stopped. It is
+    /// idempotent.
+    /// </remarks>
     public static Task<Offset> CarryOverAsync(
         ActorSystem application, ImportReport report, StoredProjection projection, CancellationToken cancellation = default)
     {
@@ -91,18 +118,22 @@ public static class JournalImport
     }
 
     /// <summary>
-    /// The entities that the read journal of Akka.Persistence.Sql does not list, for <see cref="ImportOptions.MoreEntities"/>.
+    /// Finds the entities that the read journal of Akka.Persistence.Sql does not list because they have no undeleted events.
+    /// Pass the result as <see cref="ImportOptions.MoreEntities"/>.
     /// </summary>
-    /// <param name="connection">An open connection to the source's database.</param>
-    /// <param name="query">Selects the persistence ids, each once. Null: the query for the default tables.</param>
-    /// <param name="cancellation">Interrupts it.</param>
+    /// <param name="connection">An open connection to the source database.</param>
+    /// <param name="query">
+    /// A SQL query that selects distinct persistence IDs, or <see langword="null"/> to query the default tables.
+    /// </param>
+    /// <param name="cancellation">Cancels the query.</param>
+    /// <returns>The persistence IDs.</returns>
     public static async IAsyncEnumerable<string> UnlistedSqlEntities(
         DbConnection connection, string? query = null, [EnumeratorCancellation] CancellationToken cancellation = default)
     {
         ArgumentNullException.ThrowIfNull(connection);
         using var command = connection.CreateCommand();
 
-        // The journal keeps an entity's last deleted row. '0' is false to each kind of database.
+        // The journal keeps an entity's last deleted row. Every supported database treats '0' as false.
         command.CommandText = query ?? """
             SELECT persistence_id FROM journal UNION SELECT persistence_id FROM snapshot
             EXCEPT SELECT persistence_id FROM journal WHERE deleted = '0'

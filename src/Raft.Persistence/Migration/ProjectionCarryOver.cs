@@ -10,7 +10,9 @@ using Raft.Persistence.Query;
 
 namespace Raft.Persistence.Migration;
 
-/// <summary>Replaces the source's offset in an imported projection, as <see cref="JournalImport.CarryOverAsync"/> says.</summary>
+/// <summary>
+/// Replaces the source journal's offset in an imported projection. Implements <see cref="JournalImport.CarryOverAsync"/>.
+/// </summary>
 internal sealed class ProjectionCarryOver(ActorSystem application, StoredProjection projection, CancellationToken cancellation)
 {
     private readonly string _id = projection.PersistenceId;
@@ -51,7 +53,10 @@ internal sealed class ProjectionCarryOver(ActorSystem application, StoredProject
 
     private static string TextOf(Offset offset) => offset is Sequence sequence ? $"{sequence.Value}" : $"{offset}";
 
-    /// <summary>Finds the offset that a recovery ends with: in the events after the newest snapshot, or else in that.</summary>
+    /// <summary>
+    /// Finds the offset that the projection would recover: the last one in the events after its newest snapshot, or else the
+    /// one in that snapshot.
+    /// </summary>
     private async Task<Checkpoint> FindCheckpointAsync()
     {
         Checkpoint? newest = null;
@@ -77,7 +82,10 @@ internal sealed class ProjectionCarryOver(ActorSystem application, StoredProject
             newest = projection.GetOffset(payload) is { } offset ? new Checkpoint(payload, offset, snapshot) : newest;
     }
 
-    /// <summary>An import loses the order between entities, so only the source's end has a counterpart in the group.</summary>
+    /// <summary>
+    /// Throws unless the projection has read the whole source. An import does not preserve the order between entities, so
+    /// only the end of the source maps to an offset in the group.
+    /// </summary>
     private async Task RequireFullyReadAsync(Offset offset)
     {
         using var materializer = ActorMaterializer.Create(application);

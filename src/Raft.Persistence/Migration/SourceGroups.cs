@@ -5,7 +5,9 @@ using Raft.Persistence.Query;
 
 namespace Raft.Persistence.Migration;
 
-/// <summary>Reads the entities of other groups as bytes, so it needs none of the application's types.</summary>
+/// <summary>
+/// An import source backed by other Raft groups. It reads raw bytes, so the application's types are not required.
+/// </summary>
 internal sealed class SourceGroups(EntityGroups groups) : IEntitySource
 {
     public IAsyncEnumerable<string> Entities() => groups.All.ToAsyncEnumerable()

@@ -9,8 +9,8 @@ using Raft.Persistence.Messages;
 namespace Raft.Persistence.Migration;
 
 /// <summary>
-/// Reads another journal by Akka's own protocols. It takes two of them: only a replay tells manifests, writers and the highest
-/// number, and only a query tells tags.
+/// An import source backed by another Akka.Persistence journal. It combines a replay, which provides manifests, writer IDs
+/// and the highest sequence number, with a query, which provides tags.
 /// </summary>
 internal sealed class SourceJournal : IEntitySource
 {

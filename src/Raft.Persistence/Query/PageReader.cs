@@ -6,11 +6,12 @@ using Raft.Persistence.Messages;
 
 namespace Raft.Persistence.Query;
 
-/// <summary>
-/// Reads the pages of queries, each when it is asked for. A query holds only its place, so any server can answer the next page.
-/// A current query ends where the group stood at its first page. A live one sleeps there until its topic changes.
-/// A reader serves one run of one query, and fails it if the group's state does not continue that of the page before.
-/// </summary>
+/// <summary>Reads the pages of one run of a persistence query on demand.</summary>
+/// <remarks>
+/// A query's only state is its position, so any server can serve the next page. A current query ends at the group's position
+/// as of its first page. A live query that has caught up waits until its topic changes. The query fails if the group's state
+/// is not a continuation of the state that served the previous page.
+/// </remarks>
 internal sealed class PageReader(EntityClient client, ILoggingAdapter logger, bool isLive)
 {
     private readonly int _pageBytes = client.Settings.PageBytes;
@@ -35,7 +36,7 @@ internal sealed class PageReader(EntityClient client, ILoggingAdapter logger, bo
         }
     }
 
-    /// <summary>The events with a tag; null: all.</summary>
+    /// <summary>Reads the events with a tag, or all events if the tag is null.</summary>
     public async IAsyncEnumerable<ImmutableArray<StoredEvent>> EventsAsync(
         string? tag, Offset? offset, [EnumeratorCancellation] CancellationToken cancellation = default)
     {
@@ -88,7 +89,10 @@ internal sealed class PageReader(EntityClient client, ILoggingAdapter logger, bo
         }
     }
 
-    /// <summary>With a foreign offset, a projection would skip or repeat events and never know.</summary>
+    /// <summary>
+    /// Throws if the offset was not issued by this group. With such an offset, a projection would silently skip or repeat
+    /// events.
+    /// </summary>
     private void RequireOwnOffset(long offset, long lastPosition)
     {
         if (offset > lastPosition)

@@ -4,16 +4,22 @@ using Akka.Persistence.Query;
 namespace Raft.Persistence.Query;
 
 /// <summary>
-/// The place of a query among the events of several partitions, which have no common order: how far it has read each of them.
-/// Store its text, such as <c>4711,4690,0</c>, and <see cref="Parse"/> that.
+/// The offset of a query that spans several partitions. Partitions have no common event order, so the offset holds one
+/// position per partition.
 /// </summary>
+/// <remarks>
+/// To persist an offset, store the result of <see cref="ToString"/>, such as <c>4711,4690,0</c>, and restore it with
+/// <see cref="Parse"/>. Instances are immutable.
+/// </remarks>
 public sealed class RaftOffset : Offset, IEquatable<RaftOffset>
 {
     private readonly long[] _positions;
 
-    /// <summary>Makes one.</summary>
-    /// <param name="positions">For each partition, in their order, the offset of the last event read; 0: none.</param>
-    /// <exception cref="ArgumentException">There is no position, or one is negative.</exception>
+    /// <summary>Creates an offset from one position per partition.</summary>
+    /// <param name="positions">
+    /// The offset of the last event read from each partition, in partition order; 0 if none was read.
+    /// </param>
+    /// <exception cref="ArgumentException">The list is empty or contains a negative position.</exception>
     public RaftOffset(IReadOnlyList<long> positions)
     {
         ArgumentNullException.ThrowIfNull(positions);
@@ -24,11 +30,13 @@ public sealed class RaftOffset : Offset, IEquatable<RaftOffset>
         }
     }
 
-    /// <summary>For each partition, the offset of the last event that was read; 0: none.</summary>
+    /// <summary>The offset of the last event read from each partition, in partition order; 0 if none was read.</summary>
     public IReadOnlyList<long> Positions => _positions.AsReadOnly();
 
-    /// <summary>Reads what <see cref="ToString"/> wrote.</summary>
-    /// <exception cref="FormatException">The text is something else.</exception>
+    /// <summary>Parses a string produced by <see cref="ToString"/>.</summary>
+    /// <param name="text">Comma-separated positions, such as <c>4711,4690,0</c>.</param>
+    /// <returns>The parsed offset.</returns>
+    /// <exception cref="FormatException">The string is not a comma-separated list of non-negative integers.</exception>
     public static RaftOffset Parse(string text)
     {
         ArgumentNullException.ThrowIfNull(text);
@@ -39,8 +47,17 @@ public sealed class RaftOffset : Offset, IEquatable<RaftOffset>
             : throw new FormatException($"'{text}' is no offset; it must be whole numbers with commas, such as 4711,4690,0.");
     }
 
-    /// <summary>Orders the offsets of one query, also over its restarts. Those of different queries have no true order.</summary>
-    /// <exception cref="InvalidOperationException">The other one is of another kind, as with Akka's own offsets.</exception>
+    /// <summary>
+    /// Compares two offsets of the same query, including offsets from before and after a restart. The order of offsets from
+    /// different queries is not meaningful.
+    /// </summary>
+    /// <param name="other">The offset to compare with.</param>
+    /// <returns>
+    /// A negative number, zero or a positive number if this offset is before, equal to or after <paramref name="other"/>.
+    /// </returns>
+    /// <exception cref="InvalidOperationException">
+    /// <paramref name="other"/> is not a <see cref="RaftOffset"/>. Akka's own offsets behave the same way.
+    /// </exception>
     public override int CompareTo(Offset other) => other is RaftOffset offset
         ? _positions.AsSpan().SequenceCompareTo(offset._positions)
         : throw new InvalidOperationException($"A {nameof(RaftOffset)} cannot be compared to '{other}'.");
@@ -54,7 +71,7 @@ public sealed class RaftOffset : Offset, IEquatable<RaftOffset>
     /// <inheritdoc />
     public override int GetHashCode() => _positions.Aggregate(0, HashCode.Combine);
 
-    /// <summary>The positions, with commas between them.</summary>
+    /// <summary>Returns the positions as a comma-separated string that <see cref="Parse"/> accepts.</summary>
     public override string ToString() =>
         string.Join(',', _positions.Select(static position => position.ToString(CultureInfo.InvariantCulture)));
 }

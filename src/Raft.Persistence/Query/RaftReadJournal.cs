@@ -12,22 +12,32 @@ using Raft.Persistence.Messages;
 namespace Raft.Persistence.Query;
 
 /// <summary>
-/// Akka.Persistence.Query on the entities' group: <c>system.ReadJournalFor&lt;RaftReadJournal&gt;(Identifier)</c>. A query shows
-/// each event that was acknowledged before it began, and none that is deleted.
+/// The Akka.Persistence.Query read journal for entities stored in Raft. A query returns every event that was acknowledged
+/// before the query started, except deleted events.
 /// </summary>
 /// <remarks>
-/// An offset is a <see cref="Sequence"/>: the event's place among all events, the same on each server and for ever. No event
-/// appears later below an offset that was read. Timestamps are ticks (UTC) by the writer's clock. While the group is away a live
-/// query waits, and a current one fails after <c>read-timeout</c> with a <see cref="RaftPersistenceException"/>. With partitions
-/// the offsets of all events and of a tag are <see cref="RaftOffset"/>s, and events keep their order within each partition.
-/// A running query fails with that exception when its group is restored from a backup: at its next page, or within ten times
-/// <c>resend-after</c> (10 s by default) of the new group's first response.
+/// An offset is a <see cref="Sequence"/>: the event's position among all events. It is identical on all servers and never
+/// changes, and no event ever appears below an offset that has already been read. With partitions, the all-events and by-tag
+/// queries use <see cref="RaftOffset"/> instead, and events are ordered only within each partition. Timestamps are UTC ticks
+/// from the writer's clock.
+/// <para>While the group is unavailable, a live query waits, and a current query fails with a
+/// <see cref="RaftPersistenceException"/> after <c>read-timeout</c>. A running query also fails with that exception if its
+/// group is restored from a backup: at its next page, or within ten times <c>resend-after</c> (10 s in total by default) of
+/// the new group's first response.</para>
 /// </remarks>
+/// <example>
+/// Reading all events with a tag:
+/// <code>
+/// var journal = system.ReadJournalFor&lt;RaftReadJournal&gt;(RaftReadJournal.Identifier);
+/// await journal.CurrentEventsByTag("order", Offset.NoOffset())
+///     .RunForeach(envelope => Console.WriteLine(envelope.Event), system);
+/// </code>
+/// </example>
 public sealed class RaftReadJournal :
     IEventsByPersistenceIdQuery, ICurrentEventsByPersistenceIdQuery, IEventsByTagQuery, ICurrentEventsByTagQuery,
     IAllEventsQuery, ICurrentAllEventsQuery, IPersistenceIdsQuery, ICurrentPersistenceIdsQuery
 {
-    /// <summary>The read journal's plugin id.</summary>
+    /// <summary>The plugin ID of this read journal, for <c>ReadJournalFor</c>.</summary>
     public const string Identifier = "akka.persistence.query.journal.raft";
 
     private readonly EntityGroups _groups;
@@ -35,7 +45,7 @@ public sealed class RaftReadJournal :
     private readonly Payloads _payloads;
     private readonly EventAdapters _adapters;
 
-    // The only group whose events and ids this one reads; null: those of all partitions.
+    // The single group whose events and persistence IDs this instance reads, or null to read all partitions.
     private readonly EntityClient? _only;
 
     internal RaftReadJournal(ActorSystem system, Config config)
@@ -49,48 +59,73 @@ public sealed class RaftReadJournal :
     private RaftReadJournal(RaftReadJournal all, EntityClient only) =>
         (_groups, _logger, _payloads, _adapters, _only) = (all._groups, all._logger, all._payloads, all._adapters, only);
 
-    /// <summary>
-    /// A read journal for each partition, from the first on, or one for the only group. Its queries by tag, of all events and of
-    /// ids show that partition alone, with <see cref="Sequence"/> offsets. So projections can share the work.
-    /// </summary>
+    /// <summary>Creates one read journal per partition, so that projections can process partitions in parallel.</summary>
+    /// <returns>
+    /// The read journals in partition order, or a single one if the journal is not partitioned. Their by-tag, all-events and
+    /// persistence ID queries cover only their own partition and use <see cref="Sequence"/> offsets.
+    /// </returns>
     public IReadOnlyList<RaftReadJournal> ByPartition() => [.. _groups.All.Select(group => new RaftReadJournal(this, group))];
 
-    /// <summary>An entity's events between two numbers, both included. It ends when the entity has reached the second.</summary>
+    /// <summary>
+    /// Streams an entity's stored and future events. The stream completes when the entity reaches
+    /// <paramref name="toSequenceNr"/>.
+    /// </summary>
+    /// <param name="persistenceId">The entity's persistence ID.</param>
+    /// <param name="fromSequenceNr">The first sequence number, inclusive.</param>
+    /// <param name="toSequenceNr">The last sequence number, inclusive.</param>
     public Source<EventEnvelope, NotUsed> EventsByPersistenceId(string persistenceId, long fromSequenceNr, long toSequenceNr) =>
         History(isLive: true, persistenceId, fromSequenceNr, toSequenceNr);
 
-    /// <summary>The same, up to the last event at the stream's start.</summary>
+    /// <summary>
+    /// Streams an entity's events, and completes after the last event that was stored when the stream started.
+    /// </summary>
+    /// <param name="persistenceId">The entity's persistence ID.</param>
+    /// <param name="fromSequenceNr">The first sequence number, inclusive.</param>
+    /// <param name="toSequenceNr">The last sequence number, inclusive.</param>
     public Source<EventEnvelope, NotUsed> CurrentEventsByPersistenceId(
         string persistenceId, long fromSequenceNr, long toSequenceNr) =>
         History(isLive: false, persistenceId, fromSequenceNr, toSequenceNr);
 
-    /// <summary>The events with a tag, in the order in which they were stored.</summary>
-    /// <param name="tag">The tag, letter for letter.</param>
-    /// <param name="offset">As for <see cref="AllEvents"/>.</param>
+    /// <summary>Streams the stored and future events with a tag, in the order in which they were stored.</summary>
+    /// <param name="tag">The tag, matched exactly (case-sensitive).</param>
+    /// <param name="offset">The offset to start after. See <see cref="AllEvents"/>.</param>
     public Source<EventEnvelope, NotUsed> EventsByTag(string tag, Offset offset) =>
         Events(isLive: true, tag ?? throw new ArgumentNullException(nameof(tag)), offset);
 
-    /// <summary>The same, up to the last event at the stream's start.</summary>
+    /// <summary>
+    /// Streams the events with a tag, and completes after the last event that was stored when the stream started.
+    /// </summary>
+    /// <param name="tag">The tag, matched exactly (case-sensitive).</param>
+    /// <param name="offset">The offset to start after. See <see cref="AllEvents"/>.</param>
     public Source<EventEnvelope, NotUsed> CurrentEventsByTag(string tag, Offset offset) =>
         Events(isLive: false, tag ?? throw new ArgumentNullException(nameof(tag)), offset);
 
-    /// <summary>All events, in the order in which they were stored.</summary>
-    /// <param name="offset"><see cref="NoOffset"/>, <see cref="FromEnd"/>, or the <see cref="Sequence"/> after which to begin.
-    /// The stream fails if the group has never given that one out. With partitions: <see cref="NoOffset"/> or a
-    /// <see cref="RaftOffset"/>.</param>
-    /// <exception cref="ArgumentException">The offset is of another kind.</exception>
+    /// <summary>Streams all stored and future events, in the order in which they were stored.</summary>
+    /// <param name="offset">
+    /// <see cref="NoOffset"/>, <see cref="FromEnd"/>, or the <see cref="Sequence"/> to start after (exclusive). The stream
+    /// fails if the group never issued that offset. With partitions, pass <see cref="NoOffset"/> or a
+    /// <see cref="RaftOffset"/>.
+    /// </param>
+    /// <exception cref="ArgumentException">The offset's type is not supported.</exception>
     public Source<EventEnvelope, NotUsed> AllEvents(Offset offset) => Events(isLive: true, null, offset);
 
-    /// <summary>The same, up to the last event at the stream's start.</summary>
+    /// <summary>Streams all events, and completes after the last event that was stored when the stream started.</summary>
+    /// <param name="offset">The offset to start after. See <see cref="AllEvents"/>.</param>
     public Source<EventEnvelope, NotUsed> CurrentAllEvents(Offset offset) => Events(isLive: false, null, offset);
 
-    /// <summary>Each persistence id that ever stored an event or a snapshot, once.</summary>
+    /// <summary>
+    /// Streams each persistence ID that has ever stored an event or a snapshot, exactly once, including IDs that are added
+    /// later.
+    /// </summary>
     public Source<string, NotUsed> PersistenceIds() => Ids(isLive: true);
 
-    /// <summary>The same, up to the last id at the stream's start.</summary>
+    /// <summary>
+    /// Streams each persistence ID that had stored an event or a snapshot when the stream started, exactly once, and then
+    /// completes.
+    /// </summary>
     public Source<string, NotUsed> CurrentPersistenceIds() => Ids(isLive: false);
 
-    // With the buffer a stream begins, and ends after its last element, without further demand.
+    // The buffer lets the stream start, and complete after its last element, without waiting for downstream demand.
     private static Source<T, NotUsed> SourceOf<TPage, T>(Func<IAsyncEnumerable<TPage>> pages, Func<TPage, IEnumerable<T>> open) =>
         Source.From(pages).SelectMany(open).Buffer(1, OverflowStrategy.Backpressure);
 
@@ -130,7 +165,7 @@ public sealed class RaftReadJournal :
             nameof(offset)),
     };
 
-    // The offset is made behind the merge, so it covers exactly the events that came before it.
+    // The offset is computed downstream of the merge, so it covers exactly the events emitted so far.
     private Source<EventEnvelope, NotUsed> EventsOfPartitions(bool isLive, string? tag, IReadOnlyList<long> after) =>
         Merged(_groups.All.Select((group, place) => SourceOf(
             () => ReaderOf(group, isLive).EventsAsync(tag, new Sequence(after[place])),
@@ -156,7 +191,7 @@ public sealed class RaftReadJournal :
     }
 }
 
-/// <summary>Akka makes it by its name in reference.conf.</summary>
+/// <summary>The read journal's provider. Akka instantiates it by the type name in reference.conf.</summary>
 internal sealed class RaftReadJournalProvider(ExtendedActorSystem system, Config config) : IReadJournalProvider
 {
     public IReadJournal GetReadJournal() => new RaftReadJournal(system, config);

@@ -3,7 +3,7 @@ using Raft.Persistence.Store;
 
 namespace Raft.Persistence.Rules;
 
-/// <summary>Who may append events, and what a deletion does.</summary>
+/// <summary>The state machine's rules for appending and deleting events.</summary>
 internal static class EventRules
 {
     public static EventsAppended Append(IEventStore store, AppendEvents append) =>
@@ -22,7 +22,10 @@ internal static class EventRules
         return head.ToState();
     }
 
-    /// <summary>A compare-and-set on the highest number: only a writer that knows all events may add one.</summary>
+    /// <summary>
+    /// Appends events with a compare-and-set on the highest sequence number, so only a writer that has seen all of the
+    /// entity's events can append.
+    /// </summary>
     private static WriteResult Write(EntityWrite write, IEventStore store)
     {
         var before = store.Rows.HeadOf(write.Entity);
@@ -55,7 +58,10 @@ internal static class EventRules
         return new(WriteFate.Stored, head.Highest);
     }
 
-    /// <summary>A writer uses each number once: a write is stored if the event with its last number is this writer's.</summary>
+    /// <summary>
+    /// Determines whether an earlier attempt of this write was stored. A writer uses each sequence number once, so the write
+    /// was stored if the event with its last sequence number has the same writer.
+    /// </summary>
     private static WriteFate FateOfEarlierCopy(IEventRows rows, EntityHead? head, EntityWrite write)
     {
         var last = write.Events[^1].Number;
@@ -64,7 +70,7 @@ internal static class EventRules
             return WriteFate.Refused;
         }
 
-        // Some servers may still have the row, but all must answer alike.
+        // Some servers may still have the deleted row, but all servers must return the same result.
         if (last <= head.DeletedTo)
         {
             return WriteFate.Unknown;

@@ -3,7 +3,10 @@ using Raft.Persistence.Store;
 
 namespace Raft.Persistence.Rules;
 
-/// <summary>Takes what another journal holds of an entity, until the entity itself writes here.</summary>
+/// <summary>
+/// The state machine's rules for importing an entity's events and snapshots from another journal. Imports are accepted until
+/// the entity itself writes to this group.
+/// </summary>
 internal static class ImportRules
 {
     public static EntityAnswer Import(IEventStore store, ImportEvents import)

@@ -3,14 +3,17 @@ using Raft.Persistence.Store;
 
 namespace Raft.Persistence.Rules;
 
-/// <summary>Answers queries. Each is a short read: a long one would let SQLite's log grow.</summary>
+/// <summary>
+/// Executes queries against the stored rows. Each query is a short read, because a long read transaction would let SQLite's
+/// WAL grow.
+/// </summary>
 internal static class QueryRules
 {
     private const int MaxRowsLookedAt = 10_000;
 
     /// <summary>
-    /// Whether the answer needs an entity's head at most, as most of what a starting entity asks does. That is cheaper than the
-    /// commit that another thread would need.
+    /// Returns whether a query reads at most one entity head, as most queries of a recovering entity do. Executing such a
+    /// query inline is cheaper than the commit needed to run it on another thread.
     /// </summary>
     public static bool IsQuick(IEventRows rows, EntityQuery query) => query switch
     {
@@ -44,7 +47,8 @@ internal static class QueryRules
         var (after, to) = (Math.Max(head.DeletedTo, Math.Max(read.From, 1) - 1), Math.Min(head.Highest, read.To));
         while (after < to && page.Count < read.MaxCount)
         {
-            // A stretch is read as a whole, so a page rather ends with one than within the next.
+            // A stretch is always read in full, so end the page at a stretch boundary rather than partway through the next
+            // one.
             if (page.IsHalfFull)
             {
                 return End(hasMore: true);
@@ -127,7 +131,7 @@ internal static class QueryRules
         return new EntityPage(page.Items, rows.Totals.Entities);
     }
 
-    /// <summary>Items up to a size; the first one always fits.</summary>
+    /// <summary>Collects items up to a size limit. The first item is always accepted.</summary>
     private sealed class Page<T>(int maxBytes)
     {
         private readonly List<T> _items = [];

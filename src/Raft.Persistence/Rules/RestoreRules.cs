@@ -3,14 +3,18 @@ using Raft.Persistence.Store;
 
 namespace Raft.Persistence.Rules;
 
-/// <summary>Fills an empty group from a backup, as <see cref="RestoreItems"/> says.</summary>
+/// <summary>
+/// The state machine's rules for restoring a backup into an empty group. See <see cref="RestoreItems"/> for the protocol.
+/// </summary>
 internal static class RestoreRules
 {
-    /// <summary>The answer to all else meanwhile: an entity must not recover from half of its events.</summary>
+    /// <summary>
+    /// The result of every other request during a restore, so that an entity cannot recover from an incomplete history.
+    /// </summary>
     public static readonly NotAccepted Unfinished =
         new("a backup is being restored into this group; wait for its end, or run the restore again if it was interrupted");
 
-    // Later events need positions too.
+    // Leaves room for the positions of events appended after the restore.
     private const long MaxPosition = long.MaxValue / 2;
 
     public static EntityAnswer Restore(IEventStore store, RestoreItems items)

@@ -3,7 +3,9 @@ using Raft.Persistence.Store;
 
 namespace Raft.Persistence.Rules;
 
-/// <summary>Saves and deletes the snapshots of entities, as <see cref="SnapshotChange"/> says.</summary>
+/// <summary>
+/// The state machine's rules for saving and deleting entity snapshots. See <see cref="SnapshotChange"/> for the protocol.
+/// </summary>
 internal static class SnapshotRules
 {
     public static EntityAnswer Save(IEventStore store, SaveSnapshotPart save, bool isImport = false)

@@ -3,10 +3,10 @@ using Raft.Persistence.Store;
 
 namespace Raft.Persistence.Rules;
 
-/// <summary>The steps that all rules share. They give out ids, positions and stamps.</summary>
+/// <summary>Store operations shared by all rules. They assign entity IDs, event positions and change stamps.</summary>
 internal static class StoreChanges
 {
-    /// <summary>The head of an entity that is about to be stored for the first time.</summary>
+    /// <summary>Creates the head of a new entity and assigns it the next ID.</summary>
     public static EntityHead NewHead(this IEventStore store, string name)
     {
         store.Totals = store.Totals with { Entities = store.Totals.Entities + 1 };
@@ -16,11 +16,11 @@ internal static class StoreChanges
     public static long NextStamp(this IEventStore store) =>
         (store.Totals = store.Totals with { Changes = store.Totals.Changes + 1 }).Changes;
 
-    /// <summary>Stores a head with a new stamp, by which transfers find it.</summary>
+    /// <summary>Stores a head with a new change stamp, so that incremental state transfers include it.</summary>
     public static void Change(this IEventStore store, EntityHead? before, EntityHead head) =>
         store.Put(before, head with { Changed = store.NextStamp() });
 
-    /// <summary>Stores an event at the next position. The caller stores the head that it returns.</summary>
+    /// <summary>Stores an event at the next position. The caller must store the returned head.</summary>
     public static EntityHead Append(this IEventStore store, EntityHead head, string writer, EventData data)
     {
         var position = store.Totals.LastPosition + 1;

@@ -7,8 +7,9 @@ using Raft.Persistence.Messages;
 namespace Raft.Persistence.SnapshotStore;
 
 /// <summary>
-/// Akka.Persistence's snapshot store. It does each entity's requests in their order. It does not derive from Akka's base class:
-/// that one has a breaker for all entities, and after a failed save it deletes the snapshot with the same number.
+/// The Akka.Persistence snapshot store plugin. It executes each entity's requests in order. It does not derive from Akka's
+/// base class, which shares one circuit breaker among all entities and, after a failed save, deletes the snapshot with the
+/// same sequence number.
 /// </summary>
 internal sealed class RaftSnapshotStore : UntypedActor
 {
@@ -16,7 +17,7 @@ internal sealed class RaftSnapshotStore : UntypedActor
     private readonly bool _publishes = Context.System.Settings.Config.GetBoolean("akka.persistence.publish-plugin-commands");
     private readonly Payloads _payloads;
 
-    // The first of each line is under way.
+    // One queue per entity. The request at the head of each queue is in progress.
     private readonly Dictionary<string, Queue<Work>> _lines = [];
     private readonly WaitingBytes _waiting;
 
@@ -88,7 +89,8 @@ internal sealed class RaftSnapshotStore : UntypedActor
                     + "another incarnation's event. Save it after the next stored event.");
             }
 
-            // At once, and not in its turn: many actors hand over a state that they go on changing.
+            // Serialize now rather than when the request is dequeued, because many actors pass a state object that they keep
+            // mutating.
             var (serializer, manifest, bytes) = _payloads.Write(save.Snapshot);
             var place = _groups.PlaceOf(entity);
             if (_waiting.IsOver(place, bytes.Length))

@@ -1,8 +1,9 @@
 namespace Raft.Persistence.Store;
 
 /// <summary>
-/// The rows of one state, for one thread at a time. Sequences are lazy; end one before you begin another of its kind. Whether a
-/// deleted event's row is still there differs between servers, so no decision may rest on it.
+/// Read access to the rows of one state. Not thread-safe. Enumerations are lazy; finish one before starting another of the
+/// same kind. Servers remove the rows of deleted events at different times, so no result may depend on whether such a row
+/// still exists.
 /// </summary>
 internal interface IEventRows
 {
@@ -15,34 +16,49 @@ internal interface IEventRows
 
     string NameOf(long entity);
 
-    /// <summary>The entities above an id, by rising ids.</summary>
+    /// <summary>
+    /// Enumerates the heads of the entities whose ID is greater than <paramref name="after"/>, in ascending ID order.
+    /// </summary>
     IEnumerable<EntityHead> Heads(long after);
 
-    /// <summary>An entity's events above a number that is at least its <c>DeletedTo</c>, up to the next milestone.</summary>
+    /// <summary>
+    /// Returns an entity's events after a sequence number, up to the next milestone (see <see cref="EventRow.Stretch"/>). The
+    /// sequence number must be at least the entity's <c>DeletedTo</c>.
+    /// </summary>
     IReadOnlyList<EventRow> Stretch(EntityHead head, long after);
 
-    /// <summary>The events with a tag (null: all) above a position, rising. A deleted one has no row, or is left out.</summary>
+    /// <summary>
+    /// Enumerates the events with a tag (null for all events) after a position, in ascending order. A deleted event is either
+    /// omitted or returned with a null row.
+    /// </summary>
     IEnumerable<(long Position, EventRow? Row)> Events(string? tag, long after);
 
-    /// <summary>The positions of the same events, from one position downwards.</summary>
+    /// <summary>
+    /// Enumerates the positions of the events with a tag (null for all events), in descending order from a given position.
+    /// </summary>
     IEnumerable<(long Position, bool IsDeleted)> PositionsDown(string? tag, long from);
 
-    /// <summary>An entity's snapshots between two numbers, both included, falling. The present one may be removed.</summary>
+    /// <summary>
+    /// Enumerates an entity's snapshots in an inclusive range of sequence numbers, in descending order. The caller may remove
+    /// the current snapshot while enumerating.
+    /// </summary>
     IEnumerable<SnapshotRow> Snapshots(long entity, long lowest, long highest);
 
     ReadOnlyMemory<byte> Part(long snapshot, int part);
 
-    /// <summary>The parts above a stamp, rising.</summary>
+    /// <summary>
+    /// Enumerates the snapshot parts whose stamp is greater than <paramref name="after"/>, in ascending order.
+    /// </summary>
     IEnumerable<PartRow> Parts(long after);
 
     /// <summary>
-    /// Numbers that add up to the sum of the <see cref="RowHash"/> of all heads, snapshots, parts and live events.
-    /// The terms differ between servers, and each takes one row's work at most.
+    /// Enumerates terms that add up to the sum of the <see cref="RowHash"/> of all heads, snapshots, parts and undeleted
+    /// events. The individual terms differ between servers. Computing a term reads at most one row.
     /// </summary>
     IEnumerable<ulong> HashTerms();
 }
 
-/// <summary>The rows of one commit, which later commits do not change.</summary>
+/// <summary>A read-only view of the rows as of one commit. Later commits do not affect it.</summary>
 internal sealed class EventView(IEventRows rows, Action end) : IDisposable
 {
     private Action? _end = end;
@@ -53,12 +69,13 @@ internal sealed class EventView(IEventRows rows, Action end) : IDisposable
 }
 
 /// <summary>
-/// Tables without rules, within one open transaction. Opening, committing, syncing and disposing mean what they mean for a
-/// <see cref="Actors.StateMachine.IDurableStateMachine"/>. A store copies the bytes that it keeps.
+/// The storage layer for entities: tables with no validation rules, modified within one open transaction. Open, commit, sync
+/// and dispose have the same contract as in <see cref="Actors.StateMachine.IDurableStateMachine"/>. A store copies any bytes
+/// that it retains.
 /// </summary>
 internal interface IEventStore : IDisposable
 {
-    /// <summary>The rows with all changes so far.</summary>
+    /// <summary>The current rows, including uncommitted changes.</summary>
     IEventRows Rows { get; }
 
     Totals Totals { get; set; }
@@ -67,7 +84,7 @@ internal interface IEventStore : IDisposable
 
     void Commit(ReadOnlyMemory<byte> bookmark);
 
-    /// <summary>Goes back to the last commit.</summary>
+    /// <summary>Discards all changes since the last commit.</summary>
     void Rollback();
 
     void Sync();
@@ -75,13 +92,13 @@ internal interface IEventStore : IDisposable
     /// <inheritdoc cref="Actors.StateMachine.IDurableStateMachine.Scrub" />
     IEnumerable<long> Scrub();
 
-    /// <summary>Removes all rows, in a time that does not depend on their number.</summary>
+    /// <summary>Removes all rows in constant time.</summary>
     void Clear();
 
-    /// <summary>Stores a head in the place of the one before, if there was one.</summary>
+    /// <summary>Inserts an entity's head, or replaces it if <paramref name="before"/> is not null.</summary>
     void Put(EntityHead? before, EntityHead head);
 
-    /// <summary>Stores a head of which only new events have changed anything. That is much cheaper.</summary>
+    /// <summary>Updates a head that has changed only by appended events. Much cheaper than <see cref="Put"/>.</summary>
     void Advance(EntityHead before, EntityHead head);
 
     void Add(EventRow row);
@@ -95,12 +112,12 @@ internal interface IEventStore : IDisposable
 
     void RemoveParts(long snapshot);
 
-    /// <summary>A view of the last commit. Nothing may have changed since.</summary>
+    /// <summary>Opens a view of the last commit. There must be no uncommitted changes.</summary>
     EventView TakeView();
 
     /// <summary>
-    /// Lets another thread take a short view of the next commit or a later one. In it the heads of other entities than the given
-    /// one may lack their newest events.
+    /// Returns a function with which another thread can open a short-lived view of the next commit or a later one. In that
+    /// view, only the head of the given entity is guaranteed to include its newest events.
     /// </summary>
     Func<EventView> PrepareView(string? entity);
 }

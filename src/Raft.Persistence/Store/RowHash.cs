@@ -11,14 +11,17 @@ internal static class RowHash
 {
     private const long Head = 1, Progress = 2, Event = 3, Snapshot = 4, Part = 5;
 
-    /// <summary>Numbers and strings are hashed as they lie in memory, because encoding them would slow down each write.</summary>
+    /// <summary>
+    /// The name of the hash format. It depends on byte order: numbers and strings are hashed in their in-memory
+    /// representation, because encoding them would slow down each write.
+    /// </summary>
     public static string Format => BitConverter.IsLittleEndian ? "entities-1" : "entities-1-big-endian";
 
     public static ulong Of(EntityHead head) => OfProgress(head) + Combine(
         Head, head.Id, Hash(head.Name), head.DeletedTo, head.Changed, head.Revision, Hash(head.LastChange), head.Unfinished,
         head.NextPart, head.ImportedTo, head.HasWritten ? 1 : 0);
 
-    /// <summary>Returns the term of a head's hash that new events change.</summary>
+    /// <summary>Returns the term of a head's hash that changes when events are appended.</summary>
     public static ulong OfProgress(EntityHead head) => Combine(Progress, head.Id, head.Last, head.Highest, head.Stretch);
 
     public static ulong Of(EventRow row)

@@ -2,75 +2,88 @@ using Raft.Persistence.Messages;
 
 namespace Raft.Persistence.Store;
 
-/// <summary>The counters of a state. Like all rows, they follow from the log alone, and are equal on all servers.</summary>
-/// <param name="Entities">The last entity's id.</param>
-/// <param name="LastPosition">The last event's position.</param>
-/// <param name="Changes">The last stamp. Each change other than a new event takes the next one.</param>
-/// <param name="Backup">The backup that the group began with, or empty.</param>
-/// <param name="RestoredItems">How many items of that backup are here.</param>
-/// <param name="IsRestoring">More of them are to come.</param>
+/// <summary>
+/// The global counters of the entity state. Like all rows, they are determined by the Raft log alone and are identical on all
+/// servers.
+/// </summary>
+/// <param name="Entities">The highest entity ID assigned.</param>
+/// <param name="LastPosition">The position of the last event.</param>
+/// <param name="Changes">
+/// The last change stamp assigned. Every change other than an appended event takes the next stamp.
+/// </param>
+/// <param name="Backup">The ID of the backup that the group was restored from, or empty.</param>
+/// <param name="RestoredItems">The number of items of that backup restored so far.</param>
+/// <param name="IsRestoring">Whether the restore is still in progress.</param>
 internal readonly record struct Totals(
     long Entities, long LastPosition, long Changes, Guid Backup, long RestoredItems, bool IsRestoring);
 
-/// <summary>Where an entity stands.</summary>
-/// <param name="Id">From 1 on, in the order in which entities came.</param>
-/// <param name="Name">The persistence id.</param>
+/// <summary>An entity's metadata: its latest event, deletion point and snapshot revision.</summary>
+/// <param name="Id">The entity's numeric ID, assigned from 1 in order of creation.</param>
+/// <param name="Name">The persistence ID.</param>
 internal sealed record EntityHead(long Id, string Name)
 {
-    /// <summary>The position of its newest event; 0 for none.</summary>
+    /// <summary>The position of the entity's newest event, or 0 if it has none.</summary>
     public long Last { get; init; }
 
     public long Highest { get; init; }
 
-    /// <summary>The <see cref="EventRow.Stretch"/> of its newest event.</summary>
+    /// <summary>The <see cref="EventRow.Stretch"/> of the entity's newest event.</summary>
     public int Stretch { get; init; }
 
     public long DeletedTo { get; init; }
 
-    /// <summary>The stamp of its last change other than a new event.</summary>
+    /// <summary>The stamp of the entity's last change other than an appended event.</summary>
     public long Changed { get; init; }
 
-    /// <summary>How often its snapshots were changed.</summary>
+    /// <summary>The number of changes made to the entity's snapshots.</summary>
     public long Revision { get; init; }
 
-    /// <summary>The id of the last of those changes.</summary>
+    /// <summary>The ID of the last snapshot change, used to detect retries.</summary>
     public Guid LastChange { get; init; }
 
-    /// <summary>The stamp of the snapshot that still lacks parts; 0 for none.</summary>
+    /// <summary>The stamp of the partially saved snapshot, or 0 if there is none.</summary>
     public long Unfinished { get; init; }
 
-    /// <summary>The part that this snapshot needs next.</summary>
+    /// <summary>The index of the next part expected for the partially saved snapshot.</summary>
     public int NextPart { get; init; }
 
-    /// <summary>The highest number that came from another journal.</summary>
+    /// <summary>The highest sequence number imported from another journal.</summary>
     public long ImportedTo { get; init; }
 
-    /// <summary>The entity itself has written here, so nothing is imported any more.</summary>
+    /// <summary>Whether the entity itself has written to this group, after which imports are rejected.</summary>
     public bool HasWritten { get; init; }
 
-    /// <summary>Whether it has changed since a state with this last position and this last stamp.</summary>
+    /// <summary>
+    /// Returns whether the entity has changed since the state that had the given last position and last stamp.
+    /// </summary>
     public bool IsNewerThan(long position, long stamp) => Last > position || Changed > stamp;
 }
 
-/// <summary>An event. Rows are only appended, and point backwards: an index would write a page for each.</summary>
-/// <param name="Position">Its position.</param>
-/// <param name="Previous">The position of its entity's event before it; 0 for none.</param>
-/// <param name="Entity">Its entity's id.</param>
-/// <param name="Stretch">The weight of the entity's events since its last milestone. At 0 this event is a milestone: it ends a
-/// stretch, and a store finds it by its number. So no walk backwards is longer than a stretch.</param>
-/// <param name="Writer">The incarnation that wrote it.</param>
-/// <param name="Data">The event.</param>
+/// <summary>
+/// A stored event. Rows are append-only, and each links to the entity's previous event, because an index by entity would
+/// write one page per event.
+/// </summary>
+/// <param name="Position">The event's position among all events of the group.</param>
+/// <param name="Previous">The position of the entity's previous event, or 0 if there is none.</param>
+/// <param name="Entity">The entity's numeric ID.</param>
+/// <param name="Stretch">
+/// The total weight of the entity's events since its last milestone, or 0 if this event is a milestone. Milestones are a
+/// sparse index by sequence number, and a stretch is the run of events that ends with one, so a lookup never follows links
+/// for more than one stretch.
+/// </param>
+/// <param name="Writer">The ID of the entity incarnation that wrote the event.</param>
+/// <param name="Data">The event's content.</param>
 internal sealed record EventRow(long Position, long Previous, long Entity, int Stretch, string Writer, EventData Data)
 {
     /// <summary>A stretch ends after 64 KiB, or after 128 small events.</summary>
     public const int StretchWeight = 64 * 1024;
 
-    /// <summary>What it costs to read an event, in bytes.</summary>
+    /// <summary>Returns an event's weight: the estimated cost of reading it, in bytes.</summary>
     public static int WeightOf(EventData data) => Math.Max(512, data.Size);
 }
 
-/// <summary>A snapshot that has all of its parts. Its stamp is that of its first part.</summary>
+/// <summary>A completely saved entity snapshot. It is identified by the stamp of its first part.</summary>
 internal sealed record SnapshotRow(long Entity, long Stamp, SnapshotHeader Header);
 
-/// <summary>A part, with its own stamp and its snapshot's.</summary>
+/// <summary>One part of an entity snapshot, with its own stamp and the stamp of its snapshot.</summary>
 internal sealed record PartRow(long Stamp, long Snapshot, int Part, ReadOnlyMemory<byte> Bytes);

@@ -5,8 +5,8 @@ using Raft.Persistence.Store;
 namespace Raft.Persistence.Transfer;
 
 /// <summary>
-/// Writes the blocks of an <see cref="OutgoingState"/> into the store's open transaction. So a crash, or a disposal without the
-/// completion, leaves the last commit.
+/// The receiving side of a state transfer. It writes the blocks of an <see cref="OutgoingState"/> into the store's open
+/// transaction, so a crash, or a dispose before completion, leaves the last commit intact.
 /// </summary>
 internal sealed class IncomingState(IEventStore store) : IStateMachineRestore
 {
@@ -91,7 +91,7 @@ internal sealed class IncomingState(IEventStore store) : IStateMachineRestore
                 _hasEnded = true;
                 break;
             default:
-                // This server has applied more since it told its mark, and has the row.
+                // This server has applied more entries since it reported its mark, and already has the row.
                 break;
         }
     }

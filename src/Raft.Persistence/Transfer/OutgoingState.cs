@@ -4,12 +4,15 @@ using Raft.Persistence.Store;
 
 namespace Raft.Persistence.Transfer;
 
-/// <summary>What a state with a mark lacks of a view, as blocks. Its canonical bytes are the view's totals and hash.</summary>
+/// <summary>
+/// The sending side of a state transfer. It serializes, as blocks, the rows of a view that a receiver at a given
+/// <see cref="StateMark"/> is missing. Its canonical bytes are the view's totals and hash.
+/// </summary>
 internal sealed class OutgoingState(EventView view, StateMark from) : ICanonicalSnapshot
 {
     private const int BlockBytes = 60 * 1024;
 
-    // A block ends after so many rows even if none of them is sent, so that no call takes long.
+    // A block ends after this many scanned rows even if none of them is sent, which bounds the duration of each call.
     private const int RowsPerBlock = 20_000;
 
     private const int HashTermsPerBlock = 256;
@@ -24,7 +27,7 @@ internal sealed class OutgoingState(EventView view, StateMark from) : ICanonical
             hash += term;
             if (++terms % HashTermsPerBlock == 0)
             {
-                // An empty block adds nothing, and lets the caller pause or give up.
+                // An empty block does not affect the hash, and lets the caller pause or cancel.
                 yield return ReadOnlyMemory<byte>.Empty;
             }
         }
@@ -80,7 +83,7 @@ internal sealed class OutgoingState(EventView view, StateMark from) : ICanonical
         yield return new TransferEnd(count);
     }
 
-    /// <summary>Null stands for a row that is not sent.</summary>
+    /// <summary>Enumerates the items of the transfer, yielding null for each row that is scanned but not sent.</summary>
     private IEnumerable<object?> Items(IEventRows rows)
     {
         yield return new TransferBegin(from, rows.Totals);

@@ -3,13 +3,15 @@ using Raft.Persistence.Store;
 namespace Raft.Persistence.Transfer;
 
 /// <summary>
-/// Makes an entity's snapshots equal to the sender's, which come by falling numbers. Those that both have keep their parts.
+/// Reconciles an entity's local snapshots with the sender's, which arrive in descending sequence number order. Snapshots that
+/// both sides have keep their stored parts.
 /// </summary>
 internal sealed class SnapshotMerge(IEventStore store, EntityHead? before, EntityHead head)
 {
     private long _highest = long.MaxValue;
 
-    // The snapshot that lacked parts here was given up, unless the sender still waits for them or has got them all.
+    // The stamp of the local partially saved snapshot. It counts as abandoned unless it is still incomplete on the sender, or
+    // the sender has completed it.
     private long _givenUp = before is null || before.Unfinished == head.Unfinished ? 0 : before.Unfinished;
 
     public void Take(SnapshotRow row)
@@ -31,7 +33,10 @@ internal sealed class SnapshotMerge(IEventStore store, EntityHead? before, Entit
         }
     }
 
-    /// <returns>Whether the snapshot with the excepted stamp is here.</returns>
+    /// <summary>
+    /// Removes the local snapshots not yet visited, down to a sequence number, except the one with the given stamp.
+    /// </summary>
+    /// <returns>Whether the snapshot with that stamp exists locally.</returns>
     private bool RemoveDownTo(long number, long except)
     {
         var isHere = false;

@@ -3,14 +3,20 @@ using Raft.Persistence.Store;
 
 namespace Raft.Persistence.Transfer;
 
-/// <summary>How far a state is. Within one log, these two numbers tell all that it has. The default is the empty state.</summary>
+/// <summary>
+/// The progress of an entity state: its last event position and last change stamp. Within one Raft log, these two numbers
+/// determine the state's content. The default value is the empty state.
+/// </summary>
 internal readonly record struct StateMark(long Position, long Stamp)
 {
     private const int Size = 17;
 
     public static StateMark Of(Totals totals) => new(totals.LastPosition, totals.Changes);
 
-    /// <summary>Bytes that this version cannot read stand for the empty state, which gets everything.</summary>
+    /// <summary>
+    /// Decodes a mark. Bytes that this version cannot decode are treated as the empty state, which results in a full
+    /// transfer.
+    /// </summary>
     public static StateMark Read(ReadOnlySpan<byte> bytes) =>
         bytes is { Length: Size } and [TransferFormat.Version, ..]
         && new StateMark(BinaryPrimitives.ReadInt64LittleEndian(bytes[1..]), BinaryPrimitives.ReadInt64LittleEndian(bytes[9..]))

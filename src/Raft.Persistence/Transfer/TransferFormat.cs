@@ -4,15 +4,18 @@ using Raft.Persistence.Store;
 
 namespace Raft.Persistence.Transfer;
 
-/// <summary>The first item: the rows lead from a state with this mark to one with these totals.</summary>
+/// <summary>
+/// The first item of a state transfer. The rows that follow bring a state at the given mark up to the given totals.
+/// </summary>
 internal sealed record TransferBegin(StateMark From, Totals Totals);
 
-/// <summary>The last item, with the number of those before it.</summary>
+/// <summary>The last item of a state transfer, with the number of items that preceded it.</summary>
 internal sealed record TransferEnd(long Items);
 
 /// <summary>
-/// A block is the version and any number of items. Between beginning and end come the changed heads, the new parts, and the new
-/// events that are not deleted. A head with a new stamp is followed by all its snapshots, by falling numbers.
+/// The wire format of an entity state transfer. A block is a version byte followed by any number of items. The begin and end
+/// items enclose the changed heads, the new snapshot parts, and the new undeleted events. A head with a new stamp is followed
+/// by all of its snapshots, in descending sequence number order.
 /// </summary>
 internal static class TransferFormat
 {

@@ -13,18 +13,18 @@ using Raft.Sql.Tables;
 namespace Raft.Sql.Postgres;
 
 /// <summary>
-/// A group's place in PostgreSQL. All groups and servers that name one database share two tables there; the persistence id is
-/// part of each key. A table per group would need a rule that turns group names into table names, and concurrent writers of
-/// one table do not wait for one another in PostgreSQL.
-/// <para>
-/// The lock is an advisory lock of a session of its own. If that session drops (PostgreSQL restarts, or the network fails for
-/// longer than the keepalives bear), the lock is gone while the node goes on, and it is not taken again. A second process of
-/// the same server would then be let in. The unique index on persistence id and sequence number remains: of two processes, the
-/// one that writes second fails, stops, and recovers what the other wrote before it says anything. So no vote and no entry is
-/// acknowledged twice, but the two make each other fail until one is stopped. A pooler between (pgbouncer) must be in session
-/// mode, and all servers must name the primary.
-/// </para>
+/// A group's storage in PostgreSQL. All groups and servers that use the same database share two tables, and the persistence
+/// ID is part of each key. A table per group would require mapping group names to table names, and would gain nothing,
+/// because concurrent writers to one PostgreSQL table do not block each other.
 /// </summary>
+/// <remarks>
+/// Exclusive access is enforced by an advisory lock on a dedicated session. If that session drops (PostgreSQL restarts, or a
+/// network failure outlasts the keepalives), the lock is lost and is not reacquired, while the node keeps running. A second
+/// process could then start as the same server. The unique index on persistence ID and sequence number still applies: the
+/// process that writes second fails, stops, and recovers the other's writes before it sends any message. No vote or entry is
+/// therefore acknowledged twice, but the two processes keep making each other fail until one is stopped.
+/// <para>A connection pooler such as pgbouncer must run in session mode, and all servers must connect to the primary.</para>
+/// </remarks>
 internal sealed class PostgresGroupStorage : GroupStorage
 {
     private readonly NpgsqlConnection _lock;
@@ -51,7 +51,7 @@ internal sealed class PostgresGroupStorage : GroupStorage
     public static PostgresGroupStorage Open(RaftStorageSettings settings, string group, ServerId server, SqlPlugins plugins) =>
         Open(settings, group, server, plugins, MakeTables);
 
-    /// <summary>The storage that a stopped server has left; no tables are made.</summary>
+    /// <summary>Opens the existing storage of a stopped server, without creating tables.</summary>
     public static PostgresGroupStorage OpenExisting(
         RaftStorageSettings settings, string group, ServerId server, SqlPlugins plugins) =>
         Open(settings, group, server, plugins, connection =>
@@ -114,7 +114,7 @@ internal sealed class PostgresGroupStorage : GroupStorage
     protected override string SetUpSnapshots(string pluginId, bool sharesThreads) =>
         _plugins.Snapshots(pluginId, ProviderName.PostgreSQL15, _database);
 
-    /// <summary>An open connection that cannot write.</summary>
+    /// <summary>Opens a read-only connection.</summary>
     private NpgsqlConnection OpenReader()
     {
         var connection = new NpgsqlConnection(
@@ -137,8 +137,9 @@ internal sealed class PostgresGroupStorage : GroupStorage
     }
 
     /// <summary>
-    /// Adds what makes writes fast (statements stay prepared: 0.3 instead of 0.5 ms) and keeps a dead server from holding
-    /// a write for longer than the journal's circuit breaker waits; the user's settings stay.
+    /// Adds defaults to a connection string without overriding the user's settings. They keep statements prepared (0.3 ms
+    /// instead of 0.5 ms per write), and stop an unresponsive database from blocking a write for longer than the journal's
+    /// circuit breaker timeout.
     /// </summary>
     internal static NpgsqlConnectionStringBuilder Complete(string connectionString)
     {
@@ -164,7 +165,7 @@ internal sealed class PostgresGroupStorage : GroupStorage
         catch (Exception error)
             when (error is ArgumentException or FormatException or InvalidCastException or KeyNotFoundException)
         {
-            // The text itself is not repeated: it may hold a password.
+            // The connection string is omitted from the message because it may contain a password.
             throw new RaftConfigurationException(
                 $"raft.storage.connection-string: {error.Message}; "
                 + "write it as in Host=db;Database=raft;Username=raft;Password=secret",
@@ -172,7 +173,7 @@ internal sealed class PostgresGroupStorage : GroupStorage
         }
     }
 
-    /// <summary>FNV-1a, 64 bits: a hash that is the same in every process and version.</summary>
+    /// <summary>Computes the advisory lock key with 64-bit FNV-1a, which is stable across processes and versions.</summary>
     internal static long LockKey(string persistenceId)
     {
         var hash = 14695981039346656037UL;
@@ -184,9 +185,8 @@ internal sealed class PostgresGroupStorage : GroupStorage
         return unchecked((long)hash);
     }
 
-    // A connection that is kept open outside of any pool, because the lock lives as long as its session. This side probes it,
-    // and so does the server, which would otherwise take two hours to notice that a host is gone, and keep its lock for that
-    // time.
+    // The lock lasts as long as its session, so this connection is kept open and unpooled. Both sides send keepalives;
+    // otherwise PostgreSQL would take two hours to detect a dead host, and would hold its lock until then.
     private static string LockConnectionString(NpgsqlConnectionStringBuilder target)
     {
         var name = string.Create(CultureInfo.InvariantCulture, $"raft pid {Environment.ProcessId} on {Environment.MachineName}");
@@ -235,7 +235,7 @@ internal sealed class PostgresGroupStorage : GroupStorage
             + "SET lock_timeout = '2s'");
         try
         {
-            // Waits a little: a process that was killed a moment ago may still have its session.
+            // Waits briefly (lock_timeout), because the session of a process that was just killed may still be open.
             using var command = new NpgsqlCommand("SELECT pg_advisory_lock(@key)", connection);
             command.Parameters.AddWithValue("key", key);
             command.ExecuteNonQuery();
@@ -269,7 +269,7 @@ internal sealed class PostgresGroupStorage : GroupStorage
             return "another process";
         }
 
-        // A user who may not look at the owner's session sees nulls.
+        // These columns are null for a user who is not allowed to see the lock holder's session.
         var name = reader.IsDBNull(0) ? "of another user" : reader.GetString(0);
         var address = reader.IsDBNull(1) ? "a local socket" : reader.GetString(1);
         var since = reader.IsDBNull(2)
@@ -278,8 +278,8 @@ internal sealed class PostgresGroupStorage : GroupStorage
         return $"another process ({name}, connected from {address} since {since})";
     }
 
-    // Under a lock, because CREATE TABLE IF NOT EXISTS fails where two sessions run it at once; and not where the tables
-    // are there, because it wants the right to create tables all the same.
+    // Runs under a lock, because CREATE TABLE IF NOT EXISTS fails when two sessions run it concurrently. The statement is
+    // skipped if the tables exist, because it requires the CREATE privilege even then.
     private static void MakeTables(NpgsqlConnection connection)
     {
         using var transaction = connection.BeginTransaction();

@@ -5,17 +5,20 @@ using Raft.Actors.Settings;
 
 namespace Raft.Sql.Sqlite;
 
-/// <summary>A file of SQLite's: how it is opened, made, looked into and let go.</summary>
+/// <summary>Opens, initializes, checks and releases a SQLite database file.</summary>
 internal sealed class SqliteDatabase
 {
-    /// <summary>Names a database; nothing is opened yet.</summary>
-    /// <param name="file">Its file, with the whole path.</param>
-    /// <param name="schema">The statements that each new connection runs first; null for none.</param>
+    /// <summary>Configures access to a database file without opening it.</summary>
+    /// <param name="file">The full path of the file.</param>
+    /// <param name="schema">
+    /// The statements that recreate the tables if the file disappears while the server runs, or null if it must not be
+    /// recreated.
+    /// </param>
     public SqliteDatabase(string file, string? schema = null)
     {
         File = file;
 
-        // A command gives up when the journal plugin's circuit breaker has given up on it (10 s).
+        // The command timeout matches that of the journal plugin's circuit breaker (10 s).
         var connection = new SqliteConnectionStringBuilder
         {
             DataSource = file,
@@ -28,14 +31,14 @@ internal sealed class SqliteDatabase
             .UseInterceptor(new WriteAheadLogInterceptor(schema));
     }
 
-    /// <summary>The file, with the whole path.</summary>
+    /// <summary>The full path of the database file.</summary>
     public string File { get; }
 
-    /// <summary>How Akka's plugins connect to it.</summary>
+    /// <summary>The connection options for the Akka.Persistence.Sql plugins.</summary>
     public DataOptions Options { get; }
 
-    /// <summary>A connection that only reads. The caller disposes it.</summary>
-    /// <exception cref="SqliteException">It cannot be opened.</exception>
+    /// <summary>Opens a read-only connection, which the caller must dispose.</summary>
+    /// <exception cref="SqliteException">The file cannot be opened.</exception>
     public static SqliteConnection OpenReader(string file)
     {
         var connection = new SqliteConnection(
@@ -53,10 +56,10 @@ internal sealed class SqliteDatabase
     }
 
     /// <summary>
-    /// Makes its tables, if they are not there. It goes the plugin's way, interceptor included, so that what it finds is what
-    /// the plugin will find.
+    /// Creates the tables if they do not exist. It connects exactly as the plugin does, including the interceptor, so any
+    /// failure that the plugin would hit surfaces here.
     /// </summary>
-    /// <exception cref="RaftConfigurationException">It cannot be used.</exception>
+    /// <exception cref="RaftConfigurationException">The database cannot be used.</exception>
     public void Prepare(string schema)
     {
         try
@@ -70,9 +73,9 @@ internal sealed class SqliteDatabase
         }
     }
 
-    /// <summary>Makes sure that it can be read, if it is there.</summary>
-    /// <param name="leavesNoTrace">Whether no byte may be written beside it.</param>
-    /// <exception cref="RaftConfigurationException">It cannot be read.</exception>
+    /// <summary>Verifies that the database is readable, if the file exists.</summary>
+    /// <param name="leavesNoTrace">Whether the check must not create or modify any file next to the database.</param>
+    /// <exception cref="RaftConfigurationException">The database cannot be read.</exception>
     public void CheckReadable(bool leavesNoTrace)
     {
         if (!System.IO.File.Exists(File))
@@ -95,8 +98,8 @@ internal sealed class SqliteDatabase
     }
 
     /// <summary>
-    /// Closes the connections that wait in the pool, which hold the file open. The last one also folds the write-ahead log into
-    /// the database.
+    /// Closes the idle pooled connections, which keep the file open. Closing the last one also checkpoints the write-ahead
+    /// log into the database.
     /// </summary>
     public void Release()
     {

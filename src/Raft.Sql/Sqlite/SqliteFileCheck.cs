@@ -4,14 +4,14 @@ using Microsoft.Data.Sqlite;
 namespace Raft.Sql.Sqlite;
 
 /// <summary>
-/// Whether the file of an open SQLite connection still is the one at its path. On Unix a file may be deleted or replaced while
-/// it is open: SQLite goes on writing to a file that cannot be found any more.
+/// Detects whether the file of an open SQLite connection is still the file at its path. On Unix, an open file can be deleted
+/// or replaced, and SQLite then keeps writing to the unlinked file.
 /// </summary>
 internal static class SqliteFileCheck
 {
     private const int Ok = 0;
 
-    // SQLITE_FCNTL_HAS_MOVED. Windows does not know it, and does not let an open file be deleted.
+    // SQLITE_FCNTL_HAS_MOVED. It is not supported on Windows, where an open file cannot be deleted.
     private const int HasMovedQuery = 20;
 
     public static bool HasMoved(SqliteConnection connection) =>

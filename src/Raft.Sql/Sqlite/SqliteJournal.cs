@@ -6,7 +6,7 @@ using Raft.Sql.Tables;
 
 namespace Raft.Sql.Sqlite;
 
-/// <summary>A journal in SQLite, which Akka.Persistence.Sql reads and writes.</summary>
+/// <summary>A Raft journal stored in a SQLite file and accessed through Akka.Persistence.Sql.</summary>
 internal sealed class SqliteJournal : IJournalFiles
 {
     private const string Advice = ": restore it, or remove this server's data and let it join anew";
@@ -79,7 +79,8 @@ internal sealed class SqliteJournal : IJournalFiles
     /// <inheritdoc />
     public IEnumerable<JournalRow> Read()
     {
-        // While a write-ahead log is not folded in yet, SQLite needs the files beside it, and makes them.
+        // Until the write-ahead log is checkpointed, SQLite needs auxiliary files next to the database and creates them, so
+        // read-only mode cannot use a plain connection.
         using var reader = _isReadOnly ? null : SqliteDatabase.OpenReader(Place);
         foreach (var row in JournalTable.Read(reader ?? ReadOnlyFile.Connection, _persistenceId))
         {
@@ -88,7 +89,7 @@ internal sealed class SqliteJournal : IJournalFiles
     }
 
     /// <inheritdoc />
-    /// <remarks>Nobody needs the file before it is whole, so that it is written without SQLite's own syncs.</remarks>
+    /// <remarks>The file is not used until it is complete, so it is written with SQLite's own fsyncs disabled.</remarks>
     public void Write(long deletedTo, IEnumerable<JournalRow> rows)
     {
         using var connection = new SqliteConnection(
@@ -107,7 +108,7 @@ internal sealed class SqliteJournal : IJournalFiles
                 """;
             if (deletedTo > 0)
             {
-                // As Akka.Persistence.Sql leaves the last one that was deleted, for the sake of its number.
+                // Like Akka.Persistence.Sql, keep the last deleted row to preserve its sequence number.
                 Insert(insert, new JournalRow(deletedTo, null, string.Empty, default), isDeleted: true);
             }
 

@@ -5,14 +5,17 @@ using Raft.Sql.Tables;
 namespace Raft.Sql.Sqlite;
 
 /// <summary>
-/// Finds the problems of a journal that SQLite keeps, before anything is written to it. SQLite has no checksums of its pages
-/// and looks at them when it comes by; this goes through all of them, which takes less than a node takes to read its journal
-/// (0.1 to 0.7 s for 200 MB). Whether each event is what was written says its own checksum, when the node reads it.
+/// Checks a SQLite journal for corruption before anything is written to it. SQLite has no page checksums and notices damage
+/// only in pages that it happens to read, so this check scans all of them. That is faster than the node's journal recovery
+/// (0.1 to 0.7 s for 200 MB). The content of each event is verified separately, by its own checksum, when the node reads it.
 /// </summary>
 internal static class SqliteJournalCheck
 {
-    /// <summary>Says what is wrong with the files beside each other; null if nothing is. Nobody has them open.</summary>
-    /// <param name="file">The database.</param>
+    /// <summary>
+    /// Checks that the database file and its write-ahead log are consistent. No connection may have them open.
+    /// </summary>
+    /// <param name="file">The path of the database file.</param>
+    /// <returns>A description of the problem, or null if there is none.</returns>
     public static string? ProblemOfFiles(string file)
     {
         var log = file + "-wal";
@@ -21,11 +24,14 @@ internal static class SqliteJournalCheck
             : WriteAheadLogCheck.Problem(log);
     }
 
-    /// <summary>Says what is wrong with an open database; null if nothing is.</summary>
-    /// <param name="connection">The database.</param>
-    /// <param name="place">Its file, in words.</param>
-    /// <param name="persistenceId">Whose events it holds.</param>
-    /// <param name="confirmed">At least up to this event it must go (<see cref="ConfirmedMark"/>).</param>
+    /// <summary>Checks the integrity and completeness of an open database.</summary>
+    /// <param name="connection">A connection to the database.</param>
+    /// <param name="place">The database's location, for messages.</param>
+    /// <param name="persistenceId">The journal's persistence ID.</param>
+    /// <param name="confirmed">
+    /// The sequence number that the journal must at least reach (<see cref="ConfirmedMark"/>).
+    /// </param>
+    /// <returns>A description of the problem, or null if there is none.</returns>
     public static string? Problem(SqliteConnection connection, string place, string persistenceId, long confirmed)
     {
         try
@@ -60,7 +66,9 @@ internal static class SqliteJournalCheck
         }
     }
 
-    /// <summary>The last event that is committed, and so confirmed; 0 if there is none.</summary>
+    /// <summary>
+    /// Returns the sequence number of the last committed, and therefore durable, event; 0 if there is none.
+    /// </summary>
     public static long LastSequenceNr(SqliteConnection connection, string persistenceId) =>
         Scalar<long>(
             connection,

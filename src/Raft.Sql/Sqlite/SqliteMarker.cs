@@ -4,9 +4,9 @@ using Raft.Actors.Storage.Files;
 namespace Raft.Sql.Sqlite;
 
 /// <summary>
-/// Keeps the <see cref="ConfirmedMark"/> of a journal in SQLite. Once a second it reads what is committed, on its own
-/// connection. Another connection sees only the synced part of a write-ahead log. While a disk hangs, one thread of the pool
-/// waits for it, and no more: the pool is the whole process's.
+/// Updates the <see cref="ConfirmedMark"/> of a SQLite journal. Once a second it reads the last committed sequence number on
+/// its own connection, which sees only the fsynced part of the write-ahead log. Updates never overlap, so a hung disk blocks
+/// at most one thread of the process-wide thread pool.
 /// </summary>
 internal sealed class SqliteMarker : IDisposable
 {
@@ -26,7 +26,7 @@ internal sealed class SqliteMarker : IDisposable
         _timer = new Timer(_ => Mark(isLast: false), null, Interval, Timeout.InfiniteTimeSpan);
     }
 
-    /// <summary>Begins with what is committed now.</summary>
+    /// <summary>Starts updating the mark, beginning with the current last committed sequence number.</summary>
     public static SqliteMarker Begin(string file, string directory, string persistenceId)
     {
         var connection = SqliteDatabase.OpenReader(file);
@@ -73,8 +73,8 @@ internal sealed class SqliteMarker : IDisposable
             }
             catch (Exception failed) when (failed is SqliteException or IOException)
             {
-                // The journal itself meets the same disk and says so. Without a newer mark less is noticed at the next
-                // start, and nothing wrongly.
+                // The journal uses the same disk and reports the error itself. A stale mark detects less data loss at the
+                // next start, but never causes a false alarm.
             }
 
             if (isLast)

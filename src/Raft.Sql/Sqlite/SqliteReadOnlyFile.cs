@@ -3,8 +3,9 @@ using Microsoft.Data.Sqlite;
 namespace Raft.Sql.Sqlite;
 
 /// <summary>
-/// A SQLite file that no process has open, read without writing a byte beside it. SQLite reads a write-ahead log only if it may
-/// make files beside it. So a log that is not empty is copied, with its database, to a temporary directory, and read there.
+/// Reads a SQLite file that no process has open, without writing anything to its directory. SQLite can read a write-ahead log
+/// only if it may create files next to it, so a non-empty log is copied with its database to a temporary directory and read
+/// there.
 /// </summary>
 internal sealed class SqliteReadOnlyFile : IDisposable
 {
@@ -14,8 +15,9 @@ internal sealed class SqliteReadOnlyFile : IDisposable
 
     public SqliteConnection Connection { get; }
 
-    /// <exception cref="SqliteException">It cannot be opened.</exception>
-    /// <exception cref="IOException">There is no place for a copy.</exception>
+    /// <summary>Opens the file, or a temporary copy of it, for reading.</summary>
+    /// <exception cref="SqliteException">The file cannot be opened.</exception>
+    /// <exception cref="IOException">There is no space for the copy.</exception>
     public static SqliteReadOnlyFile Open(string file)
     {
         var log = file + "-wal";
@@ -30,7 +32,7 @@ internal sealed class SqliteReadOnlyFile : IDisposable
                 File.Copy(log, source + "-wal");
                 if (!OperatingSystem.IsWindows())
                 {
-                    // A copy has the rights of what was copied, which may be read-only.
+                    // A copy inherits the permissions of the original, which may be read-only.
                     File.SetUnixFileMode(source, UnixFileMode.UserRead | UnixFileMode.UserWrite);
                     File.SetUnixFileMode(source + "-wal", UnixFileMode.UserRead | UnixFileMode.UserWrite);
                 }

@@ -5,7 +5,8 @@ using Raft.Sql.Tables;
 namespace Raft.Sql.Sqlite;
 
 /// <summary>
-/// Snapshots in SQLite, in a file of their own: SQLite has one writer per file, and their chunks would keep a journal waiting.
+/// Stores snapshots in a separate SQLite file. SQLite allows one writer per file, so snapshot chunks in the journal's file
+/// would block journal writes.
 /// </summary>
 internal sealed class SqliteSnapshots(string file, bool isReadOnly, SqlPlugins plugins) : ISnapshotFiles
 {

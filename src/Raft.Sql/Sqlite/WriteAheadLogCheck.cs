@@ -3,10 +3,10 @@ using System.Buffers.Binary;
 namespace Raft.Sql.Sqlite;
 
 /// <summary>
-/// Whether SQLite's write-ahead log has lost what was committed. SQLite reads it up to the first damaged frame and silently
-/// drops the rest: one flipped bit would take all later commits with it. Each commit is synced before the next frame is
-/// written. So a frame after a commit says that the commit, and everything before it, had been whole
-/// (https://www.sqlite.org/fileformat2.html, 4).
+/// Detects whether SQLite's write-ahead log has lost committed transactions. SQLite reads the log up to the first damaged
+/// frame and silently drops the rest, so one flipped bit would discard all later commits. Each commit is fsynced before the
+/// next frame is written, so a valid frame after a commit proves that the commit, and everything before it, was once intact
+/// (https://www.sqlite.org/fileformat2.html, section 4).
 /// </summary>
 internal static class WriteAheadLogCheck
 {
@@ -15,8 +15,9 @@ internal static class WriteAheadLogCheck
     private const uint LittleEndianMagic = 0x377f0682;
     private const uint BigEndianMagic = 0x377f0683;
 
-    /// <summary>Says what is wrong with a file; null if nothing is, or it is not there.</summary>
-    /// <param name="path">The write-ahead log. No connection of this process may have it open.</param>
+    /// <summary>Checks a write-ahead log for damaged committed frames.</summary>
+    /// <param name="path">The path of the write-ahead log. No connection of this process may have it open.</param>
+    /// <returns>A description of the damage, or null if the file is intact or does not exist.</returns>
     public static string? Problem(string path)
     {
         if (!File.Exists(path))
@@ -44,7 +45,7 @@ internal static class WriteAheadLogCheck
             || sum != Stored(header.AsSpan(24))
             || PageBytes(header) is not { } pageBytes)
         {
-            // SQLite syncs it before the first frame.
+            // SQLite fsyncs the header before it writes the first frame.
             return file.Length > HeaderBytes
                 ? "its header is damaged, so that SQLite would drop all that was committed since the file was begun"
                 : null;
@@ -66,8 +67,8 @@ internal static class WriteAheadLogCheck
             broken = broken == 0 && !isIntact ? number : broken;
             isCommitted |= broken > 0 && isOfThisRound && BinaryPrimitives.ReadUInt32BigEndian(frame.AsSpan(4)) != 0;
 
-            // Each sum goes on from the one that the frame before says it has, so that what follows a broken one can be
-            // checked.
+            // Continue from the checksum stored in this frame rather than the computed one, so that frames after a damaged
+            // one can still be verified.
             sum = Stored(frame.AsSpan(16));
         }
 

@@ -7,16 +7,18 @@ using Raft.Actors.Settings;
 namespace Raft.Sql.Sqlite;
 
 /// <summary>
-/// Sets each connection that linq2db opens so that its commits outlive a power failure: write-ahead log, and an fsync of it at
-/// every commit. Microsoft.Data.Sqlite has no connection string keyword for either; its default is no WAL. It also notices when
-/// the file was deleted, moved or replaced under the running server, and lets the operation fail.
+/// Configures each connection that linq2db opens so that commits survive a power failure: WAL mode, with an fsync on every
+/// commit. Microsoft.Data.Sqlite has no connection string keyword for either, and does not use WAL by default. Also fails the
+/// operation if the file was deleted, moved or replaced while the server is running.
 /// </summary>
-/// <param name="schema">The statements that make the tables of a new file. With it the server goes on with a new file if the
-/// old one is gone. Null for a file that only an operator can bring back.</param>
+/// <param name="schema">
+/// The statements that create the tables, with which the server continues on a new file if the old one disappears. Null for a
+/// file that only an operator can restore.
+/// </param>
 internal sealed class WriteAheadLogInterceptor(string? schema) : ConnectionInterceptor
 {
     /// <summary>
-    /// SQLite itself waits this long for a lock, milliseconds; Microsoft.Data.Sqlite would sleep 150 ms at a time.
+    /// SQLite's own busy timeout, in milliseconds. Without it, Microsoft.Data.Sqlite would poll for the lock every 150 ms.
     /// </summary>
     internal const int BusyTimeout = 5000;
 
@@ -42,7 +44,9 @@ internal sealed class WriteAheadLogInterceptor(string? schema) : ConnectionInter
         return Task.CompletedTask;
     }
 
-    /// <summary>A new and empty file must not take the place of one that cannot be done without.</summary>
+    /// <summary>
+    /// Throws if an irreplaceable file has disappeared, so that SQLite does not create an empty one at its path.
+    /// </summary>
     private void RefuseWhenGone(DbConnection connection)
     {
         if (_isGone && schema is null)
@@ -76,8 +80,8 @@ internal sealed class WriteAheadLogInterceptor(string? schema) : ConnectionInter
     private static IOException Gone(DbConnection connection, string what) =>
         new($"{connection.DataSource} was deleted, moved or replaced while this server runs: {what}");
 
-    /// <summary>Sets the pragmas and makes sure that they hold.</summary>
-    /// <exception cref="RaftConfigurationException">The database does not take them.</exception>
+    /// <summary>Sets the durability pragmas and verifies that they took effect.</summary>
+    /// <exception cref="RaftConfigurationException">The database did not accept the pragmas.</exception>
     internal static void Prepare(DbConnection connection)
     {
         using var command = connection.CreateCommand();

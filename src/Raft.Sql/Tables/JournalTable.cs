@@ -3,12 +3,14 @@ using Raft.Actors.Storage.Files;
 
 namespace Raft.Sql.Tables;
 
-/// <summary>The table of events. Its name is our own, so that it does not meet an application's.</summary>
+/// <summary>
+/// The journal's event table. It has a non-default name to avoid colliding with an application's own journal table.
+/// </summary>
 internal static class JournalTable
 {
     public const string Name = "raft_journal";
 
-    /// <summary>The rows of a persistence id in their order, read one by one.</summary>
+    /// <summary>Streams the rows of a persistence ID in sequence number order.</summary>
     public static IEnumerable<JournalRow> Read(DbConnection connection, string persistenceId)
     {
         using var command = connection.CreateCommand();
@@ -22,7 +24,7 @@ internal static class JournalTable
         using var reader = command.ExecuteReader();
         while (reader.Read())
         {
-            // A row that is marked so stands only for the sequence number.
+            // A row marked as deleted exists only to preserve the highest sequence number.
             if (!reader.GetBoolean(4))
             {
                 yield return new JournalRow(
@@ -36,7 +38,7 @@ internal static class JournalTable
     }
 }
 
-/// <summary>The table of snapshots' chunks.</summary>
+/// <summary>The table that stores snapshot chunks.</summary>
 internal static class SnapshotTable
 {
     public const string Name = "raft_snapshots";

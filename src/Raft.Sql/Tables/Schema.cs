@@ -1,15 +1,18 @@
 namespace Raft.Sql.Tables;
 
 /// <summary>
-/// The tables that Akka.Persistence.Sql reads and writes, made by us and not by its auto-initialize, which makes two more
-/// indexes per table (each costs a page in every commit, and no recovery reads them), takes an exclusive lock on a shared
-/// PostgreSQL table at every start, and fails where two processes make the tables at the same time. A test holds these
-/// columns against those of auto-initialize.
+/// The DDL of the tables that Akka.Persistence.Sql reads and writes. A test compares these columns with those that the
+/// plugin's <c>auto-initialize</c> creates.
 /// </summary>
+/// <remarks>
+/// We do not use <c>auto-initialize</c> because it creates two more indexes per table (each costs a page write per commit,
+/// and recovery uses neither), takes an exclusive lock on a shared PostgreSQL table at every start, and fails if two
+/// processes create the tables concurrently.
+/// </remarks>
 internal static class Schema
 {
-    // The unique index is what recovery reads by. It is also the fence: of two writers of one persistence id, the
-    // second to write a sequence number fails.
+    // Recovery reads through the unique index. The index also fences writers: if two writers share a persistence ID, the
+    // second one to write a sequence number fails.
     public const string SqliteJournal = $"""
         CREATE TABLE IF NOT EXISTS {JournalTable.Name} (
             ordering        INTEGER       NOT NULL PRIMARY KEY AUTOINCREMENT,

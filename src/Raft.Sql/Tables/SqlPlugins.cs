@@ -3,12 +3,12 @@ using LinqToDB;
 
 namespace Raft.Sql.Tables;
 
-/// <summary>The plugins of Akka.Persistence.Sql that were set up: their settings, and how they reach their databases.</summary>
+/// <summary>Generates the configuration of Akka.Persistence.Sql plugins, and keeps the connection options of each.</summary>
 internal sealed class SqlPlugins
 {
     private readonly Dictionary<string, DataOptions> _databases = [];
 
-    /// <summary>Tells a setup how all of them reach their databases.</summary>
+    /// <summary>Adds the connection options of all registered plugins to an actor system setup.</summary>
     public MultiDataOptionsSetup AddTo(MultiDataOptionsSetup setup)
     {
         foreach (var (pluginId, database) in _databases)
@@ -19,12 +19,12 @@ internal sealed class SqlPlugins
         return setup;
     }
 
-    // We make the tables (see Schema). One round trip carries what memory can hold (a row has up to
-    // raft.journal.max-bytes-per-event, 128 KiB). An open circuit breaker tries again soon: a node restarts with a backoff of its
-    // own, and needs no half minute of refusals on top of it.
+    // Auto-initialize is off because we create the tables (see Schema). The replay batch size bounds the memory of one round
+    // trip (a row holds up to raft.journal.max-bytes-per-event, 128 KiB). The circuit breaker resets quickly, because the
+    // node already restarts with its own backoff and should not face another 30 s of rejections.
 
-    /// <summary>Sets a journal plugin up.</summary>
-    /// <returns>The settings of the plugin's section.</returns>
+    /// <summary>Registers a journal plugin.</summary>
+    /// <returns>The HOCON content of the plugin's section.</returns>
     public string Journal(string pluginId, string providerName, DataOptions database)
     {
         _databases[pluginId] = database;
@@ -44,8 +44,8 @@ internal sealed class SqlPlugins
             """;
     }
 
-    /// <summary>Sets a snapshot store plugin up.</summary>
-    /// <returns>The settings of the plugin's section.</returns>
+    /// <summary>Registers a snapshot store plugin.</summary>
+    /// <returns>The HOCON content of the plugin's section.</returns>
     public string Snapshots(string pluginId, string providerName, DataOptions database)
     {
         _databases[pluginId] = database;

@@ -3,19 +3,23 @@ using Raft.Actors.StateMachine;
 namespace RaftApp;
 
 /// <summary>
-/// The replicated state: counters with names. Each server has an instance, and all get the same commands in the same order.
+/// The replicated state machine: a set of named counters. Each server has its own instance, and all instances apply the same
+/// commands in the same order.
 /// </summary>
 public sealed class Counters : IStateMachine
 {
     private SortedDictionary<string, long> _counters = new(StringComparer.Ordinal);
 
-    /// <summary>A command is the name of a counter, which goes up by one. Never throw: answer what you refuse.</summary>
+    /// <summary>
+    /// Increments the counter that the command names, and returns its new value. This method must never throw: to reject a
+    /// command, return an error result.
+    /// </summary>
     public object? Apply(in Command command) =>
         command.Value is string name ? _counters[name] = _counters.GetValueOrDefault(name) + 1 : "refused: not a name";
 
     public object? Query(object query) => _counters.GetValueOrDefault((string)query);
 
-    /// <summary>The whole state. It replaces the log of commands now and then.</summary>
+    /// <summary>Captures the whole state. Raft takes snapshots periodically to compact the command log.</summary>
     public IStateMachineSnapshot TakeSnapshot() => JsonSnapshot.Of(_counters);
 
     public IStateMachineRestore BeginRestore() => JsonSnapshot.Restore<Dictionary<string, long>>(

@@ -4,12 +4,12 @@ using System.Runtime.ExceptionServices;
 
 namespace Raft.TestKit.Checking;
 
-/// <summary>Runs something as another machine would: in another thread, in another culture, a little later.</summary>
+/// <summary>Runs code as if on a different server: on another thread, with another culture, and after a delay.</summary>
 internal static class AnotherServer
 {
     private static readonly CultureInfo Foreign = MakeForeign();
 
-    /// <summary>Runs it, and returns or throws what it does.</summary>
+    /// <summary>Runs a function after a delay, and returns its result or rethrows its exception.</summary>
     public static T Run<T>(TimeSpan later, Func<T> run)
     {
         var result = default(T);
@@ -27,7 +27,7 @@ internal static class AnotherServer
             }
         });
 
-        // A state machine that reads a clock must read another time.
+        // Wait, so that a state machine that reads a clock sees a different time.
         var start = Stopwatch.GetTimestamp();
         SpinWait.SpinUntil(() => Stopwatch.GetElapsedTime(start) >= later);
         thread.Start();
@@ -40,12 +40,12 @@ internal static class AnotherServer
     {
         try
         {
-            // It has a decimal comma, and its capital i is none of ours.
+            // Turkish uses a decimal comma and has different casing rules for the letter i.
             return new CultureInfo(CultureInfo.CurrentCulture.Name == "tr-TR" ? "en-US" : "tr-TR");
         }
         catch (CultureNotFoundException)
         {
-            // The process has the invariant culture alone.
+            // The process runs in invariant globalization mode.
             var foreign = (CultureInfo)CultureInfo.InvariantCulture.Clone();
             (foreign.NumberFormat.NumberDecimalSeparator, foreign.NumberFormat.NumberGroupSeparator) = (",", ".");
             foreign.DateTimeFormat.ShortDatePattern = "dd.MM.yyyy";

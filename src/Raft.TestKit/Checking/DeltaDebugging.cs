@@ -1,14 +1,16 @@
 namespace Raft.TestKit.Checking;
 
 /// <summary>
-/// Finds a small part of a list that still fails (Zeller and Hildebrandt's delta debugging, without its complements).
+/// Minimizes a failing list of inputs (Zeller and Hildebrandt's delta debugging, without testing complements).
 /// </summary>
 internal static class DeltaDebugging
 {
-    /// <summary>Leaves out chunks, then single items, until nothing more can be left out.</summary>
+    /// <summary>Removes chunks, then single items, until nothing more can be removed.</summary>
     /// <param name="items">A list that fails.</param>
-    /// <param name="attempt">Tries a shorter list. Answers null if it does not fail, and otherwise what of it was needed.</param>
-    /// <returns>A list that fails, and no longer fails when any one item is missing.</returns>
+    /// <param name="attempt">
+    /// Tests a shorter list. Returns null if it does not fail, and otherwise the items that were needed for the failure.
+    /// </param>
+    /// <returns>A list that fails, but no longer fails if any one item is removed.</returns>
     public static IReadOnlyList<T> Reduce<T>(IReadOnlyList<T> items, Func<IReadOnlyList<T>, IReadOnlyList<T>?> attempt)
     {
         var chunk = items.Count;

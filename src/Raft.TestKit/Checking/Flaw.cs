@@ -1,15 +1,15 @@
 namespace Raft.TestKit.Checking;
 
-/// <summary>The flaw of a state machine, in words.</summary>
-/// <param name="Rule">The rule that it breaks; a shorter list of commands must break the same one.</param>
-/// <param name="Place">Where it shows.</param>
-/// <param name="Differences">The differences seen there.</param>
-/// <param name="Advice">The usual cause, and its remedy.</param>
+/// <summary>Describes a check that a state machine failed.</summary>
+/// <param name="Rule">The violated rule. A minimized list of commands must violate the same rule.</param>
+/// <param name="Place">Where in the run the violation occurred.</param>
+/// <param name="Differences">The differences observed there.</param>
+/// <param name="Advice">The usual cause and its remedy.</param>
 /// <param name="Cause">The state machine's exception, if it threw.</param>
 internal sealed record Flaw(
     string Rule, string Place, IReadOnlyList<string> Differences, string Advice, Exception? Cause = null)
 {
-    /// <summary>The flaw of a state machine, as its author reads it.</summary>
+    /// <summary>Formats the failure as a message for the state machine's author.</summary>
     public string Of(object stateMachine) =>
         $"""
         {stateMachine.GetType().Name}: {Rule}.
@@ -18,7 +18,7 @@ internal sealed record Flaw(
         {Advice}
         """;
 
-    /// <summary>The state machine threw where it may not.</summary>
+    /// <summary>Creates the failure for a state machine that threw where it must not.</summary>
     public static Flaw Thrown(IReadOnlyList<string> commands, ThrownByMachineException thrown) => new(
         $"{thrown.Where} must not throw",
         thrown.Index == 0 ? "At the beginning" : $"At {NameOf(commands, thrown.Index)}",
@@ -28,6 +28,6 @@ internal sealed record Flaw(
             : "A server that cannot write or read its snapshots never compacts its log, or cannot start.",
         thrown.InnerException);
 
-    /// <summary>A command by its place and its text.</summary>
+    /// <summary>Describes a command by its one-based position and its text.</summary>
     public static string NameOf(IReadOnlyList<string> commands, int index) => $"command {index} ({commands[index - 1]})";
 }

@@ -3,23 +3,20 @@ using Raft.Actors.StateMachine;
 
 namespace Raft.TestKit.Checking;
 
-/// <summary>One instance of the state machine, called as a server of a group calls it.</summary>
+/// <summary>Wraps one instance of the state machine under test, and calls it as a Raft server would.</summary>
 internal sealed class Instance(Subject subject, IStateMachine machine)
 {
     private static readonly DateTimeOffset Epoch = new(2026, 1, 1, 0, 0, 0, TimeSpan.Zero);
 
     private readonly int _version = subject.Version ?? (machine as IVersionedStateMachine)?.SupportedVersion ?? 0;
 
-    /// <summary>The <see cref="Command.Version"/> of its commands.</summary>
+    /// <summary>The <see cref="Command.Version"/> of the commands applied to this instance.</summary>
     public int Version => _version;
 
     /// <summary>The state machine's type.</summary>
     public Type Type => machine.GetType();
 
-    /// <summary>Applies one command.</summary>
-    /// <param name="index">Its place, from 1 on.</param>
-    /// <param name="command">The command.</param>
-    /// <returns>The answer as text.</returns>
+    /// <summary>Applies one command at a one-based log index, and returns the formatted result.</summary>
     public string Apply(int index, object command)
     {
         var entry = ToCommand(index, command);
@@ -33,10 +30,7 @@ internal sealed class Instance(Subject subject, IStateMachine machine)
         }
     }
 
-    /// <summary>Applies several commands at once.</summary>
-    /// <param name="index">The place of the first.</param>
-    /// <param name="commands">The commands.</param>
-    /// <returns>Their answers as text.</returns>
+    /// <summary>Applies a batch of commands starting at a log index, and returns the formatted results.</summary>
     public string[] ApplyBatch(int index, IEnumerable<object> commands)
     {
         Command[] entries = [.. commands.Select((command, place) => ToCommand(index + place, command))];
@@ -53,8 +47,8 @@ internal sealed class Instance(Subject subject, IStateMachine machine)
         return Array.ConvertAll(results, ValueText.Of);
     }
 
-    /// <summary>The visible part of the state now.</summary>
-    /// <param name="index">The last command that was applied.</param>
+    /// <summary>Captures the observable state: query results, fields and a snapshot.</summary>
+    /// <param name="index">The index of the last applied command.</param>
     public Sight Look(int index)
     {
         var answers = subject.Queries.Select(query => ($"answer to {ValueText.Of(query)}", Ask(query)));
@@ -63,9 +57,9 @@ internal sealed class Instance(Subject subject, IStateMachine machine)
         return new Sight([.. answers, .. fields], TakeSnapshot(index, static () => { }));
     }
 
-    /// <summary>Reads a snapshot out.</summary>
-    /// <param name="index">The last command that was applied.</param>
-    /// <param name="between">Done before the first block is read, and after each: later commands, for example.</param>
+    /// <summary>Takes a snapshot and reads all of its blocks.</summary>
+    /// <param name="index">The index of the last applied command.</param>
+    /// <param name="between">Runs before the first block and after each block, for example to apply more commands.</param>
     public ImmutableArray<byte[]> TakeSnapshot(int index, Action between)
     {
         try
@@ -93,8 +87,10 @@ internal sealed class Instance(Subject subject, IStateMachine machine)
         }
     }
 
-    /// <summary>Hashes the state as a replica does; null if its snapshot is no <see cref="ICanonicalSnapshot"/>.</summary>
-    /// <param name="index">The last command that was applied.</param>
+    /// <summary>
+    /// Hashes the state as a replica does. Returns null if the snapshot is not an <see cref="ICanonicalSnapshot"/>.
+    /// </summary>
+    /// <param name="index">The index of the last applied command.</param>
     /// <param name="beforeReading">Runs between taking the snapshot and reading it.</param>
     public StateHash? Hash(int index, Action? beforeReading = null)
     {
@@ -121,17 +117,17 @@ internal sealed class Instance(Subject subject, IStateMachine machine)
         }
     }
 
-    /// <summary>Replaces the state by that of a snapshot.</summary>
-    /// <param name="blocks">The snapshot.</param>
-    /// <param name="index">The last command that is in it.</param>
-    /// <param name="isOnTrial">Whether the blocks are only checked, as a leader does before a restore by hand.</param>
+    /// <summary>Replaces the state with that of a snapshot.</summary>
+    /// <param name="blocks">The snapshot's blocks.</param>
+    /// <param name="index">The index of the last command included in the snapshot.</param>
+    /// <param name="isOnTrial">Whether to only validate the blocks, as a leader does before a manual restore.</param>
     public void Restore(ImmutableArray<byte[]> blocks, int index, bool isOnTrial = false)
     {
         try
         {
             using (var restore = machine.BeginRestore())
             {
-                // The library uses one buffer for all blocks.
+                // The library reuses one buffer for all blocks, so overwrite it to catch a restore that retains the memory.
                 var buffer = new byte[blocks.Max(static block => (int?)block.Length) ?? 0];
                 foreach (var block in blocks)
                 {
@@ -157,7 +153,7 @@ internal sealed class Instance(Subject subject, IStateMachine machine)
         }
     }
 
-    /// <summary>Asks a query; the answer, or what was thrown, as text.</summary>
+    /// <summary>Runs a query, and returns the formatted result or exception.</summary>
     public string Ask(object query)
     {
         try
@@ -166,7 +162,7 @@ internal sealed class Instance(Subject subject, IStateMachine machine)
         }
         catch (Exception thrown)
         {
-            // As in a group: whoever asked is told, and nothing else happens.
+            // As in a real group, the exception is reported to the caller and has no other effect.
             return $"{thrown.GetType().Name}: {thrown.Message}";
         }
     }
@@ -192,10 +188,10 @@ internal sealed class Instance(Subject subject, IStateMachine machine)
 /// <summary>The hash of a canonical snapshot. Hashes are comparable only if their formats are equal.</summary>
 internal sealed record StateHash(string Format, string Hash);
 
-/// <summary>The state machine threw where it may not.</summary>
-/// <param name="where">The step that it was in.</param>
-/// <param name="index">The command at which it threw, or the last one before.</param>
-/// <param name="cause">Its exception.</param>
+/// <summary>Wraps an exception that the state machine threw where it must not.</summary>
+/// <param name="where">The operation that threw.</param>
+/// <param name="index">The index of the command that threw, or of the last command applied before the operation.</param>
+/// <param name="cause">The state machine's exception.</param>
 internal sealed class ThrownByMachineException(string where, int index, Exception cause)
     : Exception($"{cause.GetType().Name}: {cause.Message}", cause)
 {

@@ -6,8 +6,9 @@ using Raft.Actors.Json;
 namespace Raft.TestKit.Checking;
 
 /// <summary>
-/// The forms that objects have as JSON, and how those of two releases differ. An object stands as the library stores it
-/// (<c>Shop.Reserve {"Item":"nail"}</c>), an enumeration with its numbers (<c>enum Shop.Size {"Small":0}</c>).
+/// Computes the JSON shapes of objects, and compares them between releases. Each line of the samples file is either an object
+/// as the library serializes it (<c>Shop.Reserve {"Item":"nail"}</c>) or an enum with its numeric values (<c>enum Shop.Size
+/// {"Small":0}</c>).
 /// </summary>
 internal sealed class ObjectForms
 {
@@ -15,7 +16,7 @@ internal sealed class ObjectForms
 
     private readonly JsonContract _contract = new();
 
-    /// <param name="types">The types of this release.</param>
+    /// <summary>Creates an instance for the types of the current release.</summary>
     public ObjectForms(IEnumerable<Type> types)
     {
         foreach (var type in types)
@@ -24,28 +25,30 @@ internal sealed class ObjectForms
         }
     }
 
-    /// <summary>The enumerations that objects of the types may hold.</summary>
+    /// <summary>One line for each enum that is reachable from the types.</summary>
     public IEnumerable<string> Enumerations => _contract.Types.Where(static type => type.IsEnum).Select(static type =>
         $"{Enumeration}{type.FullName} {JsonSerializer.Serialize(NumbersOf(type))}");
 
-    /// <summary>Whether a line has an enumeration and not an object.</summary>
+    /// <summary>Returns whether a line describes an enum rather than an object.</summary>
     public static bool IsEnumeration(string line) => line.StartsWith(Enumeration, StringComparison.Ordinal);
 
-    /// <summary>The name of an object's type, and the object.</summary>
+    /// <summary>Splits a line into its type name and its JSON value.</summary>
     public static (string Name, JsonElement Json) Parse(string line)
     {
         var end = line.IndexOf(' ', StringComparison.Ordinal);
         return (line[..end], JsonSerializer.Deserialize<JsonElement>(line[end..]));
     }
 
-    /// <summary>The common part of two samples of one form: all but the values.</summary>
+    /// <summary>Returns a sample's shape: its property paths without their values.</summary>
     public static string FormOf(string line) =>
         IsEnumeration(line) ? line : Parse(line) is var (name, json) ? string.Join(' ', Places(name, json).Distinct()) : line;
 
-    /// <summary>The properties that an object had, and no longer has.</summary>
-    /// <param name="place">Where the object is.</param>
-    /// <param name="before">It, as it was written.</param>
-    /// <param name="now">It, as this release writes it after reading it.</param>
+    /// <summary>
+    /// Returns the paths of the properties whose values do not survive a round trip through the current release.
+    /// </summary>
+    /// <param name="place">The path of the object.</param>
+    /// <param name="before">The object as an earlier release wrote it.</param>
+    /// <param name="now">The object as the current release writes it after reading it.</param>
     public static IEnumerable<string> Lost(string place, JsonElement before, JsonElement? now) =>
         before.ValueKind == JsonValueKind.Null ? []
         : now is not { } kept || kept.ValueKind != before.ValueKind ? [place]
@@ -58,7 +61,7 @@ internal sealed class ObjectForms
             _ => JsonElement.DeepEquals(before, kept) || IsSameMoment(before, kept) ? [] : [place],
         };
 
-    /// <summary>The properties that are null in an object, and must not be.</summary>
+    /// <summary>Returns the paths of the non-nullable properties that are null in an object.</summary>
     public IEnumerable<string> Nulls(string place, object value)
     {
         if (value is string)
@@ -79,7 +82,9 @@ internal sealed class ObjectForms
         });
     }
 
-    /// <summary>How an enumeration has changed so that numbers in the log mean something else.</summary>
+    /// <summary>
+    /// Reports enum members whose numeric value has changed, which would change the meaning of existing log entries.
+    /// </summary>
     public IEnumerable<string> FlawsOfEnumeration(string line)
     {
         var (name, before) = Parse(line[Enumeration.Length..]);
@@ -99,7 +104,10 @@ internal sealed class ObjectForms
         }
     }
 
-    /// <summary>A DateTime that has become a DateTimeOffset writes +00:00 in the place of Z.</summary>
+    /// <summary>
+    /// Returns whether two strings denote the same instant. A DateTime that was changed to a DateTimeOffset writes +00:00
+    /// instead of Z.
+    /// </summary>
     private static bool IsSameMoment(JsonElement before, JsonElement now) =>
         before.ValueKind == JsonValueKind.String
         && before.TryGetDateTimeOffset(out var was) && now.TryGetDateTimeOffset(out var moment) && was == moment;

@@ -8,7 +8,10 @@ using Raft.Actors.StateMachine;
 
 namespace Raft.TestKit.Checking;
 
-/// <summary>The file of <see cref="ReleaseCheck.Replay"/>, in JSON Lines: a header, then one line for each command.</summary>
+/// <summary>
+/// Writes and replays the file of <see cref="ReleaseCheck.Replay"/>. The format is JSON Lines: a header, then one line per
+/// command.
+/// </summary>
 internal sealed class Recording(string file, Func<IStateMachine> factory, IReadOnlyList<object> commands)
 {
     private static readonly JsonSerializerOptions Options = new()
@@ -105,7 +108,10 @@ internal sealed class Recording(string file, Func<IStateMachine> factory, IReadO
 
     private Instance Start(int? version) => new Subject(factory, [], [], null, version) { ComparesSnapshots = false }.Start();
 
-    /// <summary>Decodes the command also while recording, so that the state machine gets what a server would give it.</summary>
+    /// <summary>
+    /// Decodes and applies a command. It is decoded even while recording, so that the state machine receives exactly what a
+    /// server would pass to it.
+    /// </summary>
     private Step Apply(Instance instance, PayloadFormat format, string text)
     {
         var bytes = format == PayloadFormat.Json ? Encoding.UTF8.GetBytes(text) : Convert.FromBase64String(text);

@@ -1,14 +1,14 @@
 namespace Raft.TestKit.Checking;
 
-/// <summary>The visible part of a state machine's state: its answers to queries, its fields, and its snapshot.</summary>
+/// <summary>The observable state of a state machine: its query results, its fields and its snapshot.</summary>
 internal sealed record Sight(IReadOnlyList<(string What, string Text)> Facts, ImmutableArray<byte[]> Snapshot)
 {
     private const int MostDifferences = 6;
 
-    /// <summary>Says how another state differs from this one; nothing if it does not.</summary>
-    /// <param name="other">The other one.</param>
+    /// <summary>Lists the differences between this state and another. The list is empty if they are equal.</summary>
+    /// <param name="other">The state to compare with.</param>
     /// <param name="comparesSnapshots">Whether to compare the snapshots' bytes too.</param>
-    /// <param name="say">Puts a difference into words: what it is, this one's text, and the other's.</param>
+    /// <param name="say">Formats one difference from its label, this state's value and the other state's value.</param>
     public IReadOnlyList<string> Against(Sight other, bool comparesSnapshots, Func<string, string, string, string> say)
     {
         var differences = Facts.Zip(other.Facts, ValueTuple.Create)

@@ -2,12 +2,12 @@ using Raft.Actors.StateMachine;
 
 namespace Raft.TestKit.Checking;
 
-/// <summary>The state machine under test, and how to look at it.</summary>
-/// <param name="Factory">Makes the state machine.</param>
-/// <param name="Queries">The queries that show its state.</param>
-/// <param name="IgnoredFields">Fields that say nothing about its state.</param>
-/// <param name="Begin">The blocks of the snapshot that it begins with; null: it begins empty.</param>
-/// <param name="Version">The group's version; null: the highest that it supports.</param>
+/// <summary>Describes the state machine under test and how to observe its state.</summary>
+/// <param name="Factory">Creates the state machine.</param>
+/// <param name="Queries">The queries that reveal its state.</param>
+/// <param name="IgnoredFields">The fields to exclude from comparisons.</param>
+/// <param name="Begin">The blocks of the initial snapshot, or null to start empty.</param>
+/// <param name="Version">The group version, or null for the highest that the state machine supports.</param>
 internal sealed record Subject(
     Func<IStateMachine> Factory,
     IReadOnlyList<object> Queries,
@@ -15,10 +15,10 @@ internal sealed record Subject(
     ImmutableArray<byte[]>? Begin,
     int? Version)
 {
-    /// <summary>Whether equal states must give equal snapshots.</summary>
+    /// <summary>Whether equal states must produce identical snapshots.</summary>
     public required bool ComparesSnapshots { get; init; }
 
-    /// <summary>A new instance, in the state that all begin with.</summary>
+    /// <summary>Creates an instance in the initial state.</summary>
     public Instance Start()
     {
         var instance = StartEmpty();
@@ -30,10 +30,12 @@ internal sealed record Subject(
         return instance;
     }
 
-    /// <summary>A new instance without a state.</summary>
+    /// <summary>Creates an empty instance.</summary>
     public Instance StartEmpty() => new(this, InMemory(Factory()));
 
-    /// <summary>The checks compare fields, and those say nothing of a state on disk.</summary>
+    /// <summary>
+    /// Rejects a durable state machine, because the checks compare fields, which do not reflect state on disk.
+    /// </summary>
     public static IStateMachine InMemory(IStateMachine machine) => machine is IDurableStateMachine
         ? throw new NotSupportedException(
             $"{machine.GetType().Name} keeps its state on disk; test it in a RaftTestGroup with a StateDirectory")

@@ -1,12 +1,14 @@
 namespace Raft.TestKit.Checking;
 
-/// <summary>Cuts two long texts down to where they differ.</summary>
+/// <summary>Shortens two long values to the region where they first differ.</summary>
 internal static class TextDifference
 {
     private const int Before = 24;
     private const int Longest = 120;
 
-    /// <summary>Both texts, or what stands around the first place at which they differ.</summary>
+    /// <summary>
+    /// Returns both strings in full if they are short, and otherwise an excerpt of each around the first difference.
+    /// </summary>
     public static (string One, string Other) Between(string one, string other)
     {
         if (one.Length <= Longest && other.Length <= Longest)
@@ -25,7 +27,7 @@ internal static class TextDifference
         return $"{(start > 0 ? "…" : string.Empty)}{text[start..end]}{(end < text.Length ? "…" : string.Empty)}";
     }
 
-    /// <summary>Where two sequences of bytes differ first, and what stands there.</summary>
+    /// <summary>Describes the first offset at which two byte arrays differ, and the bytes there.</summary>
     public static string Between(byte[] one, byte[] other)
     {
         var place = one.AsSpan().CommonPrefixLength(other);

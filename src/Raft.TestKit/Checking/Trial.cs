@@ -1,24 +1,25 @@
 namespace Raft.TestKit.Checking;
 
 /// <summary>
-/// Runs a list of commands three times: as they are; on "another server" (a little later, in another thread and culture, in
-/// batches); and through snapshots. All must give the same answers and the same state.
+/// Applies a list of commands in three ways, which must all produce the same results and state: one at a time; in batches in
+/// an <see cref="AnotherServer"/> (slightly later, on another thread and with another culture); and with snapshots taken and
+/// restored in between.
 /// </summary>
 /// <param name="subject">The state machine under test.</param>
-/// <param name="describe">Puts a command into words.</param>
+/// <param name="describe">Formats a command for failure messages.</param>
 internal sealed class Trial(Subject subject, Func<object, string> describe)
 {
     private const int MostSnapshots = 16;
     private const int CommandsBesideASnapshot = 3;
 
-    // Longer than the steps of the clocks that programs read.
+    // Longer than the resolution of the system clocks.
     private static readonly TimeSpan ALittleLater = TimeSpan.FromMilliseconds(20);
 
-    /// <summary>The answers to the last list, and how it ended.</summary>
+    /// <summary>The results and final state of the reference run of the most recent command list.</summary>
     public (string[] Answers, Sight End) Seen { get; private set; } = ([], new Sight([], []));
 
-    /// <summary>Runs a list of commands.</summary>
-    /// <returns>What is wrong; null if nothing is.</returns>
+    /// <summary>Runs all checks on a list of commands.</summary>
+    /// <returns>The first failure, or null if all checks pass.</returns>
     public Flaw? Run(IReadOnlyList<object> commands)
     {
         var names = new Lazy<string[]>(() => [.. commands.Select(describe)]);
@@ -99,8 +100,9 @@ internal sealed class Trial(Subject subject, Func<object, string> describe)
     }
 
     /// <summary>
-    /// Compares the canonical snapshots of an instance that only replays with those of one on "another server" that restores at
-    /// random points. Each of its snapshots is read after the next command.
+    /// Compares the canonical snapshots of an instance that only applies commands with those of an instance, run in an
+    /// <see cref="AnotherServer"/>, that restores snapshots at random points. The latter's snapshots are read only after the
+    /// next command has been applied.
     /// </summary>
     private Flaw? CompareHashes(IReadOnlyList<object> commands, Lazy<string[]> names)
     {
@@ -146,7 +148,10 @@ internal sealed class Trial(Subject subject, Func<object, string> describe)
         return hashes;
     }
 
-    /// <summary>Takes a snapshot as a server does, and restores it as one that has a state does, and one that has none.</summary>
+    /// <summary>
+    /// Takes a snapshot while commands continue, as a server does, and restores it into both an empty and a non-empty
+    /// instance.
+    /// </summary>
     private Flaw? Restore(
         Instance instance, Instance fresh, int index, IReadOnlyList<object> commands, Lazy<string[]> names)
     {

@@ -8,8 +8,8 @@ using System.Text.Unicode;
 namespace Raft.TestKit.Checking;
 
 /// <summary>
-/// Values as text, all that hangs on them included: to compare them and to show them. Equal values give the same text in each
-/// process and culture. The order of a dictionary or set does not show.
+/// Formats an object graph as a string, for comparison and display. Equal values produce the same string in every process and
+/// culture, regardless of the order of dictionaries and sets.
 /// </summary>
 internal sealed class ValueText
 {
@@ -18,7 +18,7 @@ internal sealed class ValueText
     private readonly StringBuilder _text = new();
     private readonly HashSet<object> _within = new(ReferenceEqualityComparer.Instance);
 
-    /// <summary>A value as text.</summary>
+    /// <summary>Formats a value.</summary>
     public static string Of(object? value)
     {
         var writer = new ValueText();
@@ -27,15 +27,15 @@ internal sealed class ValueText
     }
 
     /// <summary>
-    /// The fields of an object, its base classes' too, by the names that its author gave them. Ignored ones are not looked into:
-    /// they may hold half of the program.
+    /// Formats each field of an object, including inherited ones, under its source-code name. Ignored fields are not
+    /// traversed, because they may reference a large part of the application.
     /// </summary>
     public static IEnumerable<(string Name, string Text)> FieldsOf(object value, IReadOnlyCollection<string> ignored) =>
         Fields(value.GetType())
             .Where(field => !ignored.Contains(NameOf(field)))
             .Select(field => (NameOf(field), Of(field.GetValue(value))));
 
-    /// <summary>Bytes as text if they are some, else as hexadecimal digits.</summary>
+    /// <summary>Formats bytes as a quoted string if they are printable UTF-8, and as hexadecimal otherwise.</summary>
     public static string Of(ReadOnlySpan<byte> bytes)
     {
         if (!bytes.IsEmpty && Utf8.IsValid(bytes) && Encoding.UTF8.GetString(bytes) is var text && !text.Any(char.IsControl))
@@ -167,7 +167,10 @@ internal sealed class ValueText
         && (face.GetGenericTypeDefinition() == typeof(IReadOnlyDictionary<,>)
             || face.GetGenericTypeDefinition() == typeof(IReadOnlySet<>)));
 
-    /// <summary>The fields of other libraries are their own business: their loggers, locks and connections.</summary>
+    /// <summary>
+    /// Returns whether a type belongs to .NET or Akka. The private fields of such types (loggers, locks, connections) are not
+    /// compared.
+    /// </summary>
     private static bool IsOfFramework(Type type) => type.Assembly.GetName().Name is { } name
         && (name.StartsWith("System", StringComparison.Ordinal)
             || name.StartsWith("Microsoft.", StringComparison.Ordinal)

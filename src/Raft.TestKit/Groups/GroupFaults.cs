@@ -7,7 +7,7 @@ using Raft.TestKit.World;
 
 namespace Raft.TestKit.Groups;
 
-/// <summary>The faults of a group, one after the other; a seed decides what and when.</summary>
+/// <summary>Injects faults into a simulated group. The seed determines which faults occur and when.</summary>
 internal sealed class GroupFaults
 {
     private readonly SimulatedWorld _world;
@@ -23,13 +23,15 @@ internal sealed class GroupFaults
         StrikeLater();
     }
 
-    /// <summary>Whether servers are killed too.</summary>
+    /// <summary>Whether the faults include killing servers.</summary>
     public bool Kills { get; init; } = true;
 
-    /// <summary>The group's faults so far, for people.</summary>
+    /// <summary>Human-readable descriptions of the faults injected so far.</summary>
     public IReadOnlyList<string> Struck => _struck;
 
-    /// <summary>The plan of a seed's group: slow or quick, with small snapshots that are taken all the time.</summary>
+    /// <summary>
+    /// Derives a group's configuration from a seed: fast or slow network and disks, and small, frequent snapshots.
+    /// </summary>
     public static GroupPlan Plan(ulong seed)
     {
         var random = SeededRandom.Stream(seed, "plan");
@@ -52,7 +54,7 @@ internal sealed class GroupFaults
         };
     }
 
-    /// <summary>Nothing more happens, and all that was broken is well again.</summary>
+    /// <summary>Stops injecting faults, and heals all current ones.</summary>
     public void End()
     {
         _isOver = true;

@@ -11,14 +11,14 @@ using Raft.TestKit.World;
 
 namespace Raft.TestKit.Groups;
 
-/// <summary>The size, snapshots and faults of a test's group.</summary>
+/// <summary>The size, snapshot settings and fault rates of a simulated group.</summary>
 internal sealed record GroupPlan
 {
     public const string SnapshotPlugin = "akka.persistence.snapshot-store.simulated";
 
     public required int Servers { get; init; }
 
-    /// <summary>How many further servers run without a configuration until an operator adds them.</summary>
+    /// <summary>The number of additional servers, which run without a configuration until an operator adds them.</summary>
     public int Spares { get; init; }
 
     /// <summary>Creates the change feed of a server that is starting; null if it has none.</summary>
@@ -35,11 +35,11 @@ internal sealed record GroupPlan
 
     public DiskFaults Disk { get; init; } = new();
 
-    /// <summary>Gives the directory for states on disk, when the first one is opened.</summary>
+    /// <summary>Returns the root directory for durable state machines. Called when the first one is opened.</summary>
     public Func<string?> StateDirectory { get; init; } = static () => null;
 }
 
-/// <summary>The servers of a group in a simulated world, with the state machine of a test.</summary>
+/// <summary>The servers of a Raft group in a simulated world, running the state machine under test.</summary>
 internal sealed class SimulatedGroup
 {
     private readonly SimulatedWorld _world;
@@ -52,10 +52,9 @@ internal sealed class SimulatedGroup
     private readonly Dictionary<SimulatedServer, TransientReplicaFiles> _files = [];
     private long _requests;
 
-    /// <summary>Starts a group.</summary>
-    /// <param name="world">Its world.</param>
-    /// <param name="plan">Its size, snapshots and faults.</param>
-    /// <param name="factory">Makes the state machine of a server.</param>
+    /// <summary>
+    /// Creates the group and starts its servers, each with a state machine from <paramref name="factory"/>.
+    /// </summary>
     public SimulatedGroup(SimulatedWorld world, GroupPlan plan, Func<SimulatedServer, IStateMachine> factory)
     {
         (_world, _plan, _factory) = (world, plan, factory);
@@ -71,17 +70,17 @@ internal sealed class SimulatedGroup
 
     public SimulatedNetwork Network { get; }
 
-    /// <summary>The server that leads those that can reach one another, if one does.</summary>
+    /// <summary>The leader with the highest term among the servers that are not isolated, or null if there is none.</summary>
     public SimulatedServer? Leader => Servers
         .Where(server => !_isolated.Contains(server) && server.Observe() is { Role: RaftRole.Leader })
         .MaxBy(static server => server.Observe()!.Value.Term);
 
-    /// <summary>Whether all servers that run and are connected have applied all that is committed.</summary>
+    /// <summary>Whether the leader has committed its whole log, and every running, connected server has applied it.</summary>
     public bool IsAtRest => Leader?.Observe() is { InFlight: 0 } leader && leader.CommitIndex == leader.Log.LastIndex
         && Servers.TrueForAll(server =>
             !server.IsUp || _isolated.Contains(server) || server.Observe()?.LastApplied == leader.CommitIndex);
 
-    /// <summary>Starts a server that is down, with what is on its disk.</summary>
+    /// <summary>Starts a stopped server from the contents of its disk.</summary>
     public void Start(SimulatedServer server)
     {
         if (server.IsUp || _decommissioned.Contains(server))
@@ -110,7 +109,7 @@ internal sealed class SimulatedGroup
         });
     }
 
-    /// <summary>A server's process dies at once. Its disk keeps the confirmed writes.</summary>
+    /// <summary>Kills a server's process immediately. Its disk keeps all acknowledged writes.</summary>
     public void Kill(SimulatedServer server)
     {
         if (server.IsUp)
@@ -118,7 +117,7 @@ internal sealed class SimulatedGroup
             _world.Note(server.Life!, "is killed");
             server.End(_world);
 
-            // The end of a real process would close its files.
+            // A real process would have its files closed on exit.
             (server.StateMachine as IDurableStateMachine)?.Dispose();
         }
     }
@@ -130,7 +129,7 @@ internal sealed class SimulatedGroup
         Kill(server);
     }
 
-    /// <summary>Cuts a server off from the others.</summary>
+    /// <summary>Isolates a server from the others with a network partition.</summary>
     public void Isolate(SimulatedServer server)
     {
         if (_isolated.Add(server))
@@ -139,7 +138,7 @@ internal sealed class SimulatedGroup
         }
     }
 
-    /// <summary>Connects a server with the others again.</summary>
+    /// <summary>Reconnects an isolated server to the others.</summary>
     public void Reconnect(SimulatedServer server)
     {
         if (_isolated.Remove(server))
@@ -148,14 +147,13 @@ internal sealed class SimulatedGroup
         }
     }
 
-    /// <summary>A client asks a server.</summary>
-    /// <param name="server">The server.</param>
-    /// <param name="request">The request.</param>
-    /// <param name="onAnswer">Takes the answer, which may never come.</param>
+    /// <summary>
+    /// Sends a client request to a server. The callback is never invoked if the request or the response is lost.
+    /// </summary>
     public void Ask(SimulatedServer server, IRaftRequest request, Action<object> onAnswer) => Network.Request(
         server, request, new ClientRef(_world, Network, $"client-{++_requests}", onAnswer), static _ => { });
 
-    /// <summary>The state of each server, for people.</summary>
+    /// <summary>Describes the state of each server, for failure messages.</summary>
     public string InWords() => string.Join("; ", Servers.Select(server => server.Observe() is { } state
         ? $"{server.Id} is {state.Role} in term {state.Term}, has applied {state.LastApplied} of {state.Log.LastIndex} entries"
             + (_isolated.Contains(server) ? ", and is isolated" : string.Empty)

@@ -2,8 +2,8 @@ using Raft.Actors.Client;
 
 namespace Raft.TestKit.Groups;
 
-/// <summary>A typed client whose tasks are complete when they are returned.</summary>
-/// <param name="ask">Asks the group for at most some time, and returns the answer or a failure.</param>
+/// <summary>A typed client that runs each request synchronously and returns a completed task.</summary>
+/// <param name="ask">Sends a request to the group with a timeout, and returns the response or a failure.</param>
 internal sealed class TestClient<TCommand, TResult>(Func<IRaftRequest, TimeSpan, object> ask) : IRaftGroup<TCommand, TResult>
     where TCommand : notnull
 {

@@ -3,31 +3,33 @@ using Raft.TestKit.Checking;
 
 namespace Raft.TestKit.Histories;
 
-/// <summary>The commands that the servers of a group have applied. All of them must have answered alike.</summary>
-/// <param name="describe">Puts a command into words.</param>
+/// <summary>
+/// Records the commands that a group's servers apply, and checks that all servers return the same result for each index.
+/// </summary>
+/// <param name="describe">Formats a command for failure messages.</param>
 internal sealed class AppliedLog(Func<object, string> describe)
 {
     private readonly SortedDictionary<long, AppliedEntry> _entries = [];
 
-    /// <summary>The flaw that was found; null while there is none.</summary>
+    /// <summary>The first failure found, or null if there is none.</summary>
     public Flaw? Flaw { get; private set; }
 
-    /// <summary>The applied commands, in the order of the log.</summary>
+    /// <summary>The applied commands, in log order.</summary>
     public IEnumerable<AppliedEntry> Entries => _entries.Values;
 
-    /// <summary>How many restores of snapshots there were.</summary>
+    /// <summary>The number of snapshot restores.</summary>
     public int Restores { get; set; }
 
-    /// <summary>Puts a command or query into words, whoever sent it as whatever bytes.</summary>
+    /// <summary>Formats a command or query. Raw bytes are normalized to <c>byte[]</c> first.</summary>
     public string Describe(object asked) => describe(asked is ReadOnlyMemory<byte> bytes ? bytes.ToArray() : asked);
 
-    /// <summary>The first thing that is wrong counts.</summary>
+    /// <summary>Records a failure, unless one has already been recorded.</summary>
     public void Report(Flaw flaw) => Flaw ??= flaw;
 
     /// <summary>The entry at an index, if a server has applied it.</summary>
     public AppliedEntry? Find(long index) => _entries.GetValueOrDefault(index);
 
-    /// <summary>A server applies commands, at once as it does in a real group.</summary>
+    /// <summary>Applies a batch of commands on one server, as a real group does, and records the results.</summary>
     public void Apply(string server, IStateMachine machine, ReadOnlySpan<Command> commands, Span<object?> results)
     {
         var texts = new string[commands.Length];
@@ -63,7 +65,7 @@ internal sealed class AppliedLog(Func<object, string> describe)
         }
     }
 
-    /// <summary>A server shows a configuration to its state machine.</summary>
+    /// <summary>Notifies a server's state machine of a configuration entry, and records the entry.</summary>
     public void Show(string server, IConfigurationObserver machine, long index, Configuration configuration)
     {
         machine.OnConfiguration(index, configuration);
@@ -90,10 +92,10 @@ internal sealed class AppliedLog(Func<object, string> describe)
     }
 }
 
-/// <summary>An entry as the first server applied it.</summary>
-/// <param name="Index">Its index.</param>
-/// <param name="Server">That server.</param>
-/// <param name="Text">Its text.</param>
-/// <param name="Answer">The state machine's answer.</param>
-/// <param name="Replay">Applies it to another state machine, and returns what that one answers.</param>
+/// <summary>A log entry as recorded by the first server that applied it.</summary>
+/// <param name="Index">The entry's log index.</param>
+/// <param name="Server">The server that applied it first.</param>
+/// <param name="Text">The formatted command.</param>
+/// <param name="Answer">The formatted result.</param>
+/// <param name="Replay">Applies the entry to another state machine, and returns the formatted result.</param>
 internal sealed record AppliedEntry(long Index, string Server, string Text, string Answer, Func<IStateMachine, string> Replay);

@@ -4,14 +4,14 @@ using Raft.TestKit.World;
 
 namespace Raft.TestKit.Histories;
 
-/// <summary>The answer that a client got.</summary>
-/// <param name="Index">The entry that its command became, or up to which the state that answered it had applied the log.</param>
-/// <param name="Text">The command or query.</param>
-/// <param name="Answer">The answer.</param>
-/// <param name="Query">The query; null for a command.</param>
+/// <summary>A result that a client received.</summary>
+/// <param name="Index">For a command, its log index. For a query, the last index applied to the state that served it.</param>
+/// <param name="Text">The formatted command or query.</param>
+/// <param name="Answer">The formatted result.</param>
+/// <param name="Query">The query, or null for a command.</param>
 internal sealed record ToldAnswer(long Index, string Text, string Answer, object? Query);
 
-/// <summary>Clients that send commands and queries, and remember what they were told.</summary>
+/// <summary>Simulated clients that send commands and queries, and record the results.</summary>
 internal sealed class RecordedClients
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(3);
@@ -36,10 +36,10 @@ internal sealed class RecordedClients
         }
     }
 
-    /// <summary>All that they were told.</summary>
+    /// <summary>All results that the clients have received.</summary>
     public List<ToldAnswer> Told { get; } = [];
 
-    /// <summary>They ask nothing more.</summary>
+    /// <summary>Stops sending requests.</summary>
     public void End() => _isOver = true;
 
     private void Think(ServerId leader) => _world.Schedule(_random.Around(TimeSpan.FromMilliseconds(50)), null, () =>
@@ -75,8 +75,8 @@ internal sealed class RecordedClients
     }
 
     /// <summary>
-    /// A call that began after another one had returned must come after it in the log: so the history is linearizable if the
-    /// log's order explains the answers.
+    /// Records a result and checks real-time order: a request sent after another one completed must come after it in the log.
+    /// Given that, the history is linearizable if replaying the log reproduces the results.
     /// </summary>
     private void Hear(object answer, object asked, object? query, long earliest)
     {

@@ -2,11 +2,13 @@ using Raft.Actors.StateMachine;
 
 namespace Raft.TestKit.Histories;
 
-/// <summary>A user's state machine on a server. Each applied command is written down.</summary>
+/// <summary>
+/// Wraps the state machine under test on one server, and records each applied command in the <see cref="AppliedLog"/>.
+/// </summary>
 internal sealed class RecordedMachine(string server, IStateMachine machine, AppliedLog log)
     : IStateMachine, IVersionedStateMachine, ITimedStateMachine, IConfigurationObserver, IRestoreObserver
 {
-    /// <summary>The user's own.</summary>
+    /// <summary>The wrapped state machine.</summary>
     public IStateMachine Machine => machine;
 
     public int SupportedVersion => (machine as IVersionedStateMachine)?.SupportedVersion ?? 0;

@@ -1,8 +1,8 @@
 namespace Raft.TestKit.Journal;
 
 /// <summary>
-/// The present content of a server's journal: the term, each vote that was ever cast, and the log. An entry that was
-/// compacted away stays here, for it is in a snapshot.
+/// A model of a server's durable Raft state, for invariant checks: the term, every vote ever cast, and the log. Compacted
+/// entries are kept here, because a snapshot still covers them.
 /// </summary>
 internal sealed class DurableLog
 {
@@ -11,21 +11,21 @@ internal sealed class DurableLog
 
     public long Term { get; private set; }
 
-    /// <summary>Whose journal it is; none before its first event.</summary>
+    /// <summary>The journal's identity, or none before its first event.</summary>
     public JournalIdentity Journal { get; private set; }
 
-    /// <summary>The highest number that a snapshot was begun with.</summary>
+    /// <summary>The highest snapshot number that has been started.</summary>
     public long SnapshotNumber { get; private set; }
 
     public long LastIndex => _entries.Count;
 
     public EntryIdentity this[long index] => _entries[(int)index - 1];
 
-    /// <summary>The term of the entry at an index; null where there is none.</summary>
+    /// <summary>Returns the term of the entry at an index, or null if there is no such entry.</summary>
     public long? TermAt(long index) =>
         index == 0 ? 0 : index > 0 && index <= _entries.Count ? _entries[(int)index - 1].Term : null;
 
-    /// <summary>Whom the server voted for in a term.</summary>
+    /// <summary>Returns the candidate that the server voted for in a term.</summary>
     public ServerId VoteIn(long term) => _votes.GetValueOrDefault(term);
 
     public void Change(HardStateChanged change)
@@ -51,7 +51,9 @@ internal sealed class DurableLog
         _entries.AddRange(appended.Entries.Select(EntryIdentity.Of));
     }
 
-    /// <summary>A snapshot took the place of the whole log: it stands for what was committed up to its index.</summary>
+    /// <summary>
+    /// Replaces the whole log after a snapshot is installed. The snapshot represents the entries committed up to its index.
+    /// </summary>
     public void Replace(IEnumerable<EntryIdentity> committed)
     {
         _entries.Clear();

@@ -2,9 +2,9 @@ using Raft.TestKit.World;
 
 namespace Raft.TestKit.Journal;
 
-/// <summary>An entry as the rules compare it.</summary>
-/// <param name="Term">Its term.</param>
-/// <param name="Content">A digest of all else.</param>
+/// <summary>A fingerprint of a log entry, which the invariant checks compare.</summary>
+/// <param name="Term">The entry's term.</param>
+/// <param name="Content">A digest of the entry's other fields.</param>
 internal readonly record struct EntryIdentity(long Term, ulong Content)
 {
     public static EntryIdentity Of(LogEntry entry) => new(

@@ -4,12 +4,12 @@ using Raft.TestKit.World;
 
 namespace Raft.TestKit.Journal;
 
-/// <summary>How a disk behaves; the rates hold for each write.</summary>
+/// <summary>The latency and fault settings of a simulated disk. Rates are probabilities per write.</summary>
 internal sealed record DiskFaults
 {
     public TimeSpan WriteTime { get; init; } = TimeSpan.FromMicroseconds(300);
 
-    /// <summary>Now and then a write takes up to this much longer.</summary>
+    /// <summary>The maximum extra latency of a slow write.</summary>
     public TimeSpan SlowWriteTime { get; init; } = TimeSpan.FromMilliseconds(100);
 
     public double SlowWriteRate { get; init; }
@@ -18,22 +18,25 @@ internal sealed record DiskFaults
 
     public double RejectRate { get; init; }
 
-    /// <summary>How often the process dies between the beginning of a write and the time just behind its answer.</summary>
+    /// <summary>
+    /// The probability that the process crashes between the start of a write and just after its acknowledgement.
+    /// </summary>
     public double CrashRate { get; init; }
 
-    /// <summary>Whether a crash undoes every write under way; else it is left to chance how many of them.</summary>
+    /// <summary>Whether a crash loses every write in flight. Otherwise it loses a random number of them.</summary>
     public bool LosesWritesInACrash { get; init; }
 
     /// <summary>
-    /// Whether votes are gone when the journal is read: no fault that a server could bear, but a bug for tests to find.
+    /// Whether votes are dropped when the journal is replayed. Raft cannot tolerate this; it is a deliberate bug that the
+    /// checks must detect.
     /// </summary>
     public bool ForgetsVotes { get; init; }
 }
 
-/// <summary>A server's disk, which outlives the server. Writes are made one after the other, each whole or not at all.</summary>
+/// <summary>A server's simulated disk, which survives restarts. Writes are sequential and atomic.</summary>
 internal sealed class SimulatedDisk
 {
-    /// <summary>The plugins' circuit breaker: what takes longer is told as failed.</summary>
+    /// <summary>The timeout of the plugins' circuit breaker. A slower write is reported as failed.</summary>
     public static readonly TimeSpan BreakerTimeout = TimeSpan.FromSeconds(10);
 
     private readonly SimulatedWorld _world;
@@ -54,66 +57,69 @@ internal sealed class SimulatedDisk
 
     public DiskFaults Faults { get; set; } = new();
 
-    /// <summary>Until then no write to the journal is done.</summary>
+    /// <summary>The virtual time until which no journal write completes.</summary>
     public long StalledUntil { get; set; }
 
-    /// <summary>Until then every write and every read fails.</summary>
+    /// <summary>The virtual time until which every write and read fails.</summary>
     public long FailingUntil { get; set; }
 
-    /// <summary>Whether the process dies around the next write.</summary>
+    /// <summary>The point in the next write, if any, at which the process crashes.</summary>
     public CrashPoint CrashAtNextWrite { get; set; }
 
     public DurableLog Durable { get; } = new();
 
     /// <summary>
-    /// Whether it holds another group's data: nothing that its server does with it is this group's, and nobody may heed it.
+    /// Whether the disk holds another group's data. The server's use of it does not belong to this group, and must be
+    /// ignored.
     /// </summary>
     public bool IsForeign { get; init; }
 
-    /// <summary>The server's snapshot store, in another file.</summary>
+    /// <summary>The server's snapshot store, modeled as a separate file.</summary>
     public required SimulatedSnapshots Snapshots { get; init; }
 
-    /// <summary>The state of a state machine that keeps it on disk.</summary>
+    /// <summary>The on-disk state of a durable state machine.</summary>
     public SimulatedState State { get; }
 
-    /// <summary>The entries that were committed up to an index, which a snapshot stands for.</summary>
+    /// <summary>Returns the entries committed up to an index, which a snapshot at that index represents.</summary>
     public required Func<long, IEnumerable<EntryIdentity>> CommittedUpTo { get; init; }
 
     public long HighestSequenceNr { get; private set; }
 
     public long Writes { get; private set; }
 
-    /// <summary>How many writes a crash undid.</summary>
+    /// <summary>The number of writes lost in crashes.</summary>
     public long LostWrites { get; private set; }
 
-    /// <summary>Asks for a crash while a write is under way.</summary>
+    /// <summary>Crashes an incarnation. Called while a write is in flight.</summary>
     public required Action<Life> Crash { get; init; }
 
-    /// <summary>Called before an event changes what is durable.</summary>
+    /// <summary>Called just before an event becomes durable.</summary>
     public required Action<IJournalEvent> BecomesDurable { get; init; }
 
     /// <summary>
-    /// Whether a write of which nobody expects anything any more may still be made, after the journal was read anew: so it is
-    /// with a database, whose transaction outlives the patience of the plugin. Else whoever reads waits for all that was
-    /// begun.
+    /// Whether a write that was reported as failed may still become durable after the journal has been replayed, as with a
+    /// database transaction that outlives the plugin's timeout. Otherwise a replay waits for all writes in flight.
     /// </summary>
     public bool WritesMayComeLate { get; init; }
 
     /// <summary>
-    /// Whether such a write was made since the journal was last read: its reader knows less than the disk, and cannot write.
+    /// Whether a late write became durable after the last replay. The node has then not seen everything on the disk, and its
+    /// next write fails.
     /// </summary>
     public bool IsAheadOfItsReader { get; private set; }
 
-    /// <summary>How many writes came late, and how many were refused since their place was taken.</summary>
+    /// <summary>
+    /// The number of writes that became durable late, or were refused because their sequence number was taken.
+    /// </summary>
     public long LateWrites { get; private set; }
 
     public bool IsFailing => FailingUntil > _world.Now;
 
-    /// <summary>When the journal can be read.</summary>
+    /// <summary>The delay until the journal can be replayed.</summary>
     public TimeSpan ReadableIn =>
         WritesMayComeLate ? TimeSpan.Zero : new(Math.Max(0, Math.Max(_busyUntil, StalledUntil) - _world.Now));
 
-    /// <summary>Draws what becomes of the next write.</summary>
+    /// <summary>Randomly chooses the outcome of the next write.</summary>
     public WriteFate DrawFate()
     {
         if (IsFailing)
@@ -132,17 +138,17 @@ internal sealed class SimulatedDisk
         return _random.Chance(Faults.RejectRate) ? WriteFate.IsRejected : WriteFate.Succeeds;
     }
 
-    /// <summary>Journal and snapshot store do nothing until then.</summary>
+    /// <summary>Stalls the journal and the snapshot store until the given virtual time.</summary>
     public void Stall(long until) => (StalledUntil, Snapshots.StalledUntil) = (until, until);
 
-    /// <summary>How long an answer takes that says nothing about the disk.</summary>
+    /// <summary>Returns a random response latency that is independent of the disk's speed.</summary>
     public TimeSpan DrawDelay() => _random.Between(TimeSpan.FromMicroseconds(20), TimeSpan.FromMilliseconds(2));
 
-    /// <summary>Puts events there before there is a server.</summary>
+    /// <summary>Preloads events before the server first starts.</summary>
     public void BeginWith(IEnumerable<IJournalEvent> events) =>
         Store(new PendingWrite([.. events.Select((change, place) => ToRow(new Persistent(change, place + 1)))]));
 
-    /// <summary>Begins a write.</summary>
+    /// <summary>Starts a write.</summary>
     public PendingWrite Write(Life life, ImmutableArray<IPersistentRepresentation> events, WriteFate fate)
     {
         var start = Math.Max(Math.Max(_world.Now, _busyUntil), StalledUntil);
@@ -165,7 +171,7 @@ internal sealed class SimulatedDisk
         var madeIn = durableIn;
         if (WritesMayComeLate && (durableIn > BreakerTimeout || fate == WriteFate.FailsAndIsWrittenLate))
         {
-            // Those that come after do not wait for it either.
+            // A late write does not delay subsequent writes.
             madeIn += _random.Between(TimeSpan.Zero, TimeSpan.FromSeconds(4));
         }
         else
@@ -193,7 +199,7 @@ internal sealed class SimulatedDisk
         return write;
     }
 
-    /// <summary>The journal is read from its beginning.</summary>
+    /// <summary>Records the start of a journal replay.</summary>
     public void BeginReading()
     {
         _readers++;
@@ -201,7 +207,7 @@ internal sealed class SimulatedDisk
     }
 
     /// <summary>Deletes the events up to a sequence number, in one transaction.</summary>
-    /// <returns>After what time it is done.</returns>
+    /// <returns>The time until the deletion completes.</returns>
     public TimeSpan Delete(Life life, long toSequenceNr)
     {
         var takes = _random.Between(Faults.WriteTime / 5, Faults.WriteTime * 2);
@@ -225,7 +231,7 @@ internal sealed class SimulatedDisk
         return takes;
     }
 
-    /// <summary>The process died: of the writes under way, those before some point were made and the others were not.</summary>
+    /// <summary>Handles a process crash: a prefix of the writes in flight becomes durable, and the others are lost.</summary>
     public void OnCrash()
     {
         var made = Faults.LosesWritesInACrash || _random.Chance(0.5) ? 0 : _random.Next(_pending.Count + 1);
@@ -247,7 +253,7 @@ internal sealed class SimulatedDisk
         State.OnCrash(Faults.LosesWritesInACrash);
     }
 
-    /// <summary>Reads the events of a range, each made anew from its bytes.</summary>
+    /// <summary>Reads a range of events, deserializing each from its stored bytes.</summary>
     public IEnumerable<IPersistentRepresentation> Read(string persistenceId, long from, long to, long max)
     {
         foreach (var (sequenceNr, row) in _rows)
@@ -277,8 +283,8 @@ internal sealed class SimulatedDisk
 
     private void Store(PendingWrite write)
     {
-        // A journal holds one event of each number (in a database, by a unique index): of two writers in one place the first
-        // one wins.
+        // A journal holds one event per sequence number (a database enforces this with a unique index), so the first writer
+        // wins.
         if (write.Rows[0].SequenceNr <= HighestSequenceNr)
         {
             write.IsRefused = true;
@@ -353,48 +359,48 @@ internal sealed class SimulatedDisk
 
 }
 
-/// <summary>A write under way: made whole or not at all.</summary>
+/// <summary>An atomic write in flight.</summary>
 internal sealed class PendingWrite(ImmutableArray<Row> rows)
 {
     public ImmutableArray<Row> Rows => rows;
 
-    /// <summary>When it is made, as far as whoever asked for it is concerned.</summary>
+    /// <summary>The time until the write is durable, as seen by the writer.</summary>
     public TimeSpan DurableIn { get; init; }
 
-    /// <summary>How often the journal had been read when it was begun.</summary>
+    /// <summary>The number of journal replays that had started when the write started.</summary>
     public long Reader { get; init; }
 
-    /// <summary>Whether its place in the journal was taken.</summary>
+    /// <summary>Whether the write was refused because its sequence number was taken.</summary>
     public bool IsRefused { get; set; }
 }
 
-/// <summary>An event on a disk.</summary>
+/// <summary>A serialized event on a simulated disk.</summary>
 internal sealed record Row(long SequenceNr, string Manifest, byte[] Bytes);
 
-/// <summary>Where in a write a process dies.</summary>
+/// <summary>The point in a write at which the process crashes.</summary>
 internal enum CrashPoint
 {
     None,
 
-    /// <summary>Nothing of it is found later.</summary>
+    /// <summary>Before the write is durable, so it is lost.</summary>
     BeforeItIsMade,
 
-    /// <summary>It is found later, but the process has told nobody.</summary>
+    /// <summary>After the write is durable, but before it is acknowledged.</summary>
     BeforeItIsAnswered,
 }
 
-/// <summary>The fate of a write.</summary>
+/// <summary>The outcome of a simulated write.</summary>
 internal enum WriteFate
 {
     Succeeds,
 
-    /// <summary>The disk says that it failed, and it did.</summary>
+    /// <summary>The write is reported as failed, and is not stored.</summary>
     Fails,
 
-    /// <summary>The disk says that it failed, and yet the next reader finds it.</summary>
+    /// <summary>The write is reported as failed, but the next replay finds it.</summary>
     FailsButIsWritten,
 
-    /// <summary>The disk says that it failed, and yet it is written later, perhaps behind the next reader's back.</summary>
+    /// <summary>The write is reported as failed, but is stored later, possibly after the next replay.</summary>
     FailsAndIsWrittenLate,
 
     IsRejected,

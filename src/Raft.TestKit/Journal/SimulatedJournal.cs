@@ -5,8 +5,9 @@ using Raft.TestKit.World;
 namespace Raft.TestKit.Journal;
 
 /// <summary>
-/// The journal plugin of a world. It answers Akka.Persistence's protocol itself: AsyncWriteJournal runs on tasks, real
-/// timers and a circuit breaker by the real clock. That breaker is imitated: what takes 10 s is told as failed.
+/// The journal plugin of a simulated world. It implements the Akka.Persistence protocol directly, because AsyncWriteJournal
+/// uses tasks, real timers and a real-time circuit breaker. The breaker is emulated: a write that takes longer than 10 s is
+/// reported as failed.
 /// </summary>
 internal sealed class SimulatedJournal : WriteJournalBase
 {
@@ -175,12 +176,12 @@ internal sealed class SimulatedJournal : WriteJournalBase
     }
 }
 
-/// <summary>A fault that the simulation made: every other exception in an actor is a bug.</summary>
+/// <summary>A fault injected by the simulation. Any other exception in an actor is a bug.</summary>
 internal sealed class SimulatedFaultException(string message) : Exception(message)
 {
     /// <summary>
-    /// Whether an exception is the doing of the simulation: a fault, or the end of Akka.Persistence's patience with a process
-    /// that was frozen while it read its journal (seed 731015718). The supervisor starts that node anew.
+    /// Returns whether the simulation caused an exception: either an injected fault, or an Akka.Persistence recovery timeout
+    /// in a process that was frozen during replay (seed 731015718). The supervisor restarts such a node.
     /// </summary>
     public static bool IsMade(Exception cause) =>
         cause.GetBaseException() is SimulatedFaultException or RecoveryTimedOutException;

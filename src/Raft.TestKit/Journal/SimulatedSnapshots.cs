@@ -5,27 +5,27 @@ using Raft.TestKit.World;
 
 namespace Raft.TestKit.Journal;
 
-/// <summary>
-/// A server's snapshot store, which outlives the server. Writes go on beside one another, each whole or not at all.
-/// </summary>
+/// <summary>A server's simulated snapshot store, which survives restarts. Writes are concurrent and atomic.</summary>
 internal sealed class SimulatedSnapshots(SimulatedWorld world, string name)
 {
     private readonly SeededRandom _random = SeededRandom.Stream(world.Seed, $"snapshots {name}");
     private readonly SortedList<long, (string Manifest, byte[] Bytes)> _rows = [];
     private readonly List<Action> _pending = [];
 
-    /// <summary>Whether a chunk was ever lost or damaged here.</summary>
+    /// <summary>Whether a stored chunk was ever lost or corrupted.</summary>
     public bool WasDamaged { get; private set; }
 
-    /// <summary>Requests wait until this time.</summary>
+    /// <summary>The virtual time until which requests are stalled.</summary>
     public long StalledUntil { get; set; }
 
-    /// <summary>Whether the store confirms what it does not keep, like a file that was deleted while it is open.</summary>
+    /// <summary>
+    /// Whether the store acknowledges writes without keeping them, like a file that was deleted while open.
+    /// </summary>
     public bool IsUnlinked { get; set; }
 
     public SeededRandom Random => _random;
 
-    /// <summary>Stores or deletes, after a time.</summary>
+    /// <summary>Schedules a save or a deletion, and returns its duration.</summary>
     public TimeSpan Change(Life life, DiskFaults faults, Action change)
     {
         var takes = _random.Between(faults.WriteTime / 5, faults.WriteTime * 2);
@@ -53,7 +53,7 @@ internal sealed class SimulatedSnapshots(SimulatedWorld world, string name)
         }
     }
 
-    /// <summary>All that it holds is gone, and so is what it will be given until the server restarts.</summary>
+    /// <summary>Discards all stored chunks, and all further writes until the server restarts.</summary>
     public void Unlink()
     {
         (IsUnlinked, WasDamaged) = (true, true);
@@ -62,7 +62,9 @@ internal sealed class SimulatedSnapshots(SimulatedWorld world, string name)
 
     public void Remove(long sequenceNr) => _rows.Remove(sequenceNr);
 
-    /// <summary>The newest row at or below a sequence number, as the stores of Akka.Persistence.Sql find it.</summary>
+    /// <summary>
+    /// Returns the newest row at or below a sequence number, as the Akka.Persistence.Sql snapshot stores do.
+    /// </summary>
     public (long SequenceNr, string Manifest, byte[] Bytes)? FindAtOrBelow(long sequenceNr)
     {
         var place = _rows.Count - 1;
@@ -74,7 +76,7 @@ internal sealed class SimulatedSnapshots(SimulatedWorld world, string name)
         return place < 0 ? null : (_rows.Keys[place], _rows.Values[place].Manifest, _rows.Values[place].Bytes);
     }
 
-    /// <summary>The process died: what was under way was done or was not.</summary>
+    /// <summary>Handles a process crash: each change in flight is randomly applied or lost.</summary>
     public void OnCrash()
     {
         foreach (var change in _pending)
@@ -89,13 +91,13 @@ internal sealed class SimulatedSnapshots(SimulatedWorld world, string name)
         IsUnlinked = false;
     }
 
-    /// <summary>Of how many snapshots something is stored.</summary>
+    /// <summary>The number of snapshots that have at least one stored chunk.</summary>
     public int Count => _rows.Keys.Select(static sequenceNr => SnapshotKeys.Parse(sequenceNr).Number).Distinct().Count();
 
-    /// <summary>How many chunks are stored.</summary>
+    /// <summary>The number of stored chunks.</summary>
     public int Chunks => _rows.Count;
 
-    /// <summary>A row is lost, or one of its bytes is another.</summary>
+    /// <summary>Deletes a row, or flips a bit in it.</summary>
     public void Damage(double where, bool isLost)
     {
         if (_rows.Count == 0)
@@ -119,7 +121,8 @@ internal sealed class SimulatedSnapshots(SimulatedWorld world, string name)
 }
 
 /// <summary>
-/// The snapshot store plugin of a world. It answers Akka.Persistence's protocol itself, without tasks and real timers.
+/// The snapshot store plugin of a simulated world. It implements the Akka.Persistence protocol directly, without tasks or
+/// real timers.
 /// </summary>
 internal sealed class SimulatedSnapshotStore : UntypedActor
 {
@@ -166,7 +169,7 @@ internal sealed class SimulatedSnapshotStore : UntypedActor
         var (sender, self) = (Sender, Self);
         if (disk.IsFailing || snapshots.Random.Chance(disk.Faults.FailRate))
         {
-            // Told as failed, and yet it may be there.
+            // The change is reported as failed, but may have been applied.
             if (snapshots.Random.Chance(0.5))
             {
                 change();

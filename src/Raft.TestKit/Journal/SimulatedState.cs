@@ -2,22 +2,24 @@ using Raft.TestKit.World;
 
 namespace Raft.TestKit.Journal;
 
-/// <summary>A commit of a state on disk.</summary>
-/// <param name="Bookmark">The library's part.</param>
-/// <param name="Content">The state machine's part, which never changes.</param>
+/// <summary>A commit of a durable state machine.</summary>
+/// <param name="Bookmark">The bookmark that the library stores with the commit.</param>
+/// <param name="Content">The state machine's data, which is immutable.</param>
 internal sealed record StateCommit(ReadOnlyMemory<byte> Bookmark, object Content);
 
-/// <summary>The files of a state on disk. A crash takes them back to any commit since the last sync.</summary>
+/// <summary>
+/// The simulated files of a durable state machine. A crash rolls them back to any commit since the last sync.
+/// </summary>
 internal sealed class SimulatedState(SeededRandom random)
 {
-    // The synced commit and all later ones. Null stands for a new state.
+    // The last synced commit and all later ones. Null represents an empty state.
     private readonly List<StateCommit?> _commits = [null];
     private bool _isDeleted;
 
-    /// <summary>The commit that a power failure leaves for certain.</summary>
+    /// <summary>The last commit that is guaranteed to survive a power failure.</summary>
     public StateCommit? Synced => _commits[0];
 
-    /// <summary>The last commit, for a state machine that opens the state.</summary>
+    /// <summary>Opens the state and returns its last commit.</summary>
     public StateCommit? Open()
     {
         if (_isDeleted)
@@ -34,10 +36,13 @@ internal sealed class SimulatedState(SeededRandom random)
 
     public void Sync() => _commits.RemoveRange(0, _commits.Count - 1);
 
-    /// <summary>Somebody deletes the files. A state machine that has them open notices nothing.</summary>
+    /// <summary>Simulates external deletion of the files. A state machine that has them open is unaffected.</summary>
     public void Delete() => _isDeleted = true;
 
-    /// <summary>The commits that survive are not synced for that: perhaps only the process has died.</summary>
+    /// <summary>
+    /// Discards a random suffix of the unsynced commits. The surviving ones remain unsynced, because only the process may
+    /// have crashed.
+    /// </summary>
     public void OnCrash(bool losesAll)
     {
         var left = losesAll ? 1 : random.Pick(1, _commits.Count, 1 + random.Next(_commits.Count));

@@ -1,6 +1,6 @@
 namespace Raft.TestKit.Network;
 
-/// <summary>Messages as a reader of a trace wants them: short, and the same in every run.</summary>
+/// <summary>Formats messages for the trace, concisely and deterministically.</summary>
 internal static class MessageText
 {
     public static string Of(object message) => message switch

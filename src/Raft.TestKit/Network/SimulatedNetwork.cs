@@ -6,14 +6,17 @@ using Raft.TestKit.World;
 
 namespace Raft.TestKit.Network;
 
-/// <summary>How the links behave; each message draws for itself, so that messages overtake one another.</summary>
+/// <summary>
+/// The latency and fault settings of a simulated network. Each message gets its own random delay, so messages can be
+/// reordered.
+/// </summary>
 internal sealed record NetworkFaults
 {
     public TimeSpan MinDelay { get; init; } = TimeSpan.FromMicroseconds(100);
 
     public TimeSpan MaxDelay { get; init; } = TimeSpan.FromMilliseconds(2);
 
-    /// <summary>How often a message is on its way for up to <see cref="LongDelay"/>.</summary>
+    /// <summary>The probability that a message is delayed by up to <see cref="LongDelay"/>.</summary>
     public double LongDelayRate { get; init; }
 
     public TimeSpan LongDelay { get; init; } = TimeSpan.FromMilliseconds(500);
@@ -24,40 +27,43 @@ internal sealed record NetworkFaults
 }
 
 /// <summary>
-/// The network between servers, and between clients and servers. Every message passes through the real serializer. Answers to
-/// what came over a link go back over it, and reach nobody when the asking life is over.
+/// The simulated network between servers, and between clients and servers. Every message passes through the real serializer.
+/// A response travels back over the link of its request, and is dropped if the requesting incarnation has ended.
 /// </summary>
 internal sealed class SimulatedNetwork(SimulatedWorld world)
 {
     private readonly SeededRandom _random = SeededRandom.Stream(world.Seed, "network");
     private readonly Dictionary<ServerId, SimulatedServer> _servers = [];
 
-    // How many cuts lie on a link; only asked for single links, never walked through.
+    // The number of overlapping cuts on each link. Only looked up by key, never enumerated, so its order cannot affect
+    // determinism.
     private readonly Dictionary<(ServerId From, ServerId To), int> _cuts = [];
 
-    // Only asked for single links, never walked through.
+    // Only looked up by key, never enumerated.
     private readonly Dictionary<(ServerId From, ServerId To), TimeSpan> _delays = [];
     private readonly List<(ServerId From, ServerId To, Func<IPeerMessage, bool> IsDropped)> _drops = [];
 
     public NetworkFaults Faults { get; set; } = new();
 
-    /// <summary>Set: no other server's campaign is heard.</summary>
+    /// <summary>If set, the vote and pre-vote requests of all other servers are dropped.</summary>
     public ServerId OnlyCandidate { get; set; }
 
-    /// <summary>A server's message as it is sent, and the name of the actor that is answered, if one is.</summary>
+    /// <summary>
+    /// Called for each peer message that a server sends, with the name of the target actor if the message is a response.
+    /// </summary>
     public required Action<SimulatedServer, IPeerMessage, string?> Said { get; set; }
 
-    /// <summary>An action that runs as soon as a message of a kind is on its way, once.</summary>
+    /// <summary>A one-shot action that runs when the first matching message is sent.</summary>
     public (Func<SimulatedServer, IPeerMessage, bool> IsMeant, Action Then)? OnceSent { get; set; }
 
-    /// <summary>A server is to die in the middle of a handler.</summary>
+    /// <summary>Crashes an incarnation in the middle of a message handler.</summary>
     public required Action<Life> Crash { get; init; }
 
     public long Delivered { get; private set; }
 
     /// <summary>
-    /// How many messages were lost; on links that are cut, only those that a client waits for (requests that were passed on, and
-    /// their answers).
+    /// The number of lost messages. On a cut link, only messages that a client waits for are counted: forwarded requests and
+    /// their responses.
     /// </summary>
     public long Lost { get; private set; }
 
@@ -67,7 +73,7 @@ internal sealed class SimulatedNetwork(SimulatedWorld world)
 
     public IPeerResolver ResolverOf(SimulatedServer server, Life life) => new Resolver(this, server, life);
 
-    /// <summary>Starts the pulse of a server's process, whose messages travel over this network.</summary>
+    /// <summary>Starts the coalesced heartbeat actor of a server's process, connected to this network.</summary>
     public IActorRef StartPulse(SimulatedServer server, Life life) => life.Pulse = world.Spawn(
         life,
         PulseActor.Props(
@@ -77,10 +83,10 @@ internal sealed class SimulatedNetwork(SimulatedWorld world)
 
     public void Cut(ServerId from, ServerId to) => _cuts[(from, to)] = _cuts.GetValueOrDefault((from, to)) + 1;
 
-    /// <summary>Takes one cut from a link.</summary>
+    /// <summary>Removes one cut from a link.</summary>
     public void Mend(ServerId from, ServerId to) => _cuts[(from, to)] = Math.Max(0, _cuts.GetValueOrDefault((from, to)) - 1);
 
-    /// <summary>Takes all cuts, drops and delays from all links.</summary>
+    /// <summary>Removes all cuts, drop rules and delays from all links.</summary>
     public void MendAll()
     {
         OnceSent = null;
@@ -89,19 +95,21 @@ internal sealed class SimulatedNetwork(SimulatedWorld world)
         _delays.Clear();
     }
 
-    /// <summary>Some messages of a link are lost.</summary>
+    /// <summary>Drops the messages on a link that match a predicate.</summary>
     public void Drop(ServerId from, ServerId to, Func<IPeerMessage, bool> isDropped) => _drops.Add((from, to, isDropped));
 
-    /// <summary>A message on a link takes so much longer.</summary>
+    /// <summary>Sets the extra delay of a link.</summary>
     public void Delay(ServerId from, ServerId to, TimeSpan by) => _delays[(from, to)] = by;
 
-    /// <summary>A message on a link takes so much longer than now; a negative time takes that back.</summary>
+    /// <summary>Adds to the extra delay of a link. A negative value undoes an earlier addition.</summary>
     public void AddDelay(ServerId from, ServerId to, TimeSpan by) =>
         _delays[(from, to)] = _delays.GetValueOrDefault((from, to)) + by;
 
     public bool IsCut(ServerId from, ServerId to) => _cuts.GetValueOrDefault((from, to)) > 0;
 
-    /// <summary>A client's request to whichever life of a server's supervisor it finds there.</summary>
+    /// <summary>
+    /// Sends a client request to the supervisor of whichever incarnation of the server is running when it arrives.
+    /// </summary>
     public void Request(SimulatedServer server, IRaftRequest request, IActorRef client, Action<Life> arrives)
     {
         if (IsLost())
@@ -122,14 +130,14 @@ internal sealed class SimulatedNetwork(SimulatedWorld world)
         }
     }
 
-    /// <summary>A request from within a server's own process.</summary>
+    /// <summary>Delivers a request from within the server's own process, bypassing the network.</summary>
     public void Tell(Life life, IRaftRequest request, IActorRef client)
     {
         life.IsStopping |= request is Shutdown;
         SupervisorOf(life).Tell(request, client);
     }
 
-    /// <summary>A server's answer to a client.</summary>
+    /// <summary>Sends a server's response to a client.</summary>
     public void Answer(Life? from, object answer, Action<object> receive)
     {
         if (from is not { IsAlive: true } || !MayStillSend(from) || IsLost())
@@ -149,7 +157,7 @@ internal sealed class SimulatedNetwork(SimulatedWorld world)
             return;
         }
 
-        // The answer to a request that was passed on is none.
+        // The response to a forwarded request is not a peer message.
         var peerMessage = message as IPeerMessage;
         if (peerMessage is not null)
         {
@@ -171,7 +179,8 @@ internal sealed class SimulatedNetwork(SimulatedWorld world)
 
         var envelope = Serialize(message);
 
-        // A request that is passed on is no peer's business: twice delivered it would be applied twice, and TCP does not do that.
+        // Client traffic is never duplicated: a forwarded request that was delivered twice would be applied twice, and TCP
+        // does not duplicate.
         var copies = !isOfClient && _random.Chance(Faults.DuplicationRate) ? 2 : 1;
         for (var copy = 0; copy < copies; copy++)
         {
@@ -205,7 +214,7 @@ internal sealed class SimulatedNetwork(SimulatedWorld world)
             world.Trace.Line(world.Now, to.Id.Value, $"<- {from.Id} {MessageText.Of(message)}");
         }
 
-        // A client's own reference needs no link: every answer goes over the client's network.
+        // A client's reference needs no link, because it already sends every response over the simulated network.
         var answerTo = sender.IsNobody() || sender is ClientRef
             ? sender
             : new Link(this, to, life, from, new Target(sender, sendingLife));
@@ -213,7 +222,7 @@ internal sealed class SimulatedNetwork(SimulatedWorld world)
         receiver.Tell(message, answerTo);
     }
 
-    /// <summary>A message for a machine that stands still is taken in when it goes on.</summary>
+    /// <summary>If the receiver is frozen, reschedules the delivery for when it resumes and returns true.</summary>
     private bool Waits(Life life, Action arrive)
     {
         if (life.FrozenUntil <= world.Now)
@@ -253,7 +262,10 @@ internal sealed class SimulatedNetwork(SimulatedWorld world)
         return _random.Chance(Faults.LongDelayRate) ? delay + _random.Between(TimeSpan.Zero, Faults.LongDelay) : delay;
     }
 
-    /// <summary>A life that is to die in the middle of a handler dies before this message leaves.</summary>
+    /// <summary>
+    /// Counts down to a scheduled mid-handler crash, which happens before this message is sent. Returns whether the
+    /// incarnation is still alive.
+    /// </summary>
     private bool MayStillSend(Life life)
     {
         if (life.SendsUntilCrash > 0 && --life.SendsUntilCrash == 0)
@@ -272,13 +284,15 @@ internal sealed class SimulatedNetwork(SimulatedWorld world)
         return envelope;
     }
 
-    /// <summary>A message on the wire. A decoded message owns its bytes, so each reader gets its own.</summary>
+    /// <summary>
+    /// A serialized message. A deserialized message takes ownership of its buffer, so each read gets its own copy.
+    /// </summary>
     private sealed record Envelope(SerializerWithStringManifest Serializer, string Manifest, byte[] Bytes)
     {
         public object Read() => Serializer.FromBinary((byte[])Bytes.Clone(), Manifest);
     }
 
-    /// <summary>An actor of one life that waits for an answer.</summary>
+    /// <summary>An actor that awaits a response, and the incarnation that it belongs to.</summary>
     private sealed record Target(IActorRef Actor, Life Life);
 
     private sealed class Resolver(SimulatedNetwork network, SimulatedServer self, Life life) : IPeerResolver
@@ -287,7 +301,9 @@ internal sealed class SimulatedNetwork(SimulatedWorld world)
             new Link(network, self, life, network._servers[server.Id], null, server.Address);
     }
 
-    /// <summary>One direction between two servers, as one life of the sender holds it.</summary>
+    /// <summary>
+    /// An actor reference for one direction of a connection between two servers, owned by one incarnation of the sender.
+    /// </summary>
     private sealed class Link(
         SimulatedNetwork network,
         SimulatedServer from,
@@ -305,12 +321,12 @@ internal sealed class SimulatedNetwork(SimulatedWorld world)
     }
 }
 
-/// <summary>A client's address: what is told to it travels over the network to the client.</summary>
-/// <param name="world">The world.</param>
-/// <param name="network">The network.</param>
+/// <summary>The actor reference of a simulated client. Messages sent to it travel over the simulated network.</summary>
+/// <param name="world">The simulated world.</param>
+/// <param name="network">The network that carries the responses.</param>
 /// <param name="name">The client's name.</param>
-/// <param name="receive">Takes an answer that has reached the client.</param>
-/// <param name="said">Runs when a server has said an answer, which may yet be lost.</param>
+/// <param name="receive">Called when a response reaches the client.</param>
+/// <param name="said">Called when a server sends a response, which may still be lost.</param>
 internal sealed class ClientRef(
     SimulatedWorld world, SimulatedNetwork network, string name, Action<object> receive, Action? said = null) : MinimalActorRef
 {

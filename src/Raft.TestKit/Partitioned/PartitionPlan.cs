@@ -5,10 +5,10 @@ using Raft.TestKit.Network;
 
 namespace Raft.TestKit.Partitioned;
 
-/// <summary>The traits of a simulated partitioned state.</summary>
+/// <summary>The size, settings and fault rates of a simulated partitioned state.</summary>
 internal sealed record PartitionPlan(int Servers, int Partitions)
 {
-    /// <summary>How many of the servers are no members at first.</summary>
+    /// <summary>The number of servers that are not initially members.</summary>
     public int Spare { get; init; }
 
     public int Zones { get; init; } = 1;
@@ -21,7 +21,7 @@ internal sealed record PartitionPlan(int Servers, int Partitions)
 
     public NetworkFaults Network { get; init; } = new();
 
-    /// <summary>How often a request of a keeper, planner or mover is on its way for seconds.</summary>
+    /// <summary>The probability that a request from a replica manager, planner or mover is delayed by seconds.</summary>
     public double LateRate { get; init; }
 
     public SnapshotSettings Snapshots { get; init; } = new() { Plugin = GroupPlan.SnapshotPlugin };

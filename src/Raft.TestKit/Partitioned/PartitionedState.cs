@@ -11,7 +11,10 @@ using Raft.TestKit.World;
 
 namespace Raft.TestKit.Partitioned;
 
-/// <summary>The processes of a partitioned state in a world. Each group has a network; a cut goes through all of them.</summary>
+/// <summary>
+/// The simulated processes of a partitioned state. Each Raft group has its own simulated network, and a cut applies to all of
+/// them.
+/// </summary>
 internal sealed class PartitionedState
 {
     public const string Name = "state";
@@ -24,8 +27,11 @@ internal sealed class PartitionedState
     private int _names;
     private bool _isHealed;
 
-    /// <param name="world">Its world. It takes over <see cref="SimulatedWorld.Stepped"/>.</param>
-    /// <param name="plan">Its size and faults.</param>
+    /// <summary>Creates and starts the processes.</summary>
+    /// <param name="world">
+    /// The simulated world. This instance replaces its <see cref="SimulatedWorld.Stepped"/> callback.
+    /// </param>
+    /// <param name="plan">The size, settings and fault rates.</param>
     /// <param name="newSlot">Creates the state machine of a slot.</param>
     public PartitionedState(SimulatedWorld world, PartitionPlan plan, Func<SeededRandom, IStateMachine> newSlot)
     {
@@ -52,12 +58,14 @@ internal sealed class PartitionedState
 
     public Configuration Founders { get; }
 
-    /// <summary>The newest map that any server has applied.</summary>
+    /// <summary>The newest partition map that any server has applied.</summary>
     public PartitionMap Map { get; private set; } = new();
 
     public long Messages => _groups.Values.Sum(static group => group.Network.Delivered);
 
-    /// <summary>Whether all that the map wants is done, and each group's members vote with the disks that they have.</summary>
+    /// <summary>
+    /// Whether the partitions have converged to the map, and every group member is a voter on the disk that it currently has.
+    /// </summary>
     public bool IsSettled => Map is { Owners.IsEmpty: false, Reshaping: null, Move: null }
         && IsWhole(Partition.OfMap, null)
         && Map.Partitions.All(one => one.IsFounded && !Map.IsUnused(one.Id) && one.Replicas.Length == one.Wanted.Length
@@ -99,7 +107,7 @@ internal sealed class PartitionedState
         return (life, World.System.ActorOf(props, life.Name));
     }
 
-    /// <summary>Starts a real client outside of the servers; the result asks it.</summary>
+    /// <summary>Starts a real client outside the servers, and returns a function that sends a request through it.</summary>
     public Action<object, Action<object>> StartClient()
     {
         var (groups, codec) = (GroupsFrom(default), RaftSerialization.CodecOf(World.System));
@@ -130,7 +138,7 @@ internal sealed class PartitionedState
         _groups.Values.ToList().ForEach(group => group.Network.Mend(from, to));
     }
 
-    /// <summary>Ends all faults.</summary>
+    /// <summary>Heals all faults.</summary>
     public void Heal()
     {
         _isHealed = true;

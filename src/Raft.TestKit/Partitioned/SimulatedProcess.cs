@@ -11,7 +11,10 @@ using Raft.TestKit.World;
 
 namespace Raft.TestKit.Partitioned;
 
-/// <summary>A server of a partitioned state: its keeper and planner, and a real node for the map and each replica.</summary>
+/// <summary>
+/// One simulated server of a partitioned state: its replica manager, its planner, and a real node for the map and for each
+/// replica.
+/// </summary>
 internal sealed class SimulatedProcess(PartitionedState state, ServerId id, string zone) : IReplicas
 {
     private readonly List<Life> _own = [];
@@ -53,7 +56,9 @@ internal sealed class SimulatedProcess(PartitionedState state, ServerId id, stri
         state.ServersOf(id).ToList().ForEach(state.MountEmptyDisk);
     }
 
-    /// <summary>Stops the whole process for a while, or only keeper and planner: those go on with what they knew.</summary>
+    /// <summary>
+    /// Pauses the whole process, or only the replica manager and the planner, which then resume with stale knowledge.
+    /// </summary>
     public void Pause(TimeSpan time, bool withNodes)
     {
         foreach (var life in withNodes ? _own.Concat(Running.Select(static server => server.Life!)) : _own)
@@ -75,7 +80,8 @@ internal sealed class SimulatedProcess(PartitionedState state, ServerId id, stri
         var server = state.ServerOf(partition, id);
         if (server.IsUp)
         {
-            // A real node is stopped, and the pulse hears of that. Here its actors merely never run again.
+            // A real node would be stopped, and the coalesced heartbeat actor would be notified. Here its actors simply never
+            // run again, so send the notification explicitly.
             var node = ((ExtendedActorSystem)state.World.System).Provider.ResolveActorRef(state.World.Paths.Node(server.Life!));
             _pulse!.Tell(EndRests.Instance, node);
             server.End(state.World);

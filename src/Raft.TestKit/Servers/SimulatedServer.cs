@@ -5,64 +5,68 @@ using Raft.TestKit.World;
 
 namespace Raft.TestKit.Servers;
 
-/// <summary>A server: its disk, while it is not replaced, and its clock outlive its lives.</summary>
+/// <summary>A simulated server. Its clock, and its disk unless replaced, persist across incarnations.</summary>
 internal sealed class SimulatedServer(ServerId id, double clockRate)
 {
     private readonly List<SimulatedDisk> _disks = [];
 
     public ServerId Id => id;
 
-    /// <summary>The disk that it has now.</summary>
+    /// <summary>The currently mounted disk.</summary>
     public SimulatedDisk Disk => _disks[^1];
 
-    /// <summary>The disks that it has had.</summary>
+    /// <summary>All disks that the server has ever had.</summary>
     public IEnumerable<SimulatedDisk> AllDisks => _disks;
 
-    /// <summary>How many disks it has had.</summary>
+    /// <summary>The number of disks that the server has had.</summary>
     public int Disks => _disks.Count;
 
-    /// <summary>The disk that it had before, if it had another.</summary>
+    /// <summary>The previously mounted disk, if any.</summary>
     public SimulatedDisk? EarlierDisk => _disks.Count > 1 ? _disks[^2] : null;
 
     public double ClockRate => clockRate;
 
     public TimeSpan ClockOffset { get; set; }
 
-    /// <summary>Its present life, or the last one.</summary>
+    /// <summary>The current incarnation, or the last one if the server is down.</summary>
     public Life? Life { get; set; }
 
     public int Lives { get; set; }
 
-    /// <summary>The version of commands that its state machine supports, from its next life on.</summary>
+    /// <summary>The command version that the state machine supports, starting with the next incarnation.</summary>
     public int SupportedVersion { get; set; }
 
-    /// <summary>Its present state machine, or the last one.</summary>
+    /// <summary>The current state machine, or the last one if the server is down.</summary>
     public IStateMachine? StateMachine { get; set; }
 
-    /// <summary>Whether its state machine can apply what others throw at.</summary>
+    /// <summary>Whether this server's state machine can apply poison commands, on which other servers throw.</summary>
     public bool TakesPoison { get; set; }
 
-    /// <summary>How often it moved to another address.</summary>
+    /// <summary>The number of times that the server's address has changed.</summary>
     public int Moves { get; set; }
 
-    /// <summary>Where it is reached now.</summary>
+    /// <summary>The server's current address.</summary>
     public string Address => $"akka.tcp://raft@{id}:{4053 + Moves}";
 
-    /// <summary>The same, as Akka has it.</summary>
+    /// <summary>The server's current address, as an Akka address.</summary>
     public Address AkkaAddress => new("akka.tcp", "raft", id.Value, 4053 + Moves);
 
     public bool IsUp => Life is { IsAlive: true };
 
-    /// <summary>Below this time it is not started again.</summary>
+    /// <summary>The virtual time before which the server must not be restarted.</summary>
     public long DownUntil { get; set; }
 
-    /// <summary>When it got the disk that it has; a loss is not seen by its leader at once.</summary>
+    /// <summary>
+    /// The virtual time at which the current disk was mounted. The leader does not notice a lost disk immediately.
+    /// </summary>
     public long MountedAt { get; private set; } = long.MinValue / 2;
 
-    /// <summary>Starts its process: the actors of its present life.</summary>
-    /// <param name="world">The world.</param>
-    /// <param name="life">Its new life.</param>
-    /// <param name="environment">The node's environment; the parts that all worlds share are added here.</param>
+    /// <summary>Starts the actors of a new incarnation.</summary>
+    /// <param name="world">The simulated world.</param>
+    /// <param name="life">The new incarnation.</param>
+    /// <param name="environment">
+    /// The node's environment. This method adds the parts that are common to all simulations.
+    /// </param>
     public void Begin(SimulatedWorld world, Life life, RaftEnvironment environment)
     {
         Life = life;
@@ -81,20 +85,20 @@ internal sealed class SimulatedServer(ServerId id, double clockRate)
         world.Paths.Add(life, supervisor.Path);
     }
 
-    /// <summary>Its process dies.</summary>
+    /// <summary>Crashes the server's process.</summary>
     public void End(SimulatedWorld world)
     {
         world.End(Life!);
         Disk.OnCrash();
     }
 
-    /// <summary>The present state of its node; null while it is down or reads its journal.</summary>
+    /// <summary>Returns the node's current state, or null while it is down or replaying its journal.</summary>
     public NodeObservation? Observe() =>
         Life is { IsAlive: true, Node: { } node } && node.Observe() is { Role: not RaftRole.Recovering } observation
             ? observation
             : null;
 
-    /// <summary>Gives it a disk; one that it had before comes back.</summary>
+    /// <summary>Mounts a disk, which may be one that the server had before.</summary>
     public void Mount(SimulatedDisk disk, long now)
     {
         MountedAt = now;
@@ -103,13 +107,13 @@ internal sealed class SimulatedServer(ServerId id, double clockRate)
     }
 
     /// <summary>
-    /// The disk with the journal that a configuration knows the server by, in the server or lost; the one that it has where
-    /// none is known.
+    /// Returns the disk, mounted or lost, that holds the journal with a given identity. Returns the current disk if the
+    /// identity is none.
     /// </summary>
     public SimulatedDisk? DiskOf(JournalIdentity journal) =>
         journal.IsNone ? Disk : _disks.Find(disk => disk.Durable.Journal == journal);
 
-    /// <summary>Its wall clock is set to another time; its monotonic clock knows nothing of it.</summary>
+    /// <summary>Steps the server's wall clock. Its monotonic clock is unaffected.</summary>
     public void StepClock(TimeSpan by)
     {
         ClockOffset += by;

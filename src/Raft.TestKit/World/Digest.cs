@@ -2,7 +2,7 @@ using System.Runtime.InteropServices;
 
 namespace Raft.TestKit.World;
 
-/// <summary>Hashes that are the same in every process: .NET's own are salted anew in each.</summary>
+/// <summary>Hash functions that are stable across processes, unlike .NET's randomized hash codes.</summary>
 internal static class Digest
 {
     private const ulong Prime = 0x100000001b3UL;

@@ -3,8 +3,8 @@ using Raft.Actors.Node;
 namespace Raft.TestKit.World;
 
 /// <summary>
-/// One life of a server's process, from a start to a crash. All that is volatile belongs to it; when it has died, its
-/// actors' mailboxes never run again, its timers never fire, and nothing it says is heard.
+/// One incarnation of a server's process, from start to crash. It owns all volatile state. After it has ended, its actors'
+/// mailboxes never run, its timers never fire, and its messages are dropped.
 /// </summary>
 internal sealed class Life
 {
@@ -16,39 +16,42 @@ internal sealed class Life
         ClockOffset = clockOffset;
     }
 
-    /// <summary>The name of its supervisor below <c>/user</c>.</summary>
+    /// <summary>The name of the incarnation's supervisor actor under <c>/user</c>.</summary>
     public string Name { get; }
 
     public ulong Key { get; }
 
-    /// <summary>How fast its clock runs: 1.01 gains a hundredth.</summary>
+    /// <summary>The speed of the incarnation's clock relative to virtual time; 1.01 runs 1% fast.</summary>
     public double ClockRate { get; }
 
-    /// <summary>By how much its wall clock is wrong.</summary>
+    /// <summary>The error of the incarnation's wall clock.</summary>
     public TimeSpan ClockOffset { get; set; }
 
     public bool IsAlive { get; set; } = true;
 
-    /// <summary>It was asked to stop in good order: what comes from now on may find nobody.</summary>
+    /// <summary>Whether a graceful shutdown was requested, after which messages may find no recipient.</summary>
     public bool IsStopping { get; set; }
 
     /// <summary>
-    /// Until then none of its mailboxes runs and none of its timers fires (a long collection, a stopped process).
+    /// The virtual time until which no mailbox runs and no timer fires, as in a long GC pause or a suspended process.
     /// </summary>
     public long PausedUntil { get; set; }
 
     /// <summary>
-    /// Until then nothing reaches it either: what is sent to it waits in the network, and comes in any order afterwards.
+    /// The virtual time until which no message is delivered either. Messages wait in the network, and arrive afterwards in
+    /// any order.
     /// </summary>
     public long FrozenUntil { get; set; }
 
-    /// <summary>If above zero: it dies in the middle of a handler, once it has sent this many messages.</summary>
+    /// <summary>
+    /// If positive, the incarnation crashes in the middle of a handler when it attempts this many more sends.
+    /// </summary>
     public int SendsUntilCrash { get; set; }
 
-    /// <summary>Its present node: another one whenever the supervisor has started it anew.</summary>
+    /// <summary>The current node instance, which changes whenever the supervisor restarts the node.</summary>
     public RaftNode? Node { get; set; }
 
-    /// <summary>The pulse of its process; null where its groups never rest.</summary>
+    /// <summary>The process's coalesced heartbeat actor, or null if its groups never quiesce.</summary>
     public IActorRef? Pulse { get; set; }
 
     public override string ToString() => Name;

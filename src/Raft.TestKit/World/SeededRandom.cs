@@ -3,8 +3,8 @@ using System.Numerics;
 namespace Raft.TestKit.World;
 
 /// <summary>
-/// xoshiro256**, our own: what a seed means must not change with the version of .NET. Each purpose draws from a stream of
-/// its own, so that one more draw in one place does not shift all the others.
+/// A xoshiro256** generator, implemented here so that a seed's sequence does not depend on the .NET version. Each purpose has
+/// its own stream, so an extra draw in one component does not affect the others.
 /// </summary>
 internal sealed class SeededRandom
 {
@@ -23,16 +23,16 @@ internal sealed class SeededRandom
 
     public static SeededRandom Stream(ulong seed, string purpose) => new((seed * 0x9E3779B97F4A7C15UL) ^ Digest.Of(purpose));
 
-    /// <summary>A number from 0 to below a bound.</summary>
+    /// <summary>Returns a number from 0 (inclusive) to a bound (exclusive).</summary>
     public int Next(int bound) => (int)Math.BigMul(NextBits(), (ulong)bound, out _);
 
-    /// <summary>A number between two, both included.</summary>
+    /// <summary>Returns a number in an inclusive range.</summary>
     public long Between(long low, long high) => low + (long)Math.BigMul(NextBits(), (ulong)(high - low + 1), out _);
 
-    /// <summary>A time between two.</summary>
+    /// <summary>Returns a duration in an inclusive range.</summary>
     public TimeSpan Between(TimeSpan low, TimeSpan high) => new(Between(low.Ticks, high.Ticks));
 
-    /// <summary>A time around a mean, often short and now and then long, as what is rare comes in nature.</summary>
+    /// <summary>Returns an exponentially distributed duration with the given mean.</summary>
     public TimeSpan Around(TimeSpan mean) => mean * -Math.Log(1 - Fraction());
 
     public double Fraction() => (NextBits() >> 11) * (1.0 / (1UL << 53));

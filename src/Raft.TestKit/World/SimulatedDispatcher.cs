@@ -4,7 +4,7 @@ using Akka.Dispatch.SysMsg;
 
 namespace Raft.TestKit.World;
 
-/// <summary>Makes the world's dispatcher, for whatever id Akka asks for one.</summary>
+/// <summary>Creates the simulated dispatcher for any dispatcher ID that Akka requests.</summary>
 internal sealed class SimulatedDispatcherConfigurator : MessageDispatcherConfigurator
 {
     private readonly SimulatedDispatcher _dispatcher;
@@ -17,7 +17,9 @@ internal sealed class SimulatedDispatcherConfigurator : MessageDispatcherConfigu
     public override MessageDispatcher Dispatcher() => _dispatcher;
 }
 
-/// <summary>Gives mailboxes to the world, which picks whose turn it is, one message at a time.</summary>
+/// <summary>
+/// Passes ready mailboxes to the <see cref="SimulatedWorld"/>, which chooses the next one to run, one message at a time.
+/// </summary>
 internal sealed class SimulatedDispatcher : MessageDispatcher
 {
     private readonly SimulatedWorld _world;
@@ -30,7 +32,7 @@ internal sealed class SimulatedDispatcher : MessageDispatcher
         _world = world;
         Id = id;
 
-        // Throughput = 1 alone lets two messages through; a deadline that has passed already leaves one.
+        // With Throughput = 1 alone, Akka processes two messages per run. An already expired deadline limits it to one.
         Throughput = 1;
         ThroughputDeadlineTime = 0;
         ShutdownTimeout = TimeSpan.FromDays(1);
@@ -64,7 +66,7 @@ internal sealed class SimulatedDispatcher : MessageDispatcher
         base.SystemDispatch(cell, message);
     }
 
-    // It must not throw: Akka swallows that, and the mailbox hangs.
+    // This method must not throw: Akka would swallow the exception, and the mailbox would hang.
     protected override void ExecuteTask(IRunnable run)
     {
         if (run is Mailbox mailbox && _owners.TryGetValue(mailbox, out var owner))
@@ -82,12 +84,14 @@ internal sealed class SimulatedDispatcher : MessageDispatcher
     {
     }
 
-    /// <summary>Remembers whose mailbox it is, whenever its cell is seen: the root guardian is never attached.</summary>
+    /// <summary>
+    /// Records the owner of a cell's mailbox. Called wherever a cell appears, because the root guardian is never attached.
+    /// </summary>
     private void Note(ActorCell cell)
     {
         if (cell.Mailbox is { } mailbox && !_owners.ContainsKey(mailbox))
         {
-            // Akka numbers this actor of its own through the whole process.
+            // Akka names the EventStreamUnsubscriber with a process-wide counter, which would make its key nondeterministic.
             var path = cell.Self.Path.ToStringWithoutAddress();
             path = path.StartsWith("/system/EventStreamUnsubscriber-", StringComparison.Ordinal)
                 ? "/system/EventStreamUnsubscriber"

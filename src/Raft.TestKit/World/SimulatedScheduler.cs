@@ -4,12 +4,14 @@ using Akka.Event;
 
 namespace Raft.TestKit.World;
 
-/// <summary>Akka's scheduler in virtual time; each life sees its own clock, which may go wrong and at another rate.</summary>
+/// <summary>
+/// An Akka scheduler that runs in virtual time. Each incarnation has its own clock, which may be offset and may drift.
+/// </summary>
 internal sealed class SimulatedScheduler(Config config, ILoggingAdapter log) : SchedulerBase(config, log)
 {
     private static readonly DateTimeOffset Epoch = new(2026, 1, 1, 0, 0, 0, TimeSpan.Zero);
 
-    // Akka makes it while the world is being made, and gives it nothing to find the world by.
+    // Akka creates the scheduler while the world is being constructed, and passes it nothing that references the world.
     private readonly SimulatedWorld _world = SimulatedWorld.Current;
 
     public override TimeSpan MonotonicClock => _world.Elapsed * (_world.Running?.ClockRate ?? 1);
@@ -41,7 +43,7 @@ internal sealed class SimulatedScheduler(Config config, ILoggingAdapter log) : S
         InternalScheduleRepeatedly(initialDelay, interval, action.Run, cancelable);
 }
 
-/// <summary>Gives log lines to the world at once, without an actor or a handshake in between.</summary>
+/// <summary>Passes log events to the world synchronously, without a logger actor or its startup handshake.</summary>
 internal sealed class SimulatedLogger : MinimalLogger
 {
     protected override void Log(object message)

@@ -7,19 +7,20 @@ using Raft.Actors.Node;
 namespace Raft.TestKit.World;
 
 /// <summary>
-/// An actor system in one thread and in virtual time. The next event (a timer, a message's arrival, a disk's
-/// answer, a mailbox's turn) is picked here, and every choice is drawn from one seed: the same seed gives the same
-/// history to the last step.
+/// A deterministic, single-threaded actor system that runs in virtual time. This class chooses each next event (a timer, a
+/// message delivery, a disk completion, a mailbox run), and derives every choice from one seed, so the same seed always
+/// produces exactly the same history.
 /// </summary>
 /// <remarks>
-/// All servers of a group share the actor system, for making one is what costs most; each life of a server lives below
-/// <c>/user/{life}</c>, and all that is asked of the world (time, timers, journal) is answered for the life that asks.
+/// All servers of a group share the actor system, because creating one is the most expensive step. The actors of each
+/// incarnation live under <c>/user/{incarnation}</c>, and time, timers and the journal are resolved for the calling
+/// incarnation.
 /// </remarks>
 internal sealed class SimulatedWorld
 {
     private const long LongestSleep = 100 * TimeSpan.TicksPerMillisecond;
 
-    // No healthy world comes near. A storm of messages ends its run, and says so, before it eats the machine's memory.
+    // Far above what a healthy simulation needs. A message storm fails the run with an error before it exhausts memory.
     private const int MostEvents = 1_000_000;
 
     [ThreadStatic]
@@ -32,11 +33,11 @@ internal sealed class SimulatedWorld
     private int _thread = Environment.CurrentManagedThreadId;
     private long _sequence;
 
-    /// <summary>Makes a world in which nothing has happened.</summary>
-    /// <param name="seed">Every choice is drawn from it.</param>
-    /// <param name="trace">Takes what happens.</param>
-    /// <param name="types">The types of the users' commands, queries and answers, as <c>raft.types</c> lists them.</param>
-    /// <param name="config">Further settings of the actor system, such as a test's own plugins.</param>
+    /// <summary>Creates a world at virtual time zero.</summary>
+    /// <param name="seed">The seed of every random choice.</param>
+    /// <param name="trace">Records the history of the run.</param>
+    /// <param name="types">The types of the application's commands, queries and results, as in <c>raft.types</c>.</param>
+    /// <param name="config">Additional actor system settings, such as a test's own plugins.</param>
     public SimulatedWorld(ulong seed, Trace trace, IEnumerable<Type>? types = null, Config? config = null)
     {
         Seed = seed;
@@ -56,7 +57,7 @@ internal sealed class SimulatedWorld
         }
     }
 
-    /// <summary>The world that is being made or runs on this thread.</summary>
+    /// <summary>The world that is being constructed or is running on this thread.</summary>
     public static SimulatedWorld Current => _current ?? throw new InvalidOperationException("no world runs on this thread");
 
     public ulong Seed { get; }
@@ -73,35 +74,40 @@ internal sealed class SimulatedWorld
     public TimeSpan Elapsed => new(Now);
 
     /// <summary>
-    /// How long a mailbox's turn takes at most; slow machines have longer queues and so more orders to pick from.
+    /// The maximum virtual time that one mailbox run takes. Larger values build up longer queues, and so explore more
+    /// interleavings.
     /// </summary>
     public TimeSpan LongestTurn { get; set; } = TimeSpan.FromMicroseconds(20);
 
-    /// <summary>How late a timer may fire: Akka's wheel turns every 10 ms.</summary>
+    /// <summary>The maximum lateness of a timer. Akka's timer wheel ticks every 10 ms.</summary>
     public TimeSpan LatestTimer { get; set; } = TimeSpan.FromMilliseconds(10);
 
-    /// <summary>The life whose mailbox or timer runs just now.</summary>
+    /// <summary>The incarnation whose mailbox or timer is currently running.</summary>
     public Life? Running { get; private set; }
 
-    /// <summary>The life of all that is no server: the actor system's own actors, the journal among them.</summary>
+    /// <summary>
+    /// The pseudo-incarnation that owns everything outside the servers: the actor system's own actors, including the journal.
+    /// </summary>
     public Life Outside { get; } = new("outside", 1, TimeSpan.Zero);
 
-    /// <summary>Called after each turn of an actor of a life, with the actor's path.</summary>
+    /// <summary>Called after each mailbox run, with the actor's incarnation and path.</summary>
     public Action<Life, string>? Stepped { get; set; }
 
-    /// <summary>Called for each line that is logged.</summary>
+    /// <summary>Called for each log event.</summary>
     public Action<Life?, LogEvent>? Logged { get; set; }
 
     public long Steps { get; private set; }
 
-    /// <summary>Lets something happen later. An event of a life that has died by then does not happen.</summary>
+    /// <summary>Schedules an action. It is skipped if its incarnation has ended by then.</summary>
     public void Schedule(TimeSpan delay, Life? life, Action action, ICancelable? cancelable = null)
     {
         CheckThread();
         _events.Enqueue(new Event(action, life, cancelable), (Now + Math.Max(0, delay.Ticks), _sequence++));
     }
 
-    /// <summary>A timer of an actor: by its own clock, and late by up to a turn of Akka's wheel.</summary>
+    /// <summary>
+    /// Schedules an actor's timer by its incarnation's clock, late by up to one tick of Akka's timer wheel.
+    /// </summary>
     public void ScheduleTimer(TimeSpan delay, TimeSpan? interval, Life life, ICancelable? cancelable, Action action)
     {
         var real = (delay / life.ClockRate) + _random.Between(TimeSpan.Zero, LatestTimer);
@@ -119,21 +125,23 @@ internal sealed class SimulatedWorld
 
     public void Begin(Life life) => _lives[life.Name] = life;
 
-    /// <summary>Starts a further top-level actor of a life.</summary>
+    /// <summary>Starts an additional top-level actor for an incarnation.</summary>
     public IActorRef Spawn(Life life, Props props, string name)
     {
         _lives[$"{life.Name}-{name}"] = life;
         return System.ActorOf(props, $"{life.Name}-{name}");
     }
 
-    /// <summary>A life ends between two messages, or in the middle of a handler whose further doings nobody sees.</summary>
+    /// <summary>
+    /// Ends an incarnation. If this happens in the middle of a handler, the handler's remaining effects are not observable.
+    /// </summary>
     public void End(Life life)
     {
         life.IsAlive = false;
         _ready.RemoveAll(ready => ready.Life == life);
     }
 
-    /// <summary>To which life an actor belongs.</summary>
+    /// <summary>Returns the incarnation that an actor belongs to.</summary>
     public Life LifeOf(ActorPath path)
     {
         var elements = path.Elements;
@@ -142,7 +150,7 @@ internal sealed class SimulatedWorld
 
     public Life LifeOf(ICanTell? receiver) => receiver is IActorRef actor ? LifeOf(actor.Path) : Running ?? Outside;
 
-    /// <summary>A mailbox has something to do.</summary>
+    /// <summary>Adds a mailbox that has pending messages to the ready list.</summary>
     public void MakeReady(Life life, string path, ulong key, IRunnable mailbox)
     {
         CheckThread();
@@ -151,8 +159,8 @@ internal sealed class SimulatedWorld
             return;
         }
 
-        // Sorted by a stable key: Akka walks children in an order that differs from process to process, and the order
-        // in which mailboxes became ready must not show.
+        // The list is sorted by a stable key. Akka enumerates children in an order that differs between processes, so the
+        // order in which mailboxes became ready must not affect the run.
         var low = 0;
         var high = _ready.Count;
         while (low < high)
@@ -171,10 +179,10 @@ internal sealed class SimulatedWorld
         _ready.Insert(low, new ReadyMailbox(key, life, path, mailbox));
     }
 
-    /// <summary>Lets the world run to a point in virtual time, or until a condition holds.</summary>
+    /// <summary>Runs the simulation until a point in virtual time, or until a condition holds.</summary>
     public void RunUntil(TimeSpan time, Func<bool>? condition = null)
     {
-        // xunit's context would take continuations to another thread.
+        // xUnit's synchronization context would move continuations to another thread.
         var context = SynchronizationContext.Current;
         SynchronizationContext.SetSynchronizationContext(null);
         var outer = _current;
@@ -192,10 +200,10 @@ internal sealed class SimulatedWorld
         }
     }
 
-    /// <summary>From now on the calling thread runs the world, and the one before does not.</summary>
+    /// <summary>Transfers ownership of the world to the calling thread.</summary>
     public void MoveToThisThread() => _thread = Environment.CurrentManagedThreadId;
 
-    /// <summary>Notes what happens to a life, for readers and for the hash.</summary>
+    /// <summary>Records an event of an incarnation in the trace hash and, if enabled, in the trace text.</summary>
     public void Note(Life life, string what)
     {
         Trace.Mix(Digest.Of(what, life.Key));
@@ -250,7 +258,7 @@ internal sealed class SimulatedWorld
 
             if (happening.Life is { } life && life.PausedUntil > Now)
             {
-                // Looked at again and again, for it may be woken before its time (seed 413340041).
+                // Recheck periodically, because the pause may be lifted early (seed 413340041).
                 _events.Enqueue(happening, (Math.Min(life.PausedUntil, Now + LongestSleep), _sequence++));
                 continue;
             }
@@ -303,7 +311,7 @@ internal sealed class SimulatedWorld
             }
         }
 
-        // All that could run are paused: there must be an event at which the first of them wakes up.
+        // All ready mailboxes are paused. Schedule an event for the earliest resume time, so that the clock advances to it.
         Schedule(new TimeSpan(_ready.Min(static ready => ready.Life.PausedUntil) - Now), null, static () => { });
         return -1;
     }
@@ -322,13 +330,15 @@ internal sealed class SimulatedWorld
     private readonly record struct ReadyMailbox(ulong Key, Life Life, string Path, IRunnable Mailbox);
 }
 
-/// <summary>Hands the world to what Akka makes by itself.</summary>
+/// <summary>An actor system setup through which components that Akka instantiates find the world.</summary>
 internal sealed class WorldSetup(SimulatedWorld world) : Setup
 {
     public SimulatedWorld World => world;
 }
 
-/// <summary>Where the actors of a life are; paths are costly to put together and asked for with each message.</summary>
+/// <summary>
+/// Caches the actor paths of each incarnation, which are expensive to build and are needed for every message.
+/// </summary>
 internal sealed class LifePaths
 {
     private readonly Dictionary<Life, (ActorPath Supervisor, ActorPath Node)> _paths = [];

@@ -4,7 +4,8 @@ using System.Text;
 namespace Raft.TestKit.World;
 
 /// <summary>
-/// The history of a world: always as a hash, by which two runs are compared; on demand as text, for people.
+/// The history of a simulation run. It is always hashed, so that two runs can be compared, and optionally recorded as
+/// human-readable text.
 /// </summary>
 internal sealed class Trace(bool keepsText)
 {
@@ -18,7 +19,7 @@ internal sealed class Trace(bool keepsText)
 
     public void Mix(ulong word) => Hash = Digest.Mix(Hash, word);
 
-    /// <summary>Adds a line; call it only where <see cref="KeepsText"/> says that somebody will read it.</summary>
+    /// <summary>Appends a line of text. Call it only if <see cref="KeepsText"/> is true.</summary>
     public void Line(long ticks, string who, string what) => _text
         .Append(CultureInfo.InvariantCulture, $"{(double)ticks / TimeSpan.TicksPerSecond,12:F6}  {who,-7} {what}")
         .Append('\n');

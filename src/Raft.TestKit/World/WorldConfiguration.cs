@@ -9,7 +9,9 @@ namespace Raft.TestKit.World;
 /// </summary>
 internal static class WorldConfiguration
 {
-    /// <summary>Read once per process: reading HOCON costs as much as a short simulation.</summary>
+    /// <summary>
+    /// The base configuration, parsed once per process because parsing HOCON costs as much as a short simulation.
+    /// </summary>
     public static readonly Config Value = ConfigurationFactory.ParseString($$"""
         akka {
           loglevel = INFO
@@ -54,7 +56,7 @@ internal static class WorldConfiguration
         .WithFallback(RaftSettings.DefaultConfig())
         .WithFallback(Persistence.DefaultConfig());
 
-    /// <summary>The same, with types of the users' objects.</summary>
+    /// <summary>Returns the base configuration with the application's types added to <c>raft.types</c>.</summary>
     public static Config With(IEnumerable<Type> types)
     {
         var names = string.Join(", ", types.Select(static type => $"\"{type.AssemblyQualifiedName}\""));

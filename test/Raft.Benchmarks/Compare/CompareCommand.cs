@@ -6,13 +6,13 @@ using Raft.Benchmarks.Processes;
 namespace Raft.Benchmarks.Compare;
 
 /// <summary>
-/// Our servers and a peer's under the same loads, in turn: A B, B A, each time a fresh group, so that nothing of the one
-/// runs while the other is measured and what disturbs the machine for a while disturbs both. Medians over the rounds, and
-/// ours over theirs.
+/// Runs the same workloads on RaftAkka and on another implementation, and reports the medians over all rounds and their
+/// ratio. Runs alternate (A B, B A) and each uses a fresh group, so only one side runs at a time and temporary machine noise
+/// affects both.
 /// </summary>
 internal static class CompareCommand
 {
-    // On a busy machine a group may lose its leader, and with it the process that the clients are in.
+    // On a busy machine, leadership may move away from the process that hosts the clients, so a run is retried.
     private const int Attempts = 3;
 
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
@@ -79,7 +79,8 @@ internal static class CompareCommand
         {
             foreach (var workload in workloads)
             {
-                // The second of two runs is a few per cent faster, the same build too: each side is second in every other round.
+                // The second of two runs is a few percent faster, even with the same build, so the order alternates between
+                // rounds.
                 foreach (var side in round % 2 == 0 ? sides.Reverse() : sides)
                 {
                     var run = await RunAsync(side, workload, directory, warmUp, seconds, comparison);
@@ -128,14 +129,17 @@ internal static class CompareCommand
         }
         catch (Exception failure) when (failure is TimeoutException or InvalidOperationException)
         {
-            // That is a result, too, and the other runs go on.
+            // Record the failure as this run's result, and continue with the other runs.
             return new Run(side.Name, workload.Key, null, failure.Message);
         }
     }
 
     private static bool IsLeaderLost(Run run) => run.Result is not { } result || result.Failures > result.Operations / 100;
 
-    /// <summary>The time that a single client's commit cannot beat, measured in the same processes right behind it.</summary>
+    /// <summary>
+    /// Measures the lower bound of a single client's commit latency, in the same processes and immediately after that
+    /// client's run.
+    /// </summary>
     private static async Task<FloorResult> FloorOf(NodeGroup group, NodeProcess leader, int bytes)
     {
         const int Seconds = 2;

@@ -2,12 +2,12 @@ using Raft.Benchmarks.Processes;
 
 namespace Raft.Benchmarks.Compare;
 
-/// <summary>A load that both sides are given.</summary>
-/// <param name="Key">How it is chosen on the command line.</param>
-/// <param name="Name">Its name in the table.</param>
-/// <param name="Clients">So many clients, one request outstanding each.</param>
+/// <summary>A workload that is run on every side of a comparison.</summary>
+/// <param name="Key">The key that selects it on the command line.</param>
+/// <param name="Name">Its name in the results table.</param>
+/// <param name="Clients">The number of clients, each with one outstanding request.</param>
 /// <param name="Bytes">The size of a command.</param>
-/// <param name="PercentReads">So many of a hundred requests are linearizable reads.</param>
+/// <param name="PercentReads">The percentage of requests that are linearizable reads.</param>
 internal sealed record ComparedWorkload(string Key, string Name, int Clients, int Bytes, int PercentReads = 0)
 {
     private const int SmallCommand = 256;
@@ -23,7 +23,7 @@ internal sealed record ComparedWorkload(string Key, string Name, int Clients, in
         new("mixed", "64 clients, 90/10 reads", 64, SmallCommand, 90),
     ];
 
-    /// <summary>The points between and beyond, for the curve of throughput over what is outstanding.</summary>
+    /// <summary>Additional client counts for the curve of throughput versus outstanding requests.</summary>
     private static readonly ComparedWorkload[] Further =
         [.. ((int[])[4, 16, 256, 4096, 10_000]).Select(
             static clients => new ComparedWorkload($"{clients}", $"{clients} outstanding", clients, SmallCommand))];
@@ -33,7 +33,8 @@ internal sealed record ComparedWorkload(string Key, string Name, int Clients, in
     public static IEnumerable<string> Keys =>
         [.. Usual.Concat(Further).Select(static workload => workload.Key), "usual", "curve"];
 
-    /// <exception cref="UsageException">There is no such workload.</exception>
+    /// <summary>Parses a comma-separated list of workload keys.</summary>
+    /// <exception cref="UsageException">A key is unknown.</exception>
     public static ComparedWorkload[] Choose(string keys) => [.. keys.Split(',').SelectMany(Named).Distinct()];
 
     private static IEnumerable<ComparedWorkload> Named(string key) => key switch

@@ -4,17 +4,17 @@ using Raft.Benchmarks.Load;
 
 namespace Raft.Benchmarks.Compare;
 
-/// <summary>One load on one side, once.</summary>
-/// <param name="Side">Whose.</param>
-/// <param name="Workload">The load's key.</param>
-/// <param name="Result">Its result; null where the run failed.</param>
-/// <param name="Failure">Why it failed.</param>
+/// <summary>One run of one workload on one side of the comparison.</summary>
+/// <param name="Side">The side's name.</param>
+/// <param name="Workload">The workload's key.</param>
+/// <param name="Result">The measurements, or null if the run failed.</param>
+/// <param name="Failure">The reason for the failure, if any.</param>
 internal sealed record Run(string Side, string Workload, WorkloadResult? Result, string? Failure)
 {
     public int Round { get; init; }
 
     /// <summary>
-    /// Processor time of all the side's processes by request. Of all numbers it is the one that a busy machine changes least.
+    /// The CPU time of all of the side's processes per request. This is the metric least affected by a busy machine.
     /// </summary>
     public double Microseconds { get; init; }
 
@@ -24,11 +24,11 @@ internal sealed record Run(string Side, string Workload, WorkloadResult? Result,
             + $"processor time each{(Result.Failures > 0 ? $", {Result.Failures} FAILED" : "")}");
 }
 
-/// <summary>All that one command measured.</summary>
-/// <param name="Journal">The journal of our servers.</param>
-/// <param name="Nodes">How many servers each side has.</param>
-/// <param name="Seconds">How long each run was measured.</param>
-/// <param name="Sides">Ours first, and last whom it is compared with.</param>
+/// <summary>All measurements of one <c>compare</c> command.</summary>
+/// <param name="Journal">The journal type of the RaftAkka servers.</param>
+/// <param name="Nodes">The number of servers per side.</param>
+/// <param name="Seconds">The measured duration of each run.</param>
+/// <param name="Sides">The sides' names: RaftAkka first, and the baseline last.</param>
 internal sealed record Comparison(string Journal, int Nodes, int Seconds, string[] Sides)
 {
     public string Ours => Sides[0];
@@ -39,7 +39,7 @@ internal sealed record Comparison(string Journal, int Nodes, int Seconds, string
 
     public List<FloorResult> Floors { get; } = [];
 
-    /// <summary>The median over the rounds that did not fail; NaN where all did.</summary>
+    /// <summary>Returns the median over the successful rounds, or NaN if all rounds failed.</summary>
     public double Median(string side, ComparedWorkload workload, Func<WorkloadResult, double> of) => Median(
         Runs.Where(run => run.Side == side && run.Workload == workload.Key && run.Result is not null)
             .Select(run => of(run.Result!)));
@@ -48,7 +48,10 @@ internal sealed record Comparison(string Journal, int Nodes, int Seconds, string
         Median(Runs.Where(run => run.Side == side && run.Workload == workload.Key && run.Result is not null).Select(
             static run => run.Microseconds));
 
-    /// <summary>The median of ours over theirs within a round: a disturbance of a round hits both.</summary>
+    /// <summary>
+    /// Returns the median of the per-round throughput ratios of RaftAkka to the baseline. Noise during a round affects both
+    /// sides, so it largely cancels out.
+    /// </summary>
     public double Ratio(ComparedWorkload workload) => Median(
         Runs.Where(run => run.Workload == workload.Key).GroupBy(static run => run.Round).Select(round =>
             (Ours: round.FirstOrDefault(run => run.Side == Ours)?.Result,

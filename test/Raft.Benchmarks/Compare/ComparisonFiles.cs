@@ -5,7 +5,7 @@ using Raft.Benchmarks.Load;
 
 namespace Raft.Benchmarks.Compare;
 
-/// <summary>The comparison as JSON, every run of it, and as a picture.</summary>
+/// <summary>Writes a comparison as a JSON file with every run, and as SVG charts.</summary>
 internal static class ComparisonFiles
 {
     private static readonly (string Name, Func<WorkloadResult, double> Of)[] Percentiles =

@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace Raft.Benchmarks.Compare;
 
-/// <summary>The table on the console.</summary>
+/// <summary>Prints a comparison as a console table.</summary>
 internal static class ComparisonTable
 {
     public static void Write(Comparison comparison, ComparedWorkload[] workloads, TextWriter output)

@@ -3,24 +3,25 @@ using Raft.Benchmarks.Processes;
 
 namespace Raft.Benchmarks.Compare;
 
-/// <summary>One of those that are compared: how its group of servers is made.</summary>
-/// <param name="Name">Its name in the table.</param>
-/// <param name="NewGroup">Makes its servers in a directory.</param>
+/// <summary>One implementation or build in a comparison.</summary>
+/// <param name="Name">Its name in the results table.</param>
+/// <param name="NewGroup">Creates its server processes in a directory.</param>
 internal sealed record Side(string Name, Func<string, ProcessGroup> NewGroup)
 {
-    /// <summary>By awaiting calls of <c>RaftClient</c>, as applications do.</summary>
+    /// <summary>Generates load by awaiting <c>RaftClient</c> calls, as applications do.</summary>
     public const string ByCalls = "calls";
 
-    /// <summary>By actors that tell the node itself.</summary>
+    /// <summary>Generates load with actors that send directly to the node.</summary>
     public const string ByActors = "mixed";
 
-    /// <summary>How its servers are told to make a load.</summary>
+    /// <summary>The command that makes this side's servers generate load.</summary>
     public string Load { get; init; } = ByActors;
 
-    /// <param name="name">Its name in the table.</param>
-    /// <param name="servers">How many.</param>
-    /// <param name="hocon">Further settings for each one.</param>
-    /// <param name="executable">The build that runs the servers; null: this one.</param>
+    /// <summary>Creates a RaftAkka side.</summary>
+    /// <param name="name">Its name in the results table.</param>
+    /// <param name="servers">The number of servers.</param>
+    /// <param name="hocon">Additional settings for each server.</param>
+    /// <param name="executable">The build that runs the servers, or null for this build.</param>
     public static Side Ours(string name, int servers, string hocon, string? executable = null) =>
         new(name, directory => new NodeGroup(directory, servers, hocon, executable));
 

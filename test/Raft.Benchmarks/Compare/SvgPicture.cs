@@ -3,10 +3,10 @@ using System.Text;
 
 namespace Raft.Benchmarks.Compare;
 
-/// <summary>One line of a chart: a value for each of its points.</summary>
+/// <summary>One data series of a chart, with a value for each point on the x-axis.</summary>
 internal sealed record Series(string Name, double[] Values);
 
-/// <summary>Line charts with a logarithmic axis, two in a row, as an SVG file.</summary>
+/// <summary>An SVG image of line charts with a logarithmic y-axis, two charts per row.</summary>
 internal sealed class SvgPicture
 {
     private const int Width = 460;
@@ -22,7 +22,7 @@ internal sealed class SvgPicture
     private readonly StringBuilder _charts = new();
     private int _count;
 
-    /// <summary>Adds a chart. A value that is not a number above zero leaves a gap.</summary>
+    /// <summary>Adds a chart. Values that are not finite and positive are omitted.</summary>
     public void AddChart(string title, string[] points, Series[] all)
     {
         var values = all.SelectMany(static series => series.Values).Where(IsShown).ToArray();

@@ -6,8 +6,8 @@ using Raft.Benchmarks.Processes;
 namespace Raft.Benchmarks.Endurance;
 
 /// <summary>
-/// Three processes with many groups that nobody asks anything of: how soon they are up, what they take, how fast they wake, and
-/// what the death of a process costs.
+/// Runs many idle groups in three processes, and measures their startup time, resource usage, wake latency, and failover time
+/// after a process is killed.
 /// </summary>
 internal static class RestCommand
 {
@@ -15,7 +15,9 @@ internal static class RestCommand
     private const int WokenPerServer = 30;
     private const double MiB = 1024 * 1024;
 
-    /// <summary>The compiler's work behind the elections is over by then.</summary>
+    /// <summary>
+    /// The delay before measuring, after which the JIT compilation triggered by the elections has finished.
+    /// </summary>
     private static readonly TimeSpan Settling = TimeSpan.FromSeconds(20);
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
 
@@ -86,7 +88,7 @@ internal static class RestCommand
         Console.WriteLine($"  {string.Join(", ", shares.Select(static share => $"{share:0.00}"))} % of a core");
         foreach (var node in processes.Running)
         {
-            // Resident memory first: the question about the heap collects it.
+            // Read the resident memory first, because measuring the heap forces a garbage collection.
             var resident = node.WorkingSet / MiB;
             var (resting, heap) = ((await NumbersAsync(node, "groups"))[1], (await NumbersAsync(node, "memory"))[0]);
             Console.WriteLine($"  {resident:0} MiB resident, {heap:0} on the heap; {resting} rest");

@@ -5,7 +5,9 @@ using Raft.Benchmarks.Processes;
 
 namespace Raft.Benchmarks.Endurance;
 
-/// <summary>About half of the peak for a long time: whether throughput, latency, memory and files stay as they are.</summary>
+/// <summary>
+/// Runs at about half of peak load for a long time, to check that throughput, latency, memory and disk usage stay stable.
+/// </summary>
 internal static class SoakCommand
 {
     private const int Servers = 3;

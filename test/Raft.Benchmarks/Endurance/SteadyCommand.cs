@@ -6,8 +6,8 @@ using Raft.Benchmarks.Processes;
 namespace Raft.Benchmarks.Endurance;
 
 /// <summary>
-/// How often the leader changes under load while another program keeps all cores busy at the same priority, with default
-/// timeouts, ours and DotNext's.
+/// Counts leader changes under load while another process saturates all cores at the same priority. Compares RaftAkka and
+/// DotNext with their default timeouts.
 /// </summary>
 internal static class SteadyCommand
 {
@@ -35,7 +35,7 @@ internal static class SteadyCommand
         return 0;
     }
 
-    /// <summary>The program that keeps cores busy, in a process of its own, until its input ends.</summary>
+    /// <summary>The entry point of the child process that saturates the cores until its standard input is closed.</summary>
     public static async Task<int> HogAsync(string[] options)
     {
         for (var i = 0; i < int.Parse(options[0], CultureInfo.InvariantCulture); i++)

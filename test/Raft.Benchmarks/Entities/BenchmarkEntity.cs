@@ -3,13 +3,16 @@ using Akka.Persistence;
 
 namespace Raft.Benchmarks.Entities;
 
-/// <summary>Write events one by one, until there are so many or the time is over. The answer is their latencies.</summary>
+/// <summary>
+/// Requests that an entity persist events one at a time, until the count is reached or the token is cancelled. The response
+/// is the list of latencies.
+/// </summary>
 internal sealed record WriteEvents(long Count, CancellationToken Stop);
 
-/// <summary>The answer is the number of events that the entity has recovered.</summary>
+/// <summary>Requests the number of events that the entity has recovered.</summary>
 internal sealed record CountRecovered;
 
-/// <summary>A persistent actor with events of 256 bytes, the same for each journal.</summary>
+/// <summary>A persistent actor that writes 256-byte events. The same actor is used with every journal.</summary>
 internal sealed class BenchmarkEntity(string id) : UntypedPersistentActor
 {
     public static readonly byte[] Payload = [.. Enumerable.Range(0, 256).Select(static number => (byte)number)];

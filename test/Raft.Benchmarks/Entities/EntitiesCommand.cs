@@ -4,7 +4,9 @@ using Raft.Benchmarks.Processes;
 
 namespace Raft.Benchmarks.Entities;
 
-/// <summary>The same persistent actors on three servers of ours and on Akka.Persistence.Sql with PostgreSQL, in turn.</summary>
+/// <summary>
+/// Runs the same persistent actors alternately on three RaftAkka servers and on Akka.Persistence.Sql with PostgreSQL.
+/// </summary>
 internal static class EntitiesCommand
 {
     public static async Task<int> RunAsync(string[] typed)
@@ -58,7 +60,7 @@ internal static class EntitiesCommand
 
         return 0;
 
-        // Each side goes first in every second round.
+        // The sides take turns going first.
         async Task<List<T[]>> InTurnAsync<T>(Func<Journal, int, Task<T>> measure)
         {
             var pairs = new List<T[]>();
@@ -89,7 +91,9 @@ internal static class EntitiesCommand
         return (sorted[(sorted.Length - 1) / 2] + sorted[sorted.Length / 2]) / 2;
     }
 
-    /// <summary>One side: the process with its entities, and the processor time of all its processes.</summary>
+    /// <summary>
+    /// One side of the comparison: the process that hosts its entities, and the total CPU time of its processes.
+    /// </summary>
     private sealed class Journal(NodeProcess node, Func<TimeSpan> processorTime)
     {
         public async Task<(WorkloadResult Result, TimeSpan Processor)> WriteAsync(

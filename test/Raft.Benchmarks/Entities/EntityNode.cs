@@ -14,7 +14,10 @@ using Raft.Persistence.Messages;
 
 namespace Raft.Benchmarks.Entities;
 
-/// <summary>A process with entities. It takes a command per line, and answers each with a line.</summary>
+/// <summary>
+/// A child process that hosts entities. It reads one command per line from standard input, and writes one response line for
+/// each.
+/// </summary>
 internal sealed class EntityNode(ActorSystem system)
 {
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(5);
@@ -35,7 +38,7 @@ internal sealed class EntityNode(ActorSystem system)
             config.WithFallback(runtime is null ? SqlPersistence.DefaultConfiguration : RaftPersistence.Defaults)));
         var system = ActorSystem.Create("entities", runtime is null ? setup : setup.And(runtime));
 
-        // The main thread waits for lines, so that no thread of the pool does.
+        // Block the main thread on input, so that no thread pool thread is blocked.
         var node = new EntityNode(system);
         while (Console.ReadLine() is { } line and not "quit")
         {
@@ -64,7 +67,7 @@ internal sealed class EntityNode(ActorSystem system)
     private async Task<string> RoleAsync() =>
         await Server.Ask(new GetStatus(), Patience) is RaftStatus status ? status.Role.ToString() : "Starting";
 
-    /// <returns>How many events they have recovered.</returns>
+    /// <summary>Starts entities, and returns the total number of events that they recovered.</summary>
     private async Task<long> StartAsync(string prefix, int count)
     {
         _entities =
@@ -82,8 +85,8 @@ internal sealed class EntityNode(ActorSystem system)
     }
 
     /// <summary>
-    /// Gives each of many entities the event with a number, by the journal's commands. A million actors would be the memory that
-    /// is measured. The order is random, as that of real entities is.
+    /// Appends the event with a given sequence number to each of many entities, in random order as in a real workload. It
+    /// sends journal commands directly, because a million actors would dominate the measured memory.
     /// </summary>
     private async Task<WorkloadResult> AppendAsync(int entities, int number)
     {
@@ -103,7 +106,10 @@ internal sealed class EntityNode(ActorSystem system)
         return WorkloadResult.Of(latencies, 0, clock.Elapsed.TotalSeconds) with { Operations = entities };
     }
 
-    /// <summary>The last position, by a linearizable read of this server's own state; -1 while it cannot answer.</summary>
+    /// <summary>
+    /// Returns the last position by a linearizable read of this server's own state, or -1 while the server cannot serve the
+    /// read.
+    /// </summary>
     private async Task<long> OwnPositionAsync() =>
         await Server.Ask(new Read(EntityCodec.Encode(new ReadStatistics()), ReadConsistency.Follower), Patience)
             is ReadResult read

@@ -3,14 +3,17 @@ using Raft.Benchmarks.Processes;
 
 namespace Raft.Benchmarks.Entities;
 
-/// <summary>Processes with entities: three with a server each, or one with a database. All settings are the defaults.</summary>
-/// <param name="directory">Where their files are.</param>
-/// <param name="hocon">Further settings for each one.</param>
-/// <param name="database">PostgreSQL's connection string; null: our journal.</param>
+/// <summary>
+/// The processes that host entities: either three with one Raft server each, or one that uses a database. Settings are at
+/// their defaults.
+/// </summary>
+/// <param name="directory">The directory for their files.</param>
+/// <param name="hocon">Additional settings for each process.</param>
+/// <param name="database">The PostgreSQL connection string, or null to use the Raft journal.</param>
 internal sealed class EntityProcesses(string directory, string hocon, string? database = null)
     : ProcessGroup(directory, database is null ? 3 : 1)
 {
-    /// <summary>The bytes of all files of a server that match a pattern.</summary>
+    /// <summary>Returns the total size, in bytes, of a server's files that match a pattern.</summary>
     public long BytesOf(int index, string pattern) => new DirectoryInfo(DirectoryOf(index))
         .EnumerateFiles(pattern, SearchOption.AllDirectories)
         .Sum(static file => file.Exists ? file.Length : 0);

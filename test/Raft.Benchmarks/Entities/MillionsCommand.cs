@@ -4,7 +4,10 @@ using Raft.Benchmarks.Processes;
 
 namespace Raft.Benchmarks.Entities;
 
-/// <summary>Millions of events through a group of three: disk, memory, the start after a kill, and an empty server.</summary>
+/// <summary>
+/// Writes millions of events to a group of three, and measures disk usage, memory, the restart time after a kill, and the
+/// catch-up time of an empty server.
+/// </summary>
 internal static class MillionsCommand
 {
     private static readonly TimeSpan Patience = TimeSpan.FromHours(1);

@@ -4,12 +4,14 @@ using Raft.Benchmarks.Processes;
 
 namespace Raft.Benchmarks.Entities;
 
-/// <summary>A throw-away PostgreSQL with its default settings, so with fsync. It ends with this process. Linux only.</summary>
+/// <summary>
+/// A temporary PostgreSQL server with default settings, including fsync. It stops when this process exits. Linux only.
+/// </summary>
 internal sealed class PostgresServer : IDisposable
 {
     private const string Versions = "/usr/lib/postgresql";
 
-    // Only the number of connections is raised: Npgsql's pool alone may open 100.
+    // Only the connection limit is raised, because Npgsql's pool alone may open 100 connections.
     private const string Script = """
         set -eu
         cd "$2"
@@ -33,7 +35,7 @@ internal sealed class PostgresServer : IDisposable
         string[] command = ["bash", "-c", Script, "bash", Path.Combine(version, "bin"), _directory, $"{port}"];
         if (Environment.IsPrivilegedProcess)
         {
-            // PostgreSQL refuses root.
+            // PostgreSQL refuses to run as root.
             using var owner = Process.Start("chown", ["postgres", _directory]);
             owner.WaitForExit();
             command = ["runuser", "-u", "postgres", "--", .. command];
@@ -47,7 +49,7 @@ internal sealed class PostgresServer : IDisposable
 
     public string ConnectionString { get; }
 
-    /// <summary>The processor time of the server and of all its children, also of those that have ended.</summary>
+    /// <summary>The CPU time of the server and all of its child processes, including those that have exited.</summary>
     public TimeSpan ProcessorTime => TimeSpan.FromMilliseconds(10 * Directory.GetDirectories("/proc").Sum(TicksOf));
 
     public void Dispose()
@@ -62,7 +64,8 @@ internal sealed class PostgresServer : IDisposable
     {
         try
         {
-            // proc(5): behind the name come the state, the parent, and from the twelfth field on four times.
+            // proc(5): the name is followed by the state and the parent PID, and from the twelfth field on by utime, stime,
+            // cutime and cstime.
             var id = Path.GetFileName(process);
             var fields = id.All(char.IsAsciiDigit) ? File.ReadAllText($"{process}/stat").Split(") ")[^1].Split(' ') : [];
             return fields is [_, var parent, ..] && (id == _serverId || parent == _serverId)
@@ -71,7 +74,7 @@ internal sealed class PostgresServer : IDisposable
         }
         catch (IOException)
         {
-            // It has just ended, and counts for its parent.
+            // The process has just exited, and its time is now included in its parent's.
             return 0;
         }
     }

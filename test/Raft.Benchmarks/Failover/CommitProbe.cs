@@ -4,12 +4,12 @@ using System.Globalization;
 namespace Raft.Benchmarks.Failover;
 
 /// <summary>
-/// Tries to commit a command at this server, again and again, until one is. Its time is of the machine's monotonic clock,
+/// Retries a command on this server until one commits, and records when. The timestamp is from the machine's monotonic clock,
 /// which all processes share.
 /// </summary>
 internal sealed class CommitProbe(Func<byte[], Task<bool>> tryCommit)
 {
-    // Shorter pauses take a good part of a core from the election.
+    // A shorter pause would take a significant share of a core away from the election.
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(5);
 
     private readonly byte[] _command = new byte[256];
@@ -18,12 +18,12 @@ internal sealed class CommitProbe(Func<byte[], Task<bool>> tryCommit)
 
     public string Start()
     {
-        // The one before, if it still tries, gives up.
+        // Incrementing the probe number stops the previous probe if it is still retrying.
         _first = RunAsync(Interlocked.Increment(ref _probe));
         return "started";
     }
 
-    /// <summary>When the first was committed, or 0 while none is.</summary>
+    /// <summary>Returns the timestamp of the first commit, or 0 if there has been none yet.</summary>
     public async Task<string> FirstAsync() =>
         (_first.IsCompleted ? await _first : 0).ToString(CultureInfo.InvariantCulture);
 

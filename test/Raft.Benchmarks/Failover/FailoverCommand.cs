@@ -7,16 +7,20 @@ using Raft.Benchmarks.Processes;
 namespace Raft.Benchmarks.Failover;
 
 /// <summary>
-/// From the kill -9 of the leader to the next commit, again and again, in turn for each side and each choice of timeouts.
+/// Repeatedly measures the time from a kill -9 of the leader to the next commit, alternating between the implementations and
+/// timeout settings.
 /// </summary>
 internal static class FailoverCommand
 {
     private const int Servers = 3;
 
-    /// <summary>Before the first kill: by then all servers have compiled early what an election needs.</summary>
+    /// <summary>The delay before the first kill, by which all servers have precompiled the election code.</summary>
     private static readonly TimeSpan FirstRest = TimeSpan.FromSeconds(12);
 
-    /// <summary>Between a server's start and the next kill: by then it has caught up, and has compiled too.</summary>
+    /// <summary>
+    /// The delay between a server's restart and the next kill, by which the server has caught up and precompiled the election
+    /// code.
+    /// </summary>
     private static readonly TimeSpan Rest = TimeSpan.FromSeconds(8);
     private static readonly TimeSpan Longest = TimeSpan.FromSeconds(60);
     private static readonly TimeSpan LookAgain = TimeSpan.FromMilliseconds(5);
@@ -97,8 +101,8 @@ internal static class FailoverCommand
         await StartProbesAsync(others);
         if (usesClient)
         {
-            // A client commits through the old leader as long as that lives. So it first learns that leader, and the probes that
-            // count start after the kill.
+            // A client commits through the old leader while that is alive. So first let it discover that leader, and start
+            // the measured probes after the kill.
             await Task.WhenAll(others.Select(static other => FirstCommitAsync([other])));
         }
 
@@ -131,7 +135,7 @@ internal static class FailoverCommand
         throw new TimeoutException($"nothing was committed within {Longest.TotalSeconds:0} s of the leader's end");
     }
 
-    /// <summary>Waits until a restarted server has applied what the leader had.</summary>
+    /// <summary>Waits until a restarted server has caught up with the leader.</summary>
     private static async Task JoinedAsync(ProcessGroup group, int index)
     {
         var target = (await (await group.LeaderAsync()).StatusAsync()).LastApplied;

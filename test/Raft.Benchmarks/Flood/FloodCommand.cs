@@ -5,8 +5,8 @@ using Raft.Benchmarks.Processes;
 namespace Raft.Benchmarks.Flood;
 
 /// <summary>
-/// Floods a leader whose disk is slow with commands that nobody waits for, and says what became of them, of its memory, of
-/// its heartbeats, and of the group.
+/// Floods a leader that has a slow disk with fire-and-forget commands, and reports their outcomes, the leader's memory, its
+/// heartbeat gaps, and the group's health afterwards.
 /// </summary>
 internal static class FloodCommand
 {
@@ -65,7 +65,9 @@ internal static class FloodCommand
         return result.Others == 0 && health.Failures == 0 && after.Term == before.Term ? 0 : 1;
     }
 
-    /// <summary>The longest that a follower had not heard its leader, in milliseconds, while a task runs.</summary>
+    /// <summary>
+    /// Returns the longest time, in milliseconds, that any follower had no contact with the leader while a task was running.
+    /// </summary>
     private static async Task<double> LongestSilenceAsync(NodeGroup group, NodeProcess leader, Task until)
     {
         var longest = 0.0;

@@ -5,7 +5,7 @@ using Raft.Actors.Protocol;
 
 namespace Raft.Benchmarks.Flood;
 
-/// <summary>A flood's effect on the process that it hit; sizes in bytes, times in seconds.</summary>
+/// <summary>The measurements of a flood in the leader's process. Sizes are in bytes, and times in seconds.</summary>
 internal sealed record FloodResult(
     double ToldIn,
     double AnsweredIn,
@@ -31,7 +31,7 @@ internal sealed record FloodResult(
 }
 
 /// <summary>
-/// Tells a group's actor commands as fast as it can, from a few threads that wait for nothing, and counts the answers.
+/// Sends commands to a group's actor as fast as possible, from a few threads that never wait, and counts the responses.
 /// </summary>
 internal static class FloodLoad
 {
@@ -65,7 +65,7 @@ internal static class FloodLoad
             heapBefore, heap, workingSet, GC.GetTotalMemory(forceFullCollection: true));
     }
 
-    /// <summary>Each command has bytes of its own, as from a client that has much to say.</summary>
+    /// <summary>Sends the commands, each with its own buffer, as a real high-volume client would.</summary>
     private static void Tell(IActorRef raft, IActorRef sender, int commands, int bytes)
     {
         for (var number = 0; number < commands; number++)

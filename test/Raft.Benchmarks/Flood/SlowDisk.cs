@@ -8,12 +8,12 @@ using Akka.Persistence.Journal;
 namespace Raft.Benchmarks.Flood;
 
 /// <summary>
-/// A journal on a disk that takes a set time for each write, and that keeps nothing: the memory that a flood leaves is then
-/// the library's and not the journal's. For one life of a node.
+/// A journal plugin that takes a fixed time per write and stores nothing, so that the memory retained after a flood is the
+/// library's and not the journal's. It does not support restarting a node.
 /// </summary>
 public sealed class SlowDisk(Config config) : AsyncWriteJournal
 {
-    // A journal is made anew when it fails; the numbers must go on.
+    // Static, because the journal actor is recreated after a failure and the sequence numbers must continue.
     private static readonly ConcurrentDictionary<string, long> Highest = [];
 
     private readonly TimeSpan _writeTime = config.GetTimeSpan("write-time");

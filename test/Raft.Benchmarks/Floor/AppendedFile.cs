@@ -3,7 +3,7 @@ using Raft.Actors.Storage.Files;
 
 namespace Raft.Benchmarks.Floor;
 
-/// <summary>A file that is synced after each block, and whose blocks are there already, as in a log.</summary>
+/// <summary>A preallocated file that is fsynced after each appended block, like a log segment.</summary>
 internal sealed class AppendedFile : IDisposable
 {
     private const long FileBytes = 16 * 1024 * 1024;

@@ -4,8 +4,7 @@ using Raft.Benchmarks.Load;
 namespace Raft.Benchmarks.Floor;
 
 /// <summary>
-/// The time that one append to a file and its fdatasync take, into blocks that are there already, as in a log: no commit can be
-/// there sooner.
+/// Measures one append to a preallocated file plus its fdatasync, which is a lower bound on commit latency.
 /// </summary>
 internal static class DiskAppend
 {

@@ -7,13 +7,16 @@ using Raft.Benchmarks.Load;
 namespace Raft.Benchmarks.Floor;
 
 /// <summary>
-/// The time that a commit takes where there is no Raft: some processes append the same bytes to a file each and sync them, over
-/// plain sockets, and the first one waits until it is a majority with others. They share disk and cores, so that it is more than
-/// a round trip and a sync.
+/// Measures a quorum write without Raft. The first process sends the same bytes to the others over plain sockets, each
+/// process appends them to its own file and fsyncs, and the first waits for a majority. The processes share the disk and the
+/// cores, so this takes longer than one round trip plus one fsync.
 /// </summary>
 internal static class QuorumAppend
 {
-    /// <summary>Appends what one connection brings, and answers a byte each time. Answers the port.</summary>
+    /// <summary>
+    /// Starts a follower that appends each block it receives on one connection and acknowledges it with one byte. Returns the
+    /// listening port.
+    /// </summary>
     public static string Follow(string path, int bytes)
     {
         var listener = new TcpListener(IPAddress.Loopback, 0);
@@ -35,7 +38,7 @@ internal static class QuorumAppend
         return ((IPEndPoint)listener.LocalEndpoint).Port.ToString(CultureInfo.InvariantCulture);
     }
 
-    /// <summary>One append after the other.</summary>
+    /// <summary>Runs the leader, which performs one quorum append at a time.</summary>
     public static WorkloadResult Lead(string path, int bytes, int seconds, IEnumerable<int> ports)
     {
         Socket[] followers = [.. ports.Select(static port =>
@@ -63,13 +66,13 @@ internal static class QuorumAppend
             latencies.Add(Stopwatch.GetElapsedTime(startedAt).TotalMilliseconds);
         }
 
-        // Unread bytes would cause a reset.
+        // Closing a socket with unread bytes would reset the connection.
         foreach (var follower in followers)
         {
             follower.Shutdown(SocketShutdown.Send);
             while (follower.Receive(answer) > 0)
             {
-                // A slow one still answers.
+                // Drain the remaining acknowledgments of a slow follower.
             }
 
             follower.Dispose();

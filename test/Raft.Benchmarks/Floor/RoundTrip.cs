@@ -5,8 +5,7 @@ using Raft.Benchmarks.Load;
 namespace Raft.Benchmarks.Floor;
 
 /// <summary>
-/// The time that one round trip through Akka.Remote takes, of bytes that nobody looks at: no answer of a follower can be there
-/// sooner.
+/// Measures one Akka.Remote round trip of opaque bytes, which is a lower bound on a follower's response time.
 /// </summary>
 internal static class RoundTrip
 {
@@ -14,7 +13,9 @@ internal static class RoundTrip
 
     public static void StartEcho(ActorSystem system) => system.ActorOf(Props.Create(static () => new Echo()), EchoName);
 
-    /// <summary>One message at a time to the echo of another system.</summary>
+    /// <summary>
+    /// Sends one message at a time to the echo actor of another actor system, and measures the round trips.
+    /// </summary>
     public static Task<WorkloadResult> MeasureAsync(ActorSystem system, string address, int bytes, int seconds)
     {
         var finished = new TaskCompletionSource<WorkloadResult>(TaskCreationOptions.RunContinuationsAsynchronously);

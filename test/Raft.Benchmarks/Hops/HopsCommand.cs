@@ -5,8 +5,8 @@ using Raft.Benchmarks.Processes;
 namespace Raft.Benchmarks.Hops;
 
 /// <summary>
-/// Follows one Apply: what each of its steps takes by itself, in time and memory, and what a command costs three processes as
-/// a whole. The numbers of docs/performance.md are from here.
+/// Profiles one Apply: the time and allocations of each step in isolation, and the end-to-end cost of a command on three
+/// processes. This is the source of the numbers in docs/performance.md.
 /// </summary>
 internal static class HopsCommand
 {

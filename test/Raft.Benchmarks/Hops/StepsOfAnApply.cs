@@ -12,10 +12,10 @@ using Raft.Benchmarks.Micro;
 
 namespace Raft.Benchmarks.Hops;
 
-/// <summary>The cost of a step.</summary>
+/// <summary>The measured cost of one step of an Apply.</summary>
 internal sealed record Step(string Name, double Microseconds, double Allocated);
 
-/// <summary>The steps of an Apply, each by itself and in the order in which they come.</summary>
+/// <summary>Measures each step of an Apply in isolation, in execution order.</summary>
 internal static class StepsOfAnApply
 {
     private const int Batch = 64;
@@ -64,7 +64,7 @@ internal static class StepsOfAnApply
 
     private static Step Measure(string name, Action once)
     {
-        // The second measurement counts: code that has been run this often is compiled as well as it will be.
+        // The first run is a warm-up, after which the JIT has fully optimized the code.
         _ = Run(once);
         var (count, elapsed, allocated) = Run(once);
         return new Step(name, elapsed.TotalMicroseconds / count, (double)allocated / count);
@@ -89,7 +89,10 @@ internal static class StepsOfAnApply
         return (count, clock.Elapsed, GC.GetAllocatedBytesForCurrentThread() - allocatedBefore);
     }
 
-    /// <summary>Half of the way there and back between an actor on the default dispatcher and one on another.</summary>
+    /// <summary>
+    /// Measures one mailbox hop: half a round trip between an actor on the default dispatcher and an actor on the given
+    /// dispatcher.
+    /// </summary>
     private static async Task<Step> HopAsync(ActorSystem system, string name, string dispatcher)
     {
         const int Turns = 20_000;

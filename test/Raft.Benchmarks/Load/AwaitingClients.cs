@@ -2,17 +2,17 @@ using System.Diagnostics;
 
 namespace Raft.Benchmarks.Load;
 
-/// <summary>Tasks that await one request after the other, as applications do.</summary>
+/// <summary>Closed-loop clients: tasks that await one request at a time, as applications do.</summary>
 internal static class AwaitingClients
 {
-    /// <summary>Runs them, and measures after the warm-up.</summary>
-    /// <param name="clients">How many.</param>
+    /// <summary>Runs the clients, and measures their requests after the warm-up.</summary>
+    /// <param name="clients">The number of concurrent clients.</param>
     /// <param name="bytes">The size of a command.</param>
-    /// <param name="percentReads">So many of a hundred requests are reads.</param>
-    /// <param name="warmUp">Seconds that are not measured.</param>
-    /// <param name="seconds">Seconds that are.</param>
-    /// <param name="readAsync">Reads; false: that failed.</param>
-    /// <param name="writeAsync">Has a command committed; false: that failed.</param>
+    /// <param name="percentReads">The percentage of requests that are reads.</param>
+    /// <param name="warmUp">The warm-up time in seconds, which is not measured.</param>
+    /// <param name="seconds">The measurement time in seconds.</param>
+    /// <param name="readAsync">Performs a read, and returns whether it succeeded.</param>
+    /// <param name="writeAsync">Commits a command, and returns whether it succeeded.</param>
     public static async Task<WorkloadResult> RunAsync(
         int clients,
         int bytes,

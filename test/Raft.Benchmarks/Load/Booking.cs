@@ -1,6 +1,6 @@
 namespace Raft.Benchmarks.Load;
 
-/// <summary>A command as applications have them: a record of a few properties, and some in it.</summary>
+/// <summary>A typical application command: a record with a few properties and some nested records.</summary>
 internal sealed record Booking(Guid Id, string Account, DateTime At, decimal Amount, string? Note, Position[] Positions)
 {
     public static Booking Sample { get; } = new(
@@ -12,5 +12,5 @@ internal sealed record Booking(Guid Id, string Account, DateTime At, decimal Amo
         [new Position("nail", 200, 0.05m), new Position("hammer", 1, 9.85m)]);
 }
 
-/// <summary>A line of a booking.</summary>
+/// <summary>A line item of a booking.</summary>
 internal sealed record Position(string Item, int Count, decimal Price);

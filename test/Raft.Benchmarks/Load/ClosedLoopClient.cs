@@ -4,10 +4,14 @@ using Raft.Actors.Protocol;
 
 namespace Raft.Benchmarks.Load;
 
-/// <summary>Sends a command, waits for its answer, and sends the next, until a task has ended.</summary>
+/// <summary>
+/// A client actor that sends one request at a time and waits for each response, until a given task completes.
+/// </summary>
 internal sealed class ClosedLoopClient : UntypedActor, IWithTimers
 {
-    /// <summary>After a failure: without a leader the failures alone would keep the processor busy.</summary>
+    /// <summary>
+    /// The delay after a failure. Without it, immediate retries would saturate the CPU while there is no leader.
+    /// </summary>
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(20);
 
     private readonly IActorRef _raft;

@@ -3,7 +3,7 @@ using Raft.Benchmarks.Processes;
 
 namespace Raft.Benchmarks.Load;
 
-/// <summary>Starts three servers in processes of their own, lets the clients run in the leader's, and prints the table.</summary>
+/// <summary>Starts three server processes, runs the clients in the leader's process, and prints a table of results.</summary>
 internal static class LoadCommand
 {
     private const int Servers = 3;

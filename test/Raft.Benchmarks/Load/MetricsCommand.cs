@@ -6,8 +6,8 @@ using Raft.Benchmarks.Processes;
 namespace Raft.Benchmarks.Load;
 
 /// <summary>
-/// The cost of a listener to the metrics. The same three processes have a listener every other turn, so that nothing
-/// else differs: a machine whose speed changes from minute to minute changes it for both.
+/// Measures the overhead of a metrics listener. The same three processes attach a listener in every other interval, so drift
+/// in the machine's speed affects both measurements equally.
 /// </summary>
 internal static class MetricsCommand
 {
@@ -16,7 +16,9 @@ internal static class MetricsCommand
 
     private static readonly TimeSpan WarmUp = TimeSpan.FromSeconds(12);
 
-    /// <summary>The listener has been made, or has gone, and what was compiled anew for that is compiled.</summary>
+    /// <summary>
+    /// The time allowed for the listener to attach or detach, and for the resulting JIT compilation to finish.
+    /// </summary>
     private static readonly TimeSpan Settling = Listener.Turn / 8;
 
     public static async Task<int> RunAsync(string[] options)
@@ -35,7 +37,7 @@ internal static class MetricsCommand
         {
             var rates = await MeasureAsync(line.Directory("metrics"), clients, turns);
 
-            // Each turn with a listener beside the two around it.
+            // Compare each interval that has a listener with the mean of the two adjacent intervals.
             var ratios = Enumerable.Range(1, rates.Count - 2)
                 .Where(turn => rates[turn].IsListened)
                 .Select(turn => 2 * rates[turn].PerSecond / (rates[turn - 1].PerSecond + rates[turn + 1].PerSecond));
@@ -57,7 +59,7 @@ internal static class MetricsCommand
         group.StartAll();
         var leader = await group.LeaderAsync();
 
-        // The leader answers nothing else while it has the clients.
+        // Poll a follower, because the leader's process handles no other command while it runs the clients.
         var follower = group.Running.First(node => node != leader);
         var seconds = (WarmUp + ((turns + 2) * Listener.Turn)).TotalSeconds;
         var load = leader.AskAsync(string.Create(CultureInfo.InvariantCulture, $"run {clients} {Bytes} {seconds:0}"));
@@ -77,6 +79,6 @@ internal static class MetricsCommand
         return rates;
     }
 
-    /// <summary>How many commands were committed in a turn.</summary>
+    /// <summary>The commit rate during one interval.</summary>
     private readonly record struct Rate(bool IsListened, double PerSecond);
 }

@@ -1,9 +1,9 @@
 namespace Raft.Benchmarks.Load;
 
-/// <summary>Which of a client's requests are reads: a percentage of them, spread evenly.</summary>
+/// <summary>Decides which of a client's requests are reads: a fixed percentage, spread evenly.</summary>
 internal sealed class Mix(int client, int percentReads)
 {
-    // Clients begin at different places, or all would write at once.
+    // Each client starts at a different offset, so that the clients do not all write at once.
     private int _sum = client * 37 % 100;
 
     public bool NextIsRead()

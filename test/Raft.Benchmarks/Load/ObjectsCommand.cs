@@ -7,13 +7,14 @@ using Raft.Benchmarks.Processes;
 namespace Raft.Benchmarks.Load;
 
 /// <summary>
-/// The cost of commands that are objects: records as JSON and as Hyperion writes them, beside as many bytes as the JSON has.
+/// Measures the cost of object commands. Compares records serialized as JSON and with Hyperion against raw bytes of the same
+/// length as the JSON.
 /// </summary>
 internal static class ObjectsCommand
 {
     private const int Servers = 3;
 
-    // Until then .NET still compiles.
+    // Long enough for JIT compilation to finish.
     private const int WarmUpSeconds = 10;
 
     private static readonly (string Name, PayloadFormat Format)[] Forms =
@@ -78,6 +79,6 @@ internal static class ObjectsCommand
     }
 
     /// <param name="Result">The clients' measurements.</param>
-    /// <param name="Microseconds">Processor time of all processes per command, that of their start left out.</param>
+    /// <param name="Microseconds">The CPU time of all processes per command, excluding startup.</param>
     private sealed record Run(WorkloadResult Result, double Microseconds);
 }

@@ -2,17 +2,17 @@ using System.Globalization;
 
 namespace Raft.Benchmarks.Load;
 
-/// <summary>The writers of one process, for our partitions and for Kommander's.</summary>
+/// <summary>The write clients of one process, used for both our partitions and Kommander's.</summary>
 internal static class PartitionClients
 {
     public const int Bytes = 256;
 
-    /// <summary>Stands for a new choice with each command.</summary>
+    /// <summary>Selects a random partition for each command.</summary>
     public const int AnyPartition = -1;
 
-    /// <summary>Runs them, and answers with a result for each partition.</summary>
-    /// <param name="words">The seconds, the clients of each partition, and the partitions.</param>
-    /// <param name="writeAsync">Has a command committed in a partition; false: that failed.</param>
+    /// <summary>Runs the clients, and returns one encoded result per partition.</summary>
+    /// <param name="words">The duration in seconds, the number of clients per partition, and the partition IDs.</param>
+    /// <param name="writeAsync">Commits a command in a partition, and returns whether it succeeded.</param>
     public static async Task<string> RunAsync(string[] words, Func<int, byte[], Task<bool>> writeAsync)
     {
         var numbers = Array.ConvertAll(words, static word => int.Parse(word, CultureInfo.InvariantCulture));

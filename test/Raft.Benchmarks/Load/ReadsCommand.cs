@@ -5,7 +5,8 @@ using Raft.Benchmarks.Processes;
 namespace Raft.Benchmarks.Load;
 
 /// <summary>
-/// The speed of reads of each consistency beside writes on the same three processes, and how reads on followers add up.
+/// Compares the throughput of each read consistency level with that of writes on the same three processes, and measures how
+/// follower reads scale with the number of servers.
 /// </summary>
 internal static class ReadsCommand
 {

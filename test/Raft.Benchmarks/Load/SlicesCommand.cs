@@ -3,7 +3,10 @@ using Raft.Benchmarks.Processes;
 
 namespace Raft.Benchmarks.Load;
 
-/// <summary>A follower's memory where its state machine keeps the bytes of commands: as it got them, and as copies.</summary>
+/// <summary>
+/// Measures a follower's memory when its state machine retains command payloads, either as the slices it received or as
+/// copies.
+/// </summary>
 internal static class SlicesCommand
 {
     private const int Bytes = 256;
@@ -23,7 +26,7 @@ internal static class SlicesCommand
             var leader = await group.LeaderAsync();
             await leader.AskAsync($"run 1024 {Bytes} {line.Number("seconds", 5)}");
 
-            // After a snapshot the log holds none of them.
+            // After a snapshot, the log no longer references any of the commands.
             var follower = group.Running.First(node => node != leader);
             await follower.AskAsync("snapshot");
             var commands = (await follower.StatusAsync()).LastApplied;

@@ -3,11 +3,12 @@ using System.Globalization;
 namespace Raft.Benchmarks.Load;
 
 /// <summary>
-/// One kind of load: so many clients, each with one command of so many bytes (or with 0, one linearizable read) outstanding.
+/// A workload: a number of clients, each with one outstanding command of the given size. A size of 0 means a linearizable
+/// read.
 /// </summary>
 internal sealed record Workload(string Name, int Clients, int Bytes)
 {
-    /// <summary>The workloads that the peers were measured with.</summary>
+    /// <summary>The workloads with which the other Raft libraries were measured.</summary>
     public static readonly Workload[] All =
     [
         new("1 client", 1, 256),
@@ -19,15 +20,15 @@ internal sealed record Workload(string Name, int Clients, int Bytes)
     ];
 }
 
-/// <summary>A workload's result.</summary>
-/// <param name="Operations">Commands acknowledged.</param>
-/// <param name="Failures">Commands that were not.</param>
-/// <param name="Seconds">The time measured.</param>
-/// <param name="P50">Median latency, milliseconds.</param>
-/// <param name="P90">90th percentile, milliseconds.</param>
-/// <param name="P99">99th percentile, milliseconds.</param>
-/// <param name="P999">99.9th percentile, milliseconds.</param>
-/// <param name="Max">The slowest, milliseconds.</param>
+/// <summary>The result of a workload.</summary>
+/// <param name="Operations">The number of acknowledged commands.</param>
+/// <param name="Failures">The number of failed commands.</param>
+/// <param name="Seconds">The measurement time.</param>
+/// <param name="P50">Median latency, in milliseconds.</param>
+/// <param name="P90">90th percentile latency, in milliseconds.</param>
+/// <param name="P99">99th percentile latency, in milliseconds.</param>
+/// <param name="P999">99.9th percentile latency, in milliseconds.</param>
+/// <param name="Max">Maximum latency, in milliseconds.</param>
 internal sealed record WorkloadResult(
     long Operations, long Failures, double Seconds, double P50, double P90, double P99, double P999, double Max)
 {

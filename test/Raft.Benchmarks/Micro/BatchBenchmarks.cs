@@ -6,7 +6,9 @@ using Raft.Actors.Settings;
 
 namespace Raft.Benchmarks.Micro;
 
-/// <summary>Group commit's batches: entries are gathered, begin to be written together, and are durable together.</summary>
+/// <summary>
+/// Benchmarks group commit batching: queuing entries, starting one write for all of them, and completing it.
+/// </summary>
 public class BatchBenchmarks
 {
     private JournalQueue _queue = null!;

@@ -8,7 +8,9 @@ using Raft.Persistence.Messages;
 
 namespace Raft.Benchmarks.Micro;
 
-/// <summary>What each server does for an entity's event of 256 B, in a SQLite file of the temporary directory.</summary>
+/// <summary>
+/// Benchmarks the work that each server does for a 256 B entity event, using a SQLite file in the temporary directory.
+/// </summary>
 [SuppressMessage("Design", "CA1001", Justification = "BenchmarkDotNet calls Close.")]
 public class EntityLogBenchmarks
 {
@@ -26,7 +28,7 @@ public class EntityLogBenchmarks
     [GlobalSetup]
     public void Open() => _log.Open(_directory.FullName);
 
-    /// <summary>Encodes and applies commands of a hundred writes, and commits as often as a busy server does.</summary>
+    /// <summary>Encodes and applies commands of 100 writes each, and commits as often as a busy server does.</summary>
     [Benchmark(OperationsPerInvoke = Entities * Rounds)]
     public void Append()
     {

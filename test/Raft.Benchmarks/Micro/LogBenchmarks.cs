@@ -4,7 +4,7 @@ using Raft.Actors.Model;
 
 namespace Raft.Benchmarks.Micro;
 
-/// <summary>The log in memory: what the node appends, and what a replicator cuts from a view of it.</summary>
+/// <summary>Benchmarks the in-memory log: appends by the node, and slices that a replicator takes from a log view.</summary>
 public class LogBenchmarks
 {
     private const int Kept = 10_000;
@@ -19,7 +19,7 @@ public class LogBenchmarks
     [GlobalSetup]
     public void SetUp() => _view = SampleEntries.View(2 * Entries, 256);
 
-    /// <summary>Appends a batch, shows it once, and lets go of what is old now and then.</summary>
+    /// <summary>Appends a batch, publishes one view, and periodically compacts old entries.</summary>
     [Benchmark]
     public long Append()
     {

@@ -10,14 +10,14 @@ using Raft.Benchmarks.Processes;
 
 namespace Raft.Benchmarks.Micro;
 
-/// <summary>The benchmarks of parts that need no sync and no network, run by BenchmarkDotNet in this process.</summary>
+/// <summary>Runs the in-process BenchmarkDotNet benchmarks of components that need neither fsync nor the network.</summary>
 internal static class MicroCommand
 {
     public static int Run(string[] options)
     {
         var line = new CommandOptions("micro", options, "filter", "directory");
 
-        // In this process: a project of BenchmarkDotNet's own would have to restore and build all of ours again.
+        // Run in process, because BenchmarkDotNet's generated project would have to restore and rebuild all of our projects.
         var config = ManualConfig.CreateEmpty()
             .AddJob(Job.ShortRun.WithToolchain(InProcessNoEmitToolchain.Instance))
             .AddDiagnoser(MemoryDiagnoser.Default)

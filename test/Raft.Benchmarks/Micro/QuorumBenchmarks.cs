@@ -5,7 +5,10 @@ using Raft.Actors.Replication;
 
 namespace Raft.Benchmarks.Micro;
 
-/// <summary>A leader's counting at each answer: the commit index, and the reads that a round has confirmed.</summary>
+/// <summary>
+/// Benchmarks the leader's quorum computations for each response: the commit index, and the reads confirmed by a heartbeat
+/// round.
+/// </summary>
 public class QuorumBenchmarks
 {
     private const int Reads = 64;

@@ -5,7 +5,7 @@ using Raft.Actors.Protocol;
 
 namespace Raft.Benchmarks.Micro;
 
-/// <summary>The entries with which the steps and parts of an Apply are measured.</summary>
+/// <summary>Sample log entries for the Apply step measurements and the microbenchmarks.</summary>
 internal static class SampleEntries
 {
     private const long SomeTime = 1_700_000_000_000;

@@ -8,7 +8,7 @@ using Raft.Actors.Serialization;
 
 namespace Raft.Benchmarks.Micro;
 
-/// <summary>The bytes that the leader writes for each follower and for its journal, and a follower reads.</summary>
+/// <summary>Benchmarks serialization and deserialization of AppendEntries messages and journal events.</summary>
 public class SerializerBenchmarks
 {
     private ActorSystem _system = null!;

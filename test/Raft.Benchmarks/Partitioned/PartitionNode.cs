@@ -12,7 +12,10 @@ using Raft.Partitions.Model;
 
 namespace Raft.Benchmarks.Partitioned;
 
-/// <summary>An application with a server of a partitioned state, or of one ordinary group. It answers lines of input.</summary>
+/// <summary>
+/// A server process that hosts either a partitioned state or one ordinary group. It reads commands from standard input, one
+/// per line.
+/// </summary>
 internal sealed class PartitionNode(RaftClient group, PartitionClient? client, PartitionMap? map)
 {
     private const string Name = "bench";
@@ -20,7 +23,7 @@ internal sealed class PartitionNode(RaftClient group, PartitionClient? client, P
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
     private static readonly string[] Keys = [.. Enumerable.Range(0, 8192).Select(static number => $"key-{number}")];
 
-    // An ordinary group has the name, and so the id, that the map's group would have.
+    // An ordinary group has the same name, and therefore the same ID, as the partition map's group would have.
     private readonly Dictionary<int, string[]> _keys = Keys.GroupBy(key => map?.Owners[Slots.Of(key)] ?? Partition.OfMap)
         .ToDictionary(static keys => keys.Key, static keys => keys.ToArray());
 

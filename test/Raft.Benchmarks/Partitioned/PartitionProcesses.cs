@@ -2,12 +2,12 @@ using Raft.Benchmarks.Processes;
 
 namespace Raft.Benchmarks.Partitioned;
 
-/// <summary>Processes of <see cref="PartitionNode"/>, with the default settings.</summary>
-/// <param name="directory">Where their files are.</param>
-/// <param name="servers">How many.</param>
-/// <param name="partitions">How many partitions; 0: one ordinary group.</param>
-/// <param name="hocon">Further settings.</param>
-/// <param name="disk">Slows their syncs down; null: nothing does.</param>
+/// <summary>A group of <see cref="PartitionNode"/> processes with the default settings.</summary>
+/// <param name="directory">The directory for their files.</param>
+/// <param name="servers">The number of servers.</param>
+/// <param name="partitions">The number of partitions, or 0 for one ordinary group.</param>
+/// <param name="hocon">Additional settings.</param>
+/// <param name="disk">The library that slows down their fsyncs, or null to use the disk at full speed.</param>
 internal sealed class PartitionProcesses(string directory, int servers, int partitions, string hocon, SlowSync? disk = null)
     : ProcessGroup(directory, servers)
 {

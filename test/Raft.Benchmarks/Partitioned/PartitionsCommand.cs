@@ -6,7 +6,10 @@ using Raft.Benchmarks.Processes;
 
 namespace Raft.Benchmarks.Partitioned;
 
-/// <summary>Partitions beside Kommander's, beside one ordinary group, and after a kill (docs/performance.md).</summary>
+/// <summary>
+/// Compares our partitions with Kommander's and with one ordinary group, and measures failover after a kill
+/// (docs/performance.md).
+/// </summary>
 internal sealed class PartitionsCommand(CommandOptions line)
 {
     private const int Servers = 3;
@@ -167,7 +170,7 @@ internal sealed class PartitionsCommand(CommandOptions line)
 
     private enum Place
     {
-        /// <summary>Each client writes to one partition, in the process of its leader.</summary>
+        /// <summary>Each client writes to one partition, and runs in the process of that partition's leader.</summary>
         AtLeaders,
 
         /// <summary>The clients are spread over the processes, and write to any key.</summary>

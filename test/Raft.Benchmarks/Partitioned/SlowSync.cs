@@ -4,7 +4,9 @@ using Raft.Actors;
 
 namespace Raft.Benchmarks.Partitioned;
 
-/// <summary>A preloaded library that makes each sync take 5 ms. Syncs overlap, as on a network's disk. For Linux.</summary>
+/// <summary>
+/// An LD_PRELOAD library that makes each fsync take 5 ms. Concurrent fsyncs overlap, as on a network disk. Linux only.
+/// </summary>
 internal sealed class SlowSync : IDisposable
 {
     public const int Milliseconds = 5;
@@ -45,7 +47,10 @@ internal sealed class SlowSync : IDisposable
 
     public string Library { get; } = Path.GetTempFileName();
 
-    /// <summary>A server calls this first. .NET looks for an imported function in libc itself, past what is preloaded.</summary>
+    /// <summary>
+    /// Resolves libc imports through the preloaded library. A server must call this first, because by default .NET looks up
+    /// imports directly in libc and bypasses LD_PRELOAD.
+    /// </summary>
     public static void HeedPreloading() => NativeLibrary.SetDllImportResolver(
         typeof(RaftExtension).Assembly, static (name, _, _) => name == "libc" ? NativeLibrary.GetMainProgramHandle() : 0);
 

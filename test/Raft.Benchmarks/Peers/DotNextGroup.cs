@@ -3,11 +3,11 @@ using Raft.Benchmarks.Processes;
 
 namespace Raft.Benchmarks.Peers;
 
-/// <summary>A group of servers of DotNext.Net.Cluster.</summary>
-/// <param name="directory">Where its files are.</param>
-/// <param name="servers">How many.</param>
+/// <summary>A group of DotNext.Net.Cluster server processes.</summary>
+/// <param name="directory">The directory for their files.</param>
+/// <param name="servers">The number of servers.</param>
 /// <param name="electionTimeouts">
-/// Its bounds of election timeouts, milliseconds; 150 and 300 by default, as DotNext has it.
+/// The bounds of the election timeout, in milliseconds. DotNext's defaults are 150 and 300.
 /// </param>
 internal sealed class DotNextGroup(
     string directory, int servers, (int Lower, int Upper) electionTimeouts) : ProcessGroup(directory, servers)

@@ -5,8 +5,8 @@ using DotNext.Net.Cluster.Consensus.Raft.StateMachine;
 namespace Raft.Benchmarks.Peers;
 
 /// <summary>
-/// DotNext's write-ahead log, flushed before a follower answers that it has the entries, as Raft requires. As it comes, it
-/// answers first and flushes when the entries are committed.
+/// DotNext's write-ahead log, changed to flush before a follower acknowledges entries, as Raft requires. By default, it
+/// acknowledges first and flushes when the entries are committed.
 /// </summary>
 internal sealed class DotNextLog(string directory, IStateMachine stateMachine)
     : WriteAheadLog(Settings(directory), stateMachine), IAuditTrail<IRaftLogEntry>
@@ -27,8 +27,9 @@ internal sealed class DotNextLog(string directory, IStateMachine stateMachine)
     }
 
     /// <summary>
-    /// The fastest of its settings where each commit is flushed: memory of its own, written around the page cache, in chunks
-    /// that hold a round of large commands (with chunks of a page, its default, it loses its leader to commands of 64 KiB).
+    /// Returns the fastest settings that flush every commit: private memory, writes that bypass the page cache, and chunks
+    /// that hold a round of large commands. With the default chunk size of one page, 64 KiB commands make the group lose its
+    /// leader.
     /// </summary>
     private static Options Settings(string directory) => new()
     {
@@ -39,7 +40,7 @@ internal sealed class DotNextLog(string directory, IStateMachine stateMachine)
     };
 }
 
-/// <summary>The smallest state there is.</summary>
+/// <summary>A minimal state machine that counts commands.</summary>
 internal sealed class DotNextCounter : IStateMachine
 {
     private long _count;

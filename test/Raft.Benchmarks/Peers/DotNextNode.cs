@@ -9,8 +9,7 @@ using Raft.Benchmarks.Processes;
 namespace Raft.Benchmarks.Peers;
 
 /// <summary>
-/// One server of DotNext.Net.Cluster over TCP in a process of its own; it answers the commands that
-/// <see cref="BenchmarkNode"/> does.
+/// A process that runs one DotNext.Net.Cluster server over TCP. It accepts the same commands as <see cref="BenchmarkNode"/>.
 /// </summary>
 internal sealed class DotNextNode
 {
@@ -31,7 +30,8 @@ internal sealed class DotNextNode
     private bool Leads => !_cluster.LeadershipToken.IsCancellationRequested;
 
     /// <summary>
-    /// Arguments: the directory, the server's number, the bounds of its election timeouts, and the ports of all.
+    /// Runs the server. The arguments are the directory, the server's index, the bounds of the election timeout, and the
+    /// ports of all servers.
     /// </summary>
     public static async Task<int> RunAsync(string[] options)
     {

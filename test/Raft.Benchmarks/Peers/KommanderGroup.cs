@@ -3,11 +3,11 @@ using Raft.Benchmarks.Processes;
 
 namespace Raft.Benchmarks.Peers;
 
-/// <summary>A group of servers of Kommander.</summary>
-/// <param name="directory">Where its files are.</param>
-/// <param name="servers">How many.</param>
-/// <param name="partitions">How many partitions.</param>
-/// <param name="coalesces">Whether it sends several appends in one message, which is not its default.</param>
+/// <summary>A group of Kommander server processes.</summary>
+/// <param name="directory">The directory for their files.</param>
+/// <param name="servers">The number of servers.</param>
+/// <param name="partitions">The number of partitions.</param>
+/// <param name="coalesces">Whether Kommander sends several appends in one message, which is off by default.</param>
 internal sealed class KommanderGroup(string directory, int servers, int partitions = 1, bool coalesces = false)
     : ProcessGroup(directory, servers)
 {

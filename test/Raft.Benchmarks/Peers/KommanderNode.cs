@@ -17,15 +17,15 @@ using Raft.Benchmarks.Processes;
 namespace Raft.Benchmarks.Peers;
 
 /// <summary>
-/// One server of Kommander over gRPC in a process of its own; it answers those commands of <see cref="BenchmarkNode"/>
-/// that a comparison needs.
+/// A process that runs one Kommander server over gRPC. It accepts the <see cref="BenchmarkNode"/> commands that a comparison
+/// needs.
 /// </summary>
 internal sealed class KommanderNode
 {
     // Kommander keeps its own configuration in partition 0.
     private const int Partition = 1;
 
-    // More than any workload has. Beyond its own bounds (2048 and 4096) Kommander refuses commands.
+    // Higher than any workload needs. Kommander rejects commands beyond its default limits (2048 and 4096).
     private const int MostOutstanding = 16 * 1024;
 
     private static readonly TimeSpan PauseWithoutLeader = TimeSpan.FromMilliseconds(20);
@@ -43,7 +43,10 @@ internal sealed class KommanderNode
         };
     }
 
-    /// <summary>Arguments: the directory, the server's number, the partitions, whether to coalesce, and all ports.</summary>
+    /// <summary>
+    /// Runs the server. The arguments are the directory, the server's index, the number of partitions, whether to coalesce
+    /// appends, and the ports of all servers.
+    /// </summary>
     public static async Task<int> RunAsync(string[] options)
     {
         var ports = options[4..].Select(Parse).ToArray();
@@ -69,8 +72,8 @@ internal sealed class KommanderNode
     }
 
     /// <summary>
-    /// Its defaults, but for no TLS and for what many outstanding commands need. By default a server syncs entries
-    /// before it counts as having them, and does not sync again for the mark that they are committed.
+    /// Returns Kommander's defaults, except that TLS is off and the limits allow many outstanding commands. By default, a
+    /// server fsyncs entries before they count as replicated, and does not fsync again for the commit marker.
     /// </summary>
     private static RaftConfiguration Settings(int port, int partitions, bool coalesces) => new()
     {
@@ -84,8 +87,8 @@ internal sealed class KommanderNode
         MaxQueuedClientProposalsPerPartition = MostOutstanding,
         MaxWalQueueDepthPerPartition = MostOutstanding,
 
-        // With its default, 10, it takes followers for lagging as soon as more is outstanding, and sends them entries
-        // again that they have: 1024 outstanding commands took ten times as long.
+        // With the default of 10, Kommander treats followers as lagging as soon as more commands are outstanding, and resends
+        // entries that they already have. 1024 outstanding commands took ten times as long.
         BackfillThreshold = MostOutstanding,
     };
 
@@ -96,7 +99,7 @@ internal sealed class KommanderNode
     {
         var builder = WebApplication.CreateSlimBuilder();
 
-        // Standard output is for the answers.
+        // Standard output is reserved for command responses.
         builder.Logging.ClearProviders();
         builder.Services.AddSingleton<IRaft>(raft).AddKommanderGrpc();
         builder.WebHost.ConfigureKestrel(kestrel => kestrel.Listen(
@@ -161,7 +164,8 @@ internal sealed class KommanderNode
 
     private async Task<bool> ReadAsync()
     {
-        // A leader that has just heard from a majority answers at once. Without a pause readers would take all threads.
+        // A leader that has just been acknowledged by a majority responds synchronously. Without yielding, the readers would
+        // occupy all threads.
         await Task.Yield();
         var isConfirmed = await _raft.ConfirmLeadershipAsync(Partition);
         _ = Volatile.Read(ref _count);

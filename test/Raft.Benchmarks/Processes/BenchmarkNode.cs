@@ -18,8 +18,8 @@ using Raft.Host.Hosting;
 namespace Raft.Benchmarks.Processes;
 
 /// <summary>
-/// One server in a process of its own. It reads commands from its standard input, a line each, and answers each with a
-/// line on its standard output.
+/// A process that runs one server. It reads one command per line from standard input, and writes one response line to
+/// standard output.
 /// </summary>
 internal sealed class BenchmarkNode
 {
@@ -66,7 +66,7 @@ internal sealed class BenchmarkNode
             .. Enumerable.Range(2, config.GetInt("benchmark.groups", 1) - 1).Select(number => $"{settings.Group}{number}"),
         ];
 
-        // Raft.Host always has its metrics listened to.
+        // Attach a metrics listener, as Raft.Host always does.
         await using var listener = new Listener(settings.ServerId.Value, config.GetBoolean("benchmark.listened-in-turn", false));
         using var storage = RaftStorage.Open(RaftStorageSettings.Create(config), settings.ServerId, groups);
         var system = ActorSystem.Create("raft", storage.Apply(BootstrapSetup.Create().WithConfig(config)));
@@ -153,7 +153,10 @@ internal sealed class BenchmarkNode
     private async Task<RaftStatus?[]> StatusesAsync() => await Task.WhenAll(
         _groups.Select(static async group => await group.Ask<object>(new GetStatus(), LongTime) as RaftStatus));
 
-    /// <summary>How many groups this server leads with an entry of its term applied, and how many rest here.</summary>
+    /// <summary>
+    /// Returns the number of groups that this server leads with an entry of its term applied, and the number that are
+    /// quiescent on this server.
+    /// </summary>
     private async Task<string> CountGroupsAsync()
     {
         var all = await StatusesAsync();
@@ -161,7 +164,9 @@ internal sealed class BenchmarkNode
         return $"{led} {all.Count(static status => status is { IsResting: true })}";
     }
 
-    /// <summary>Sends a command to some resting groups that this server leads, and answers with their milliseconds.</summary>
+    /// <summary>
+    /// Sends one command each to some quiescent groups that this server leads, and returns the latencies in milliseconds.
+    /// </summary>
     private async Task<string> WakeAsync(int count)
     {
         var times = new List<double>();
@@ -169,7 +174,7 @@ internal sealed class BenchmarkNode
             .Where(static group => group.Second is { Role: RaftRole.Leader, IsResting: true });
         foreach (var (group, _) in resting.Take(count))
         {
-            // The pause lets the threads fall asleep again.
+            // The delay lets the threads go idle again.
             await Task.Delay(TimeSpan.FromMilliseconds(100));
             var clock = Stopwatch.StartNew();
             _ = await group.Ask<Applied>(new Apply(new byte[256]), LongTime);
@@ -225,7 +230,7 @@ internal sealed class BenchmarkNode
     {
         var measureFrom = Stopwatch.GetTimestamp() + (long)(warmUpSeconds * Stopwatch.Frequency);
 
-        // The clients of an actor system talk to the node itself, one hop nearer than its supervisor.
+        // In-process clients send directly to the node actor, which saves the hop through its supervisor.
         var node = await _system.ActorSelection(_raft.Path / RaftSupervisor.NodeName).ResolveOne(TimeSpan.FromSeconds(5));
         var results = await Task.WhenAll(Enumerable.Range(0, clients).Select(client =>
         {
@@ -240,7 +245,7 @@ internal sealed class BenchmarkNode
             Stopwatch.GetElapsedTime(measureFrom).TotalSeconds).Encode();
     }
 
-    /// <summary>The load of an application: tasks that await their calls of a client.</summary>
+    /// <summary>Generates an application's load: tasks that await calls to a <see cref="RaftClient"/>.</summary>
     private Task<WorkloadResult> CallAsync(int clients, int bytes, int percentReads, int warmUp, int seconds)
     {
         var client = Client;
@@ -288,7 +293,7 @@ internal sealed class BenchmarkNode
 
         var random = new Random(client);
         var keys = _filled ?? throw new InvalidOperationException("the key-value store is to be filled first");
-        // Keys of their own: the state that is measured must keep its size.
+        // Write to a separate, bounded key range, so that the measured state keeps its size.
         return () => keys.Put(keys.Keys + random.Next(OwnKeys), bytes);
     }
 }

@@ -6,21 +6,24 @@ using Raft.Collections.KeyValue;
 
 namespace Raft.Benchmarks.Processes;
 
-/// <summary>Writes into the key-value store.</summary>
+/// <summary>Creates write commands for the key-value store.</summary>
 internal sealed class KeyValueLoad(int keys, int bytes)
 {
     private readonly byte[] _values = [.. Enumerable.Range(0, bytes).Select(static place => (byte)place)];
 
     public int Keys => keys;
 
-    /// <summary>Sets a key to a value of some size, up to the size that the store is filled with.</summary>
+    /// <summary>
+    /// Creates a command that sets a key to a value of the given size, which must not exceed the value size used to fill the
+    /// store.
+    /// </summary>
     public Apply Put(int key, int size) => new(KeyValueCommandCodec.Encode(KeyValueCommand.Put(
         Encoding.ASCII.GetBytes(key.ToString("D12", CultureInfo.InvariantCulture)), _values.AsMemory(0, size))));
 }
 
-/// <summary>The smallest state there is.</summary>
-/// <param name="keepsOneIn">Of so many commands it keeps one in memory; 0: none.</param>
-/// <param name="copies">Whether it keeps a copy of the command, or the slice that it was given.</param>
+/// <summary>A minimal state machine that counts commands.</summary>
+/// <param name="keepsOneIn">Retains one in this many commands in memory, or none if 0.</param>
+/// <param name="copies">Whether to retain a copy of the command instead of the slice that was passed in.</param>
 internal sealed class CountingStateMachine(int keepsOneIn = 0, bool copies = false) : IStateMachine
 {
     private readonly List<ReadOnlyMemory<byte>> _kept = [];

@@ -2,12 +2,12 @@ using System.Globalization;
 
 namespace Raft.Benchmarks.Processes;
 
-/// <summary>A benchmark's options, <c>--name value</c> each.</summary>
+/// <summary>A benchmark's command-line options, each in the form <c>--name value</c>.</summary>
 internal sealed class CommandOptions
 {
     private readonly Dictionary<string, string> _values = new(StringComparer.Ordinal);
 
-    /// <exception cref="UsageException">An option is not one of the names, or has no value.</exception>
+    /// <exception cref="UsageException">An option is unknown or has no value.</exception>
     public CommandOptions(string command, string[] options, params string[] names)
     {
         for (var i = 0; i < options.Length; i += 2)
@@ -28,19 +28,19 @@ internal sealed class CommandOptions
         : long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) && number > 0 ? number
         : throw new UsageException($"--{name} {text}: use a number above 0");
 
-    /// <summary>A size such as 64MiB or 1GiB, in bytes.</summary>
+    /// <summary>Parses a size such as 64MiB or 1GiB, and returns it in bytes.</summary>
     public long Bytes(string name, long otherwise) => !_values.TryGetValue(name, out var text)
         ? otherwise
         : Akka.Configuration.ConfigurationFactory.ParseString($"size = {text}").GetByteSize("size") is { } bytes and > 0
             ? bytes
             : throw new UsageException($"--{name} {text}: use a size such as 256MiB or 1GiB");
 
-    /// <summary>Where a benchmark keeps its files, unless it is told.</summary>
+    /// <summary>Returns the directory for a benchmark's files: <c>--directory</c>, or a temporary directory.</summary>
     public string Directory(string benchmark) => Text("directory", Temporary(benchmark));
 
     /// <summary>
-    /// How the files with a benchmark's results begin, unless it is told. Not in the directory that it is started in: that is a
-    /// checkout, most of the time.
+    /// Returns the path prefix of a benchmark's result files: <c>--output</c>, or a temporary path. The default avoids the
+    /// working directory, which is usually a checkout.
     /// </summary>
     public string Results(string benchmark) => Text("output", $"{Temporary(benchmark)}-results");
 
@@ -48,5 +48,5 @@ internal sealed class CommandOptions
         Path.Combine(Path.GetTempPath(), $"raft-{benchmark}-{Environment.ProcessId}");
 }
 
-/// <summary>The command line is wrong.</summary>
+/// <summary>The exception thrown for an invalid command line.</summary>
 internal sealed class UsageException(string message) : Exception(message);

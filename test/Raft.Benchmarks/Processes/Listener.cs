@@ -4,21 +4,21 @@ using Raft.Host.Telemetry;
 namespace Raft.Benchmarks.Processes;
 
 /// <summary>
-/// Listens to a server's metrics as Raft.Host does: always, or every other turn. Turns begin at the same moments in all processes
-/// of a machine, which have one monotonic clock.
+/// Listens to a server's metrics as Raft.Host does, either continuously or in every other interval. Intervals are aligned
+/// across the processes of a machine, because they share one monotonic clock.
 /// </summary>
 internal sealed class Listener : IAsyncDisposable
 {
-    /// <summary>How long a turn is.</summary>
+    /// <summary>The length of an interval.</summary>
     public static readonly TimeSpan Turn = TimeSpan.FromSeconds(2);
 
     private readonly CancellationTokenSource _end = new();
     private readonly Task _turns;
     private HostTelemetry? _telemetry;
 
-    /// <summary>Begins to listen.</summary>
-    /// <param name="server">The server's id.</param>
-    /// <param name="isInTurn">Whether it does so only every other turn.</param>
+    /// <summary>Starts listening.</summary>
+    /// <param name="server">The server's ID.</param>
+    /// <param name="isInTurn">Whether to listen only in every other interval.</param>
     public Listener(string server, bool isInTurn)
     {
         _telemetry = new HostTelemetry(server);
@@ -27,11 +27,11 @@ internal sealed class Listener : IAsyncDisposable
 
     private static long Current => (long)(Stopwatch.GetElapsedTime(0) / Turn);
 
-    /// <summary>Waits for the next turn.</summary>
-    /// <returns>Whether somebody listens in it.</returns>
+    /// <summary>Waits for the next interval to start.</summary>
+    /// <returns>Whether the listener is attached during that interval.</returns>
     public static async Task<bool> NextTurnAsync(CancellationToken cancellation = default)
     {
-        // A delay may end a little too early.
+        // A delay may complete slightly early.
         for (var next = Current + 1; Current < next;)
         {
             var left = (next * Turn) - Stopwatch.GetElapsedTime(0);
@@ -51,7 +51,7 @@ internal sealed class Listener : IAsyncDisposable
         }
         catch (OperationCanceledException)
         {
-            // As it was told.
+            // Expected after the cancellation above.
         }
 
         _telemetry?.Dispose();

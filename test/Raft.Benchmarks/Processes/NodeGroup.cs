@@ -2,17 +2,17 @@ using Raft.Actors.Settings;
 
 namespace Raft.Benchmarks.Processes;
 
-/// <summary>A group of our servers.</summary>
+/// <summary>A group of RaftAkka server processes.</summary>
 internal sealed class NodeGroup : ProcessGroup
 {
     private readonly string _executable;
     private readonly string[] _files;
 
-    /// <summary>Writes the servers' files; none is started.</summary>
-    /// <param name="directory">Where; made, and deleted in the end.</param>
-    /// <param name="servers">How many.</param>
-    /// <param name="hocon">Further settings for each one.</param>
-    /// <param name="executable">The build of these benchmarks that runs the servers; null: this one.</param>
+    /// <summary>Writes the servers' configuration files, without starting any server.</summary>
+    /// <param name="directory">The directory for their files, which is created now and deleted on disposal.</param>
+    /// <param name="servers">The number of servers.</param>
+    /// <param name="hocon">Additional settings for every server.</param>
+    /// <param name="executable">The benchmark executable that runs the servers, or null for the current one.</param>
     public NodeGroup(string directory, int servers, string hocon, string? executable = null)
         : base(directory, servers)
     {
@@ -48,10 +48,10 @@ internal sealed class NodeGroup : ProcessGroup
         })];
     }
 
-    /// <summary>Where a server listens, as an actor's address.</summary>
+    /// <summary>Returns a server's Akka address.</summary>
     public string AddressOf(int index) => $"akka.tcp://raft@127.0.0.1:{Ports[index]}";
 
-    /// <summary>The bytes of all files of a server whose names begin so.</summary>
+    /// <summary>Returns the total size of a server's files whose names start with a prefix.</summary>
     public long BytesOf(int index, string prefix) => new DirectoryInfo(DirectoryOf(index))
         .EnumerateFiles($"{prefix}*", SearchOption.AllDirectories)
         .Sum(static file => file.Exists ? file.Length : 0);

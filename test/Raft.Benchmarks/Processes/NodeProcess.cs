@@ -3,10 +3,10 @@ using System.Globalization;
 
 namespace Raft.Benchmarks.Processes;
 
-/// <summary>A server's process and its two pipes.</summary>
+/// <summary>A server process, controlled through its standard input and output.</summary>
 internal sealed class NodeProcess : IDisposable
 {
-    /// <summary>No answer takes longer, unless it is said so.</summary>
+    /// <summary>The default time to wait for a response.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(15);
 
     private readonly Process _process;
@@ -16,7 +16,7 @@ internal sealed class NodeProcess : IDisposable
         _process = Process.Start(
             new ProcessStartInfo(command[0], command[1..]) { RedirectStandardInput = true, RedirectStandardOutput = true })!;
 
-    /// <summary>The processor time that the process has taken so far.</summary>
+    /// <summary>The CPU time that the process has used so far.</summary>
     public TimeSpan ProcessorTime
     {
         get
@@ -26,7 +26,7 @@ internal sealed class NodeProcess : IDisposable
         }
     }
 
-    /// <summary>The process's memory as the operating system counts it, in bytes.</summary>
+    /// <summary>The process's working set, in bytes.</summary>
     public long WorkingSet
     {
         get
@@ -36,8 +36,9 @@ internal sealed class NodeProcess : IDisposable
         }
     }
 
-    /// <exception cref="InvalidOperationException">The process has ended.</exception>
-    /// <exception cref="TimeoutException">There is no answer in time; the process is of no more use then.</exception>
+    /// <summary>Sends a command line to the process and returns its response line.</summary>
+    /// <exception cref="InvalidOperationException">The process has exited.</exception>
+    /// <exception cref="TimeoutException">No response arrived in time. The process cannot be used afterwards.</exception>
     public async Task<string> AskAsync(string command, TimeSpan? patience = null)
     {
         try
@@ -60,14 +61,14 @@ internal sealed class NodeProcess : IDisposable
 
     public async Task<NodeStatus> StatusAsync() => NodeStatus.Decode(await AskAsync("status"));
 
-    /// <summary>Has the process end in good order.</summary>
+    /// <summary>Shuts the process down gracefully.</summary>
     public async Task QuitAsync()
     {
         await _process.StandardInput.WriteLineAsync("quit");
         await _process.WaitForExitAsync();
     }
 
-    /// <summary>SIGKILL.</summary>
+    /// <summary>Kills the process with SIGKILL.</summary>
     public void Kill()
     {
         _process.Kill();

@@ -6,8 +6,8 @@ using System.Runtime.InteropServices;
 namespace Raft.Benchmarks.Processes;
 
 /// <summary>
-/// A group of servers, each in a process of its own, on the loopback address. Its processes and files end with it, and with
-/// this process.
+/// A group of servers on the loopback address, each in its own process. The processes are killed and their files deleted when
+/// the group is disposed or this process is terminated.
 /// </summary>
 internal abstract class ProcessGroup : IDisposable
 {
@@ -16,9 +16,9 @@ internal abstract class ProcessGroup : IDisposable
 
     private readonly NodeProcess?[] _nodes;
 
-    /// <summary>Nothing is started yet.</summary>
-    /// <param name="directory">Where the servers' files are; made, and deleted in the end.</param>
-    /// <param name="servers">How many.</param>
+    /// <summary>Creates the group without starting any server.</summary>
+    /// <param name="directory">The directory for the servers' files, which is created now and deleted on disposal.</param>
+    /// <param name="servers">The number of servers.</param>
     protected ProcessGroup(string directory, int servers)
     {
         Root = Directory.CreateDirectory(directory).FullName;
@@ -34,7 +34,7 @@ internal abstract class ProcessGroup : IDisposable
 
     public IEnumerable<NodeProcess> Running => _nodes.OfType<NodeProcess>();
 
-    /// <summary>The processor time that all its processes have taken so far.</summary>
+    /// <summary>The total CPU time that the running processes have used so far.</summary>
     public TimeSpan ProcessorTime => Running.Aggregate(TimeSpan.Zero, static (sum, node) => sum + node.ProcessorTime);
 
     protected string Root { get; }
@@ -45,7 +45,9 @@ internal abstract class ProcessGroup : IDisposable
     public NodeProcess this[int index] =>
         _nodes[index] ?? throw new InvalidOperationException($"server n{index + 1} is not running");
 
-    /// <summary>Ends every group that is still there when this process is told to end, by ctrl-C or otherwise.</summary>
+    /// <summary>
+    /// Registers signal handlers that dispose all remaining groups when this process receives SIGINT or SIGTERM.
+    /// </summary>
     public static IDisposable EndWithThisProcess()
     {
         void End(PosixSignalContext context)
@@ -78,14 +80,14 @@ internal abstract class ProcessGroup : IDisposable
         }
     }
 
-    /// <summary>Ends a server in good order; its files stay.</summary>
+    /// <summary>Shuts a server down gracefully and keeps its files.</summary>
     public async Task StopAsync(int index)
     {
         await this[index].QuitAsync();
         Forget(index);
     }
 
-    /// <summary>Kills a server's process as a power failure would (SIGKILL); its files stay.</summary>
+    /// <summary>Kills a server's process abruptly (SIGKILL) and keeps its files.</summary>
     public void Kill(int index)
     {
         this[index].Kill();
@@ -131,7 +133,7 @@ internal abstract class ProcessGroup : IDisposable
         }
     }
 
-    /// <summary>The executable and the arguments of a server's process.</summary>
+    /// <summary>Returns the executable and the arguments of a server's process.</summary>
     protected abstract string[] CommandOf(int index);
 
     public static int[] FreePorts(int count)

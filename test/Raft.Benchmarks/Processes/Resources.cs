@@ -2,8 +2,8 @@ using System.Globalization;
 
 namespace Raft.Benchmarks.Processes;
 
-/// <summary>The resources that a process has used since it began.</summary>
-/// <param name="Microseconds">Processor time.</param>
+/// <summary>The resources that a process has used since it started.</summary>
+/// <param name="Microseconds">CPU time.</param>
 /// <param name="Allocated">Bytes allocated on the managed heap.</param>
 internal sealed record Resources(double Microseconds, double Allocated)
 {

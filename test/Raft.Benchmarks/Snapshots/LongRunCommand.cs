@@ -6,8 +6,8 @@ using Raft.Benchmarks.Processes;
 namespace Raft.Benchmarks.Snapshots;
 
 /// <summary>
-/// Commits millions of entries into a small state and shows that neither memory nor files grow with them, and how long
-/// the server then takes to start.
+/// Commits millions of entries to a small state to show that memory and disk usage stay bounded, and then measures the
+/// restart time.
 /// </summary>
 internal static class LongRunCommand
 {
@@ -56,7 +56,7 @@ internal static class LongRunCommand
         var restarted = await group.LeaderAsync();
         var elected = clock.Elapsed;
 
-        // The first entry of the new term is behind all that was there, and so all of that is applied when it is.
+        // The new term's first entry follows all earlier entries, so once it is applied, they all are.
         NodeStatus ready;
         while ((ready = await restarted.StatusAsync()).LastApplied <= before.CommitIndex)
         {

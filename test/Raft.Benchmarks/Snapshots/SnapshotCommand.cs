@@ -6,8 +6,8 @@ using Raft.Benchmarks.Processes;
 namespace Raft.Benchmarks.Snapshots;
 
 /// <summary>
-/// A large key-value state: what taking a snapshot of it costs those who write meanwhile, and what sending it to an empty
-/// follower takes in time and memory. Then the same for a consistency check on all three servers.
+/// Benchmarks snapshots of a large key-value state: the effect of taking one on concurrent writers, and the time and memory
+/// needed to install one on an empty follower. Then measures the effect of a consistency check on all three servers.
 /// </summary>
 internal static class SnapshotCommand
 {
@@ -39,7 +39,8 @@ internal static class SnapshotCommand
             }
             """);
 
-        // A new group forms only when all its servers are up. One follower then misses the whole state.
+        // A new group bootstraps only when all its servers are up. One follower is then stopped, so that it misses the whole
+        // state.
         group.StartAll();
         var leader = await group.LeaderAsync();
         var absent = (group.IndexOf(leader) + 1) % group.Count;
@@ -52,7 +53,7 @@ internal static class SnapshotCommand
         var clock = Stopwatch.StartNew();
         Write($"filled: {await leader.AskAsync($"fill {keys} {value}")} keys of {value} B in {clock.Elapsed.TotalSeconds:0} s");
 
-        // The first snapshot lets go of the log that the filling has left.
+        // The first snapshot compacts the log entries written while filling the store.
         Write($"first snapshot: {await leader.AskAsync("snapshot")}");
         Write($"leader's live memory with the state: {await MemoryAsync(leader):0} MiB");
 
@@ -99,7 +100,7 @@ internal static class SnapshotCommand
         return 0;
     }
 
-    /// <summary>The live objects on the managed heap, in MiB.</summary>
+    /// <summary>Returns the size of the live objects on the managed heap, in MiB.</summary>
     private static async Task<double> MemoryAsync(NodeProcess node) =>
         double.Parse(await node.AskAsync("memory"), CultureInfo.InvariantCulture);
 

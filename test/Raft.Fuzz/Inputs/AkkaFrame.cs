@@ -3,7 +3,7 @@ using System.Text;
 
 namespace Raft.Fuzz.Inputs;
 
-/// <summary>Akka.Remote's frames, written by hand: an attacker does not use Akka.Remote.</summary>
+/// <summary>Builds Akka.Remote frames by hand, as an attacker would, without using Akka.Remote.</summary>
 internal static class AkkaFrame
 {
     private const int NumberType = 0;
@@ -12,18 +12,18 @@ internal static class AkkaFrame
     private const int ByName = 2;
     private const ulong Unnumbered = ulong.MaxValue;
 
-    /// <summary>A field that holds bytes.</summary>
+    /// <summary>Encodes a length-delimited Protobuf field.</summary>
     public static byte[] Field(int number, ReadOnlySpan<byte> content) =>
         [.. Number((ulong)(number << 3) | BytesType), .. Number((ulong)content.Length), .. content];
 
-    /// <summary>A field that holds a text.</summary>
+    /// <summary>Encodes a string field.</summary>
     public static byte[] Field(int number, string text) => Field(number, Encoding.UTF8.GetBytes(text));
 
-    /// <summary>A field that holds a number.</summary>
+    /// <summary>Encodes a varint field.</summary>
     public static byte[] Varint(int number, long value) =>
         [.. Number((ulong)(number << 3) | NumberType), .. Number(unchecked((ulong)value))];
 
-    /// <summary>A field that holds a number of eight bytes.</summary>
+    /// <summary>Encodes a fixed64 field.</summary>
     public static byte[] Fixed64(int number, ulong value)
     {
         var eight = new byte[sizeof(ulong)];
@@ -31,22 +31,22 @@ internal static class AkkaFrame
         return [.. Number((ulong)(number << 3) | EightType), .. eight];
     }
 
-    /// <summary>A serializer's output: bytes, its number, and their manifest.</summary>
+    /// <summary>Encodes a serialized payload: its bytes, serializer ID and manifest.</summary>
     public static byte[] Payload(int serializer, string manifest, ReadOnlySpan<byte> bytes) =>
         [.. Field(1, bytes), .. Varint(2, serializer), .. Field(3, manifest)];
 
-    /// <summary>A message from an actor to an actor.</summary>
+    /// <summary>Encodes a message from one actor to another.</summary>
     public static byte[] Message(
         string recipient, string sender, ReadOnlySpan<byte> payload, ulong sequence = Unnumbered) => Field(
         1,
         Field(
             2, [.. Field(1, Field(1, recipient)), .. Field(2, payload), .. Field(4, Field(1, sender)), .. Fixed64(5, sequence)]));
 
-    /// <summary>A message to a selection, part by part.</summary>
+    /// <summary>Encodes a message to an actor selection with the given path elements.</summary>
     public static byte[] Selection(ReadOnlySpan<byte> payload, params string[] path) =>
         [.. Field(1, payload), .. path.SelectMany(static name => Field(2, [.. Varint(1, ByName), .. Field(2, name)]))];
 
-    /// <summary>The handshake that opens a connection.</summary>
+    /// <summary>Encodes the handshake that opens an association.</summary>
     public static byte[] Associate(string system, string host, int port, ulong uid) => Field(
         2,
         [
@@ -58,7 +58,7 @@ internal static class AkkaFrame
                     uid)]),
         ]);
 
-    /// <summary>The frame as it goes over TCP: its length first, as DotNetty's default order has it.</summary>
+    /// <summary>Prefixes a frame with its length for TCP, in DotNetty's default byte order (little-endian).</summary>
     public static byte[] WithLength(ReadOnlySpan<byte> frame)
     {
         var length = new byte[sizeof(int)];

@@ -2,21 +2,21 @@ using System.Collections.Immutable;
 
 namespace Raft.Fuzz.Inputs;
 
-/// <summary>A message as some version wrote it.</summary>
-/// <param name="Manifest">The kind of message that it claims to be.</param>
-/// <param name="Bytes">Its bytes.</param>
+/// <summary>A message as serialized by some release.</summary>
+/// <param name="Manifest">The manifest, which identifies the message type.</param>
+/// <param name="Bytes">The serialized message.</param>
 internal sealed record GoldenMessage(string Manifest, byte[] Bytes);
 
-/// <summary>One message of each kind and shape, out of the file that the tests of the wire hold every version to.</summary>
+/// <summary>One message of each type and shape, loaded from the golden file of the wire compatibility tests.</summary>
 internal static class GoldenMessages
 {
-    // A line that is no message: the content of an entry.
+    // Marks a line that holds a log entry's payload instead of a message.
     private const string NoManifest = "-";
 
-    /// <summary>All of them.</summary>
+    /// <summary>All golden messages.</summary>
     public static ImmutableArray<GoldenMessage> All { get; } = Read();
 
-    /// <summary>Any of them.</summary>
+    /// <summary>Returns a random golden message.</summary>
     public static GoldenMessage Any(Random luck) => All[luck.Next(All.Length)];
 
     private static ImmutableArray<GoldenMessage> Read()

@@ -3,7 +3,7 @@ using Raft.Actors.Serialization;
 
 namespace Raft.Fuzz.Inputs;
 
-/// <summary>The frames of a stranger who knows how Akka.Remote works.</summary>
+/// <summary>Generates the frames of an unauthenticated attacker who knows the Akka.Remote protocol.</summary>
 internal static class Hostile
 {
     private const string Stranger = "akka.tcp://stranger@127.0.0.1:1/user/x";
@@ -21,7 +21,10 @@ internal static class Hostile
         """{"$type":"Raft.Actors.Node.NodeFailed, Raft.Actors","Reason":"no"}""", "\u001b[31m\r\nforged line",
     ];
 
-    /// <summary>None of those that end a connection: a frame behind them would reach nobody.</summary>
+    /// <summary>
+    /// The control instructions to send. Those that close the connection are excluded, because later frames would not be
+    /// delivered.
+    /// </summary>
     private static readonly long[] Instructions = [0, 1, 3, 6, -1, long.MaxValue];
 
     private static readonly string[][] Paths =
@@ -31,7 +34,7 @@ internal static class Hostile
         ["user", "..", "user", "raft-kv"], ["system", "cluster", "core", "daemon"],
     ];
 
-    /// <summary>A frame with one message to somebody.</summary>
+    /// <summary>Generates a frame, usually with one message for the recipient.</summary>
     public static byte[] Frame(Random luck, string recipient)
     {
         var payload = Payload(luck, depth: 0);

@@ -2,12 +2,14 @@ using System.Buffers.Binary;
 
 namespace Raft.Fuzz.Inputs;
 
-/// <summary>Damages bytes as a hostile or careless sender would.</summary>
+/// <summary>Corrupts bytes as a hostile or buggy sender would.</summary>
 internal static class Mutation
 {
     private const int MaxGrowth = 4096;
 
-    /// <summary>Numbers at the ends of what their types hold, as Protobuf and RaftAkka write them (7 bits a byte).</summary>
+    /// <summary>
+    /// Boundary values of the integer types, encoded as the varints that Protobuf and RaftAkka use (7 bits per byte).
+    /// </summary>
     private static readonly byte[][] Varints =
     [
         [0], [1], [0x7F], [0x80, 1], [0xFF, 0x7F], [0xFF, 0xFF, 3],
@@ -21,10 +23,10 @@ internal static class Mutation
 
     private static readonly int[] Integers = [0, 1, -1, 127, 255, 256, 65535, 65536, int.MaxValue, int.MinValue, 1 << 24];
 
-    /// <summary>A damaged copy.</summary>
-    /// <param name="bytes">The undamaged bytes.</param>
-    /// <param name="other">The source of foreign parts.</param>
-    /// <param name="luck">Decides how, where and how often.</param>
+    /// <summary>Returns a corrupted copy of the bytes.</summary>
+    /// <param name="bytes">The original bytes.</param>
+    /// <param name="other">Another input, from which parts may be spliced in.</param>
+    /// <param name="luck">Chooses the kind, position and number of mutations.</param>
     public static byte[] Of(byte[] bytes, byte[] other, Random luck)
     {
         var damaged = new List<byte>(bytes);
@@ -74,7 +76,7 @@ internal static class Mutation
                 bytes.InsertRange(place, other.AsSpan(from, luck.Next(Math.Min(256, other.Length - from) + 1)));
                 break;
             case 8:
-                // The same part again: a field, an entry or a header that may be there once.
+                // Duplicate a range, to repeat a field, entry or header that may appear only once.
                 var length = luck.Next(Math.Min(64, bytes.Count - place) + 1);
                 bytes.InsertRange(place, bytes.GetRange(place, length));
                 break;

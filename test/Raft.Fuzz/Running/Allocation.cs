@@ -1,18 +1,19 @@
 namespace Raft.Fuzz.Running;
 
-/// <summary>How much memory one input may have made.</summary>
+/// <summary>Limits the memory that one input may cause to be allocated.</summary>
 internal static class Allocation
 {
-    /// <summary>An input that refers to nothing: an exception with its stack, a few objects around it.</summary>
+    /// <summary>The allowance for any input: an exception with its stack trace, and a few other objects.</summary>
     private const long Base = 256 * 1024;
 
     /// <summary>
-    /// The smallest thing that a byte may stand for is an object of that size, here with room for the list that holds it.
+    /// The allowance per input byte. One byte can encode an object, and this covers that object and its share of the
+    /// containing list.
     /// </summary>
     private const long PerByte = 256;
 
-    /// <summary>Runs a reader, and holds what it allocated against the length of what it read.</summary>
-    /// <exception cref="FuzzFindingException">It was more than the bytes can be worth.</exception>
+    /// <summary>Runs a deserializer, and checks its allocations against the length of the input.</summary>
+    /// <exception cref="FuzzFindingException">The deserializer allocated more than the input's length justifies.</exception>
     public static void Bounded(int length, string what, Action read)
     {
         var before = GC.GetAllocatedBytesForCurrentThread();

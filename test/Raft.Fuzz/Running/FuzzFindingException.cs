@@ -1,4 +1,4 @@
 namespace Raft.Fuzz.Running;
 
-/// <summary>An input did what no input may do.</summary>
+/// <summary>The exception thrown when an input violates an invariant of its target.</summary>
 internal sealed class FuzzFindingException(string message, Exception? cause = null) : Exception(message, cause);

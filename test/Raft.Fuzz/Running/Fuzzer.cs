@@ -2,17 +2,17 @@ using System.Diagnostics;
 
 namespace Raft.Fuzz.Running;
 
-/// <summary>Tries one input after another at a target, each by a seed of its own, so that one can be tried again.</summary>
+/// <summary>Runs a sequence of inputs against a target. Each input has its own seed, so that it can be reproduced.</summary>
 internal static class Fuzzer
 {
-    /// <summary>How many inputs to try before the target looks at what they changed.</summary>
+    /// <summary>The number of inputs between checks of the target's cumulative state.</summary>
     private const int Stretch = 500;
 
-    /// <summary>Tries inputs until there are enough, the time is up, or one of them does what it may not do.</summary>
-    /// <param name="target">Where they go.</param>
-    /// <param name="first">The seed of the first; the next have the numbers behind it.</param>
-    /// <param name="inputs">How many at most.</param>
-    /// <param name="time">How long at most.</param>
+    /// <summary>Runs inputs until the input limit or the time limit is reached, or an input violates an invariant.</summary>
+    /// <param name="target">The target to fuzz.</param>
+    /// <param name="first">The seed of the first input. Later inputs use consecutive seeds.</param>
+    /// <param name="inputs">The maximum number of inputs.</param>
+    /// <param name="time">The time limit.</param>
     public static async Task<FuzzReport> RunAsync(IFuzzTarget target, ulong first, long inputs, TimeSpan time)
     {
         var clock = Stopwatch.StartNew();
@@ -48,12 +48,12 @@ internal static class Fuzzer
     private static Random LuckOf(ulong seed) => new(unchecked((int)(seed ^ (seed >> 32))));
 }
 
-/// <summary>The result of a run.</summary>
+/// <summary>The result of a fuzzing run.</summary>
 /// <param name="Target">The target's name.</param>
 /// <param name="First">The seed of the first input.</param>
-/// <param name="Inputs">How many did nothing that they may not do.</param>
-/// <param name="Elapsed">How long it took.</param>
-/// <param name="Finding">The harm that the next input did, or all of them together; null: none.</param>
+/// <param name="Inputs">The number of inputs that passed.</param>
+/// <param name="Elapsed">The duration of the run.</param>
+/// <param name="Finding">The violation caused by the next input or by all inputs together, or null if there was none.</param>
 internal sealed record FuzzReport(string Target, ulong First, long Inputs, TimeSpan Elapsed, FuzzFindingException? Finding)
 {
     /// <inheritdoc />

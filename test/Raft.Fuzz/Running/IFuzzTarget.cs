@@ -1,16 +1,16 @@
 namespace Raft.Fuzz.Running;
 
-/// <summary>A way into RaftAkka, and what must hold whatever comes in by it.</summary>
+/// <summary>An attack surface of RaftAkka, and the invariants that must hold for any input to it.</summary>
 internal interface IFuzzTarget
 {
-    /// <summary>Its name, as it is typed.</summary>
+    /// <summary>The target's name on the command line.</summary>
     string Name { get; }
 
-    /// <summary>Makes one input out of the luck that it is given, and tries it.</summary>
-    /// <exception cref="FuzzFindingException">The input did what no input may do; the message says what.</exception>
+    /// <summary>Generates one input from the random source and runs it.</summary>
+    /// <exception cref="FuzzFindingException">The input violated an invariant; the message says which.</exception>
     Task TryAsync(Random luck);
 
-    /// <summary>Looks at what only shows after many inputs: what they changed, and how much memory they took.</summary>
-    /// <exception cref="FuzzFindingException">Something has changed, or too much memory is gone.</exception>
+    /// <summary>Checks the cumulative effects of many inputs: state changes and memory usage.</summary>
+    /// <exception cref="FuzzFindingException">The state has changed, or too much memory is in use.</exception>
     Task CheckAsync();
 }

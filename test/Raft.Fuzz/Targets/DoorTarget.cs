@@ -8,8 +8,9 @@ using Raft.Fuzz.Running;
 namespace Raft.Fuzz.Targets;
 
 /// <summary>
-/// The door before Akka.Remote. It never throws, and what it lets in is, as Akka.NET reads it, a message of the group or the
-/// question who is there, without a number, and to a path of the group where it is sent to a selection.
+/// Fuzzes the inbound filter in front of Akka.Remote. The filter must never throw. Every message that it admits must, as
+/// Akka.NET parses it, be a Raft message or an Identify exchange, have no sequence number, and, if sent to a selection,
+/// target a Raft group's path.
 /// </summary>
 internal sealed class DoorTarget : IFuzzTarget
 {
@@ -19,7 +20,7 @@ internal sealed class DoorTarget : IFuzzTarget
 
     private readonly DoorRules _rules = new(new DoorSettings());
 
-    /// <summary>So many were let in: a door that lets nothing in is no use to anybody.</summary>
+    /// <summary>The number of admitted frames, which shows that the filter does not simply reject everything.</summary>
     public long LetIn { get; private set; }
 
     /// <inheritdoc />
@@ -72,7 +73,7 @@ internal sealed class DoorTarget : IFuzzTarget
 
     private static string? WrongIn(byte[] frame)
     {
-        // A frame without a payload is Akka.Remote's own: a handshake, a heartbeat, an end.
+        // A frame without a payload is an Akka.Remote control frame: a handshake, a heartbeat or a disassociation.
         var outer = new LooseReader(frame);
         if (!outer.Has(1))
         {

@@ -10,7 +10,8 @@ using Raft.Fuzz.Running;
 namespace Raft.Fuzz.Targets;
 
 /// <summary>
-/// Hears of a transport's connections in Akka.Remote's place; here each connection finds the one that has opened it.
+/// Receives a transport's inbound connections in place of Akka.Remote, and pairs each with the <see cref="FuzzedLine"/> that
+/// opened it.
 /// </summary>
 internal sealed class FuzzedArrivals(int port, bool isLittleEndian, int maxFrame) : IAssociationEventListener
 {
@@ -27,7 +28,7 @@ internal sealed class FuzzedArrivals(int port, bool isLittleEndian, int maxFrame
         var connection = ((InboundAssociation)ev).Association;
         if (_expected.TryRemove(connection.RemoteAddress.Port!.Value, out var line))
         {
-            // As Akka.Remote does when a handshake was good.
+            // Write a frame, as Akka.Remote does after a successful handshake.
             connection.Write(ByteString.CopyFrom(1));
             connection.ReadHandlerSource.SetResult(line);
         }
@@ -45,7 +46,7 @@ internal sealed class FuzzedArrivals(int port, bool isLittleEndian, int maxFrame
         _expected[((IPEndPoint)socket.LocalEndPoint!).Port] = line;
         await socket.ConnectAsync(IPAddress.Loopback, port);
 
-        // The answer says that all of a frame may come.
+        // Wait for the handshake response, after which the transport accepts full-size frames.
         await using var stream = new NetworkStream(socket);
         await stream.ReadExactlyAsync(new byte[sizeof(int) + 1]);
         return line;
@@ -59,7 +60,7 @@ internal sealed class FuzzedArrivals(int port, bool isLittleEndian, int maxFrame
     }
 }
 
-/// <summary>A connection to a transport, and what must come out of it at the other end.</summary>
+/// <summary>A connection to a transport, and the frames that the transport must deliver from it.</summary>
 internal sealed class FuzzedLine(FuzzedArrivals arrivals, Socket socket) : IHandleEventListener, IDisposable
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
@@ -87,7 +88,10 @@ internal sealed class FuzzedLine(FuzzedArrivals arrivals, Socket socket) : IHand
         }
     }
 
-    /// <summary>Sends bytes in pieces. False: they hold a length that cannot be, and so the connection is to end.</summary>
+    /// <summary>
+    /// Sends bytes in chunks of random size. Returns false if they contain an invalid frame length, so that the transport
+    /// must close the connection.
+    /// </summary>
     public async Task<bool> SendAsync(byte[] stream, Random luck)
     {
         _sent.AddRange(stream);
@@ -102,7 +106,7 @@ internal sealed class FuzzedLine(FuzzedArrivals arrivals, Socket socket) : IHand
         }
         catch (SocketException) when (_isToEnd)
         {
-            // The transport did not wait for the rest.
+            // The transport closed the connection before the remaining bytes were sent.
         }
         catch (SocketException failure)
         {
@@ -112,7 +116,7 @@ internal sealed class FuzzedLine(FuzzedArrivals arrivals, Socket socket) : IHand
         return !_isToEnd;
     }
 
-    /// <summary>Waits for the end of this one, and opens another in its place.</summary>
+    /// <summary>Waits for this connection to close, and opens a replacement.</summary>
     public async Task<FuzzedLine> RenewAsync()
     {
         if (await Task.WhenAny(_ended.Task, Task.Delay(Patience)) != _ended.Task)
@@ -125,7 +129,7 @@ internal sealed class FuzzedLine(FuzzedArrivals arrivals, Socket socket) : IHand
         return await arrivals.ConnectAsync();
     }
 
-    /// <summary>Waits until all that is whole has come out.</summary>
+    /// <summary>Waits until all complete frames have been delivered.</summary>
     public async Task RequireArrivalAsync()
     {
         for (var end = DateTime.UtcNow + Patience; !_expected.IsEmpty && _fault is null; await Task.Delay(1))
@@ -148,7 +152,7 @@ internal sealed class FuzzedLine(FuzzedArrivals arrivals, Socket socket) : IHand
         socket.Dispose();
     }
 
-    /// <summary>Reads the stream in the plainest way.</summary>
+    /// <summary>Splits the sent bytes into the expected frames, using a minimal reference parser.</summary>
     private void Expect()
     {
         var from = 0;

@@ -7,8 +7,8 @@ using Raft.Fuzz.Running;
 namespace Raft.Fuzz.Targets;
 
 /// <summary>
-/// The host's HTTP. No request is answered by a fault of the host's (500) or by nothing at all, and one that names a host
-/// which is not this one, as a web page's would, changes nothing.
+/// Fuzzes the host's HTTP API. No request may cause a server error (500) or hang, and a request with a foreign Host header,
+/// such as one from a web page, must change nothing.
 /// </summary>
 internal sealed class HttpTarget(ServersUnderFire servers) : IFuzzTarget
 {
@@ -44,7 +44,9 @@ internal sealed class HttpTarget(ServersUnderFire servers) : IFuzzTarget
         "Upgrade: websocket", "Connection: upgrade", "Content-Encoding: gzip", "Cookie: " + "c=" + "d", "X: \u0001",
     ];
 
-    /// <summary>The paths that may be written with the right host's name: the group stays as it is.</summary>
+    /// <summary>
+    /// The client paths that may be requested with the correct Host header, because reading them leaves the group unchanged.
+    /// </summary>
     private static readonly string[] OfClients = ["/kv", "/sessions", "/watch", "/status", "/health"];
 
     private string? _state;
@@ -94,12 +96,15 @@ internal sealed class HttpTarget(ServersUnderFire servers) : IFuzzTarget
         var head = Encoding.Latin1.GetBytes(text.Append("\r\n").ToString());
         byte[] whole = [.. head, .. body];
 
-        // A damaged request that may write is damaged behind its first lines, so that it still names a foreign host.
+        // A request that could write is corrupted only after its first lines, so that it keeps its foreign Host header.
         var safe = reads ? 0 : Encoding.Latin1.GetString(head).IndexOf("Connection", StringComparison.Ordinal);
         return luck.Next(2) == 0 ? whole : [.. whole[..safe], .. Mutation.Of(whole[safe..], [], luck)];
     }
 
-    /// <summary>The first line of the answer; empty where the connection was closed without one.</summary>
+    /// <summary>
+    /// Sends a request and returns the response's status line, or an empty string if the connection was closed without a
+    /// response.
+    /// </summary>
     private static async Task<string> FirstLineAsync(int port, byte[] request)
     {
         using var limit = new CancellationTokenSource(Patience);
@@ -110,7 +115,7 @@ internal sealed class HttpTarget(ServersUnderFire servers) : IFuzzTarget
         {
             await stream.WriteAsync(request, limit.Token);
 
-            // A request without an end waits for it; the stranger has said all that he has to say.
+            // Close the sending side, because the server would otherwise wait for the rest of an incomplete request.
             socket.Shutdown(SocketShutdown.Send);
             var answer = new byte[64];
             var length = await stream.ReadAtLeastAsync(answer, 13, throwOnEndOfStream: false, limit.Token);

@@ -3,16 +3,16 @@ using Google.Protobuf;
 namespace Raft.Fuzz.Targets;
 
 /// <summary>
-/// One message as Google's reader takes it, which Akka.NET uses: two of a field that holds a message are one, two of another
-/// field are the last. Akka.NET reads no frame that this reader cannot read.
+/// Parses one message with the semantics of Google's Protobuf reader, which Akka.NET uses: duplicates of a message field are
+/// merged, and for other fields the last value wins. Akka.NET cannot parse any frame that this reader rejects.
 /// </summary>
 internal sealed class LooseReader
 {
     private readonly Dictionary<int, List<byte[]>> _bytes = [];
     private readonly Dictionary<int, ulong> _numbers = [];
 
-    /// <summary>Reads a message.</summary>
-    /// <exception cref="InvalidProtocolBufferException">Google's reader refuses it.</exception>
+    /// <summary>Parses a message.</summary>
+    /// <exception cref="InvalidProtocolBufferException">Google's reader rejects the message.</exception>
     public LooseReader(byte[] message)
     {
         using var input = new CodedInputStream(message);
@@ -42,18 +42,18 @@ internal sealed class LooseReader
         }
     }
 
-    /// <summary>Whether the field is there, and holds bytes.</summary>
+    /// <summary>Returns whether a length-delimited field is present.</summary>
     public bool Has(int field) => _bytes.ContainsKey(field);
 
-    /// <summary>A field that is a message.</summary>
+    /// <summary>Returns a message field, with all its occurrences merged.</summary>
     public byte[] Merged(int field) => _bytes.TryGetValue(field, out var all) ? [.. all.SelectMany(static bytes => bytes)] : [];
 
-    /// <summary>A field that is bytes or a text.</summary>
+    /// <summary>Returns the last value of a bytes or string field.</summary>
     public byte[] Last(int field) => _bytes.TryGetValue(field, out var all) ? all[^1] : [];
 
-    /// <summary>A field that is there any number of times.</summary>
+    /// <summary>Returns all values of a repeated field.</summary>
     public IReadOnlyList<byte[]> All(int field) => _bytes.TryGetValue(field, out var all) ? all : [];
 
-    /// <summary>A field that is a number.</summary>
+    /// <summary>Returns the last value of a numeric field.</summary>
     public ulong Number(int field) => _numbers.GetValueOrDefault(field);
 }

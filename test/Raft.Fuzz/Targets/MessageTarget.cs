@@ -6,8 +6,9 @@ using Raft.Fuzz.Running;
 namespace Raft.Fuzz.Targets;
 
 /// <summary>
-/// The reader of all that is sent and stored. It answers with a message or with its one exception, makes no more than the
-/// bytes are worth, and what it has read it writes and reads again as the same.
+/// Fuzzes the deserializer of all wire and journal messages. It must return a message or throw
+/// <see cref="MalformedMessageException"/>, allocate in proportion to the input, and round-trip every message that it
+/// returns.
 /// </summary>
 internal sealed class MessageTarget : IFuzzTarget
 {
@@ -43,7 +44,7 @@ internal sealed class MessageTarget : IFuzzTarget
             return;
         }
 
-        // An answer whose result cannot be read here is read as a failure, which has a manifest of its own.
+        // A response whose result cannot be decoded here is deserialized as a failure, which has a different manifest.
         var written = _serializer.ToBinary(message);
         var again = Read(written, _serializer.Manifest(message))
             ?? throw new FuzzFindingException(
@@ -71,7 +72,7 @@ internal sealed class MessageTarget : IFuzzTarget
         }
     }
 
-    /// <summary>A message that stands for something that could not be read is never written.</summary>
+    /// <summary>Returns whether a message is ever serialized. Placeholders for unreadable input are not.</summary>
     private static bool IsWritten(object message) =>
         message is not (ForwardedRequest { Request: UnreadableRequest }) && MessageTable.ByType.ContainsKey(message.GetType());
 }

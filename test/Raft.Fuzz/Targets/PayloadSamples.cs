@@ -2,13 +2,13 @@ using System.Collections.Immutable;
 
 namespace Raft.Fuzz.Targets;
 
-/// <summary>Commands of the shapes that users send.</summary>
+/// <summary>Sample commands in the shapes that applications send.</summary>
 internal static class PayloadSamples
 {
-    /// <summary>The types that are listed.</summary>
+    /// <summary>The types on the codec's allowlist.</summary>
     public static readonly Type[] Listed = [typeof(Deposit), typeof(Everything), typeof(Node), typeof(Point)];
 
-    /// <summary>One of each shape.</summary>
+    /// <summary>One sample of each shape.</summary>
     public static readonly object[] Objects =
     [
         "a text ✓",
@@ -44,7 +44,7 @@ internal sealed record Deposit(string Account, long Amount, Colour Colour);
 
 internal readonly record struct Point(int X, int Y);
 
-/// <summary>It nests, and holds anything.</summary>
+/// <summary>A recursive type that can hold any object.</summary>
 internal sealed record Node(Node? Next, object? Held);
 
 internal sealed record Everything(
@@ -69,9 +69,9 @@ internal sealed record Everything(
     HashSet<string> Set,
     ImmutableDictionary<string, int> Immutable);
 
-/// <summary>It is not listed: no input may make one.</summary>
+/// <summary>A type that is not on the allowlist, so no input may instantiate it.</summary>
 internal sealed class Trap
 {
-    /// <summary>Something to be filled in.</summary>
+    /// <summary>A property for the deserializer to set.</summary>
     public string Text { get; init; } = string.Empty;
 }

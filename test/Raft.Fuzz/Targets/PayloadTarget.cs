@@ -10,15 +10,16 @@ using Raft.Fuzz.Running;
 namespace Raft.Fuzz.Targets;
 
 /// <summary>
-/// The reader of users' objects. It answers with an object of listed types or with its one exception, makes no more than the
-/// bytes are worth, and never has .NET load an assembly because a sender named it.
+/// Fuzzes the deserializer of application objects. It must return an object of allowed types or throw
+/// <see cref="PayloadException"/>, allocate in proportion to the input, and never load an assembly because the input names
+/// it.
 /// </summary>
 internal sealed class PayloadTarget : IFuzzTarget
 {
     private const byte NamedType = 255;
     private const int MaxDepth = 200;
 
-    /// <summary>Types that nobody listed, by the names that Hyperion writes.</summary>
+    /// <summary>Types that are not on the allowlist, named as Hyperion writes them.</summary>
     private static readonly string[] Unlisted =
     [
         "Raft.Fuzz.Targets.Trap, Raft.Fuzz",
@@ -42,10 +43,10 @@ internal sealed class PayloadTarget : IFuzzTarget
     static PayloadTarget() =>
         AppDomain.CurrentDomain.AssemblyLoad += static (_, loaded) => _loaded = loaded.LoadedAssembly.FullName;
 
-    /// <param name="format">How the objects are written.</param>
+    /// <param name="format">The serialization format to fuzz.</param>
     public PayloadTarget(PayloadFormat format)
     {
-        // JSON refuses a type that holds anything.
+        // The JSON format rejects a type with a property of type object.
         _format = format;
         _codec = new PayloadCodec(
             PayloadSamples.Listed.Where(type => format == PayloadFormat.Hyperion || type != typeof(Node)), formats: format);
@@ -57,7 +58,8 @@ internal sealed class PayloadTarget : IFuzzTarget
                 .Select(static payload => payload.Bytes.ToArray()),
         ];
 
-        // Here .NET loads all that the listed types and an exception need, so any later load is the work of an input.
+        // Load all assemblies that the allowed types and an exception need, so that any later load must be caused by an
+        // input.
         foreach (var sample in _samples)
         {
             Walk(Read(sample), 0);
@@ -88,7 +90,7 @@ internal sealed class PayloadTarget : IFuzzTarget
 
     private byte[] Any(Random luck) => _samples[luck.Next(_samples.Length)];
 
-    /// <summary>One of the types that the bytes name is another, which is not listed.</summary>
+    /// <summary>Replaces one of the type names in the bytes with a type that is not on the allowlist.</summary>
     private byte[] Renamed(byte[] bytes, Random luck)
     {
         if (_format == PayloadFormat.Json)
@@ -134,7 +136,7 @@ internal sealed class PayloadTarget : IFuzzTarget
         }
     }
 
-    /// <summary>Goes through all that was made, and stops at what nobody listed.</summary>
+    /// <summary>Traverses a deserialized object graph, and throws at the first type that is not allowed.</summary>
     private static void Walk(object? value, int depth)
     {
         if (value is null or string || value.GetType() is { IsPrimitive: true } or { IsEnum: true })
@@ -165,12 +167,13 @@ internal sealed class PayloadTarget : IFuzzTarget
         }
     }
 
-    /// <summary>A default ImmutableArray has no elements to be gone through.</summary>
+    /// <summary>Enumerates a collection. A default ImmutableArray cannot be enumerated, so it is treated as empty.</summary>
     private static IEnumerable<object?> Elements(IEnumerable many) =>
         many is System.Collections.Immutable.ImmutableArray<Deposit> { IsDefault: true } ? [] : many.Cast<object?>();
 
     /// <summary>
-    /// The types that need no listing. A bare object does where a field is declared to hold anything, and not as a whole.
+    /// Returns whether a type is allowed without being on the allowlist. A bare object is allowed as a field value, but not
+    /// as the root.
     /// </summary>
     private static bool IsPlain(Type type, int depth) =>
         type.Namespace is "System" or "System.Collections" or "System.Collections.Generic" or "System.Collections.Immutable"

@@ -10,18 +10,23 @@ using Raft.Fuzz.Running;
 namespace Raft.Fuzz.Targets;
 
 /// <summary>
-/// The host's development group, three servers in a process of its own: a stranger's input may end it, and that is
-/// to be seen.
+/// The host's development group of three servers. It runs in a separate process, so that the fuzzer can detect an input that
+/// crashes it.
 /// </summary>
 internal sealed class ServersUnderFire : IDisposable
 {
     private const int Servers = 3;
     private const int MiB = 1024 * 1024;
 
-    /// <summary>The limit of its memory: it has some 160 MiB at rest, and messages of 8 MiB are on their way.</summary>
+    /// <summary>
+    /// The process's memory limit. It uses about 160 MiB when idle, and messages of 8 MiB may be in flight.
+    /// </summary>
     private const long MaxMemory = 1024L * MiB;
 
-    /// <summary>The limit of its log: a line a minute and kind, and the lines of its start.</summary>
+    /// <summary>
+    /// The limit on the process's log output, which allows for the startup messages and one line per minute for each kind of
+    /// message.
+    /// </summary>
     private const long MaxOutput = MiB;
 
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
@@ -62,13 +67,13 @@ internal sealed class ServersUnderFire : IDisposable
         _process.BeginErrorReadLine();
     }
 
-    /// <summary>Where the servers listen for Akka.Remote.</summary>
+    /// <summary>The servers' Akka.Remote ports.</summary>
     public int[] RemotePorts { get; }
 
-    /// <summary>Where they listen for HTTP.</summary>
+    /// <summary>The servers' HTTP ports.</summary>
     public int[] HttpPorts { get; }
 
-    /// <summary>Starts them, and waits until they lead and follow.</summary>
+    /// <summary>Starts the servers, and waits until all of them are ready.</summary>
     public static async Task<ServersUnderFire> StartAsync()
     {
         var servers = new ServersUnderFire();
@@ -97,7 +102,8 @@ internal sealed class ServersUnderFire : IDisposable
     }
 
     /// <summary>
-    /// The state that no stranger may change: leader and term and members as each server knows them, and all values.
+    /// Returns the state that an attacker must not change: each server's view of the leader, term and membership, and all
+    /// stored values.
     /// </summary>
     public async Task<string> StateAsync()
     {
@@ -115,9 +121,11 @@ internal sealed class ServersUnderFire : IDisposable
         return state.Append(await GetAsync(HttpPorts[0], "kv?limit=1000")).ToString();
     }
 
-    /// <summary>Whether nothing has changed that no stranger may change, and <see cref="RequireModesty"/>.</summary>
-    /// <param name="before">The earlier result of <see cref="StateAsync"/>; null where nobody has asked yet.</param>
-    /// <exception cref="FuzzFindingException">Something has.</exception>
+    /// <summary>Checks that the protected state is unchanged, and calls <see cref="RequireModesty"/>.</summary>
+    /// <param name="before">
+    /// An earlier result of <see cref="StateAsync"/>, or null if the state has not been captured yet.
+    /// </param>
+    /// <exception cref="FuzzFindingException">The state has changed, or the process is unhealthy.</exception>
     public async Task RequireUnchangedAsync(string? before)
     {
         RequireModesty();
@@ -128,8 +136,8 @@ internal sealed class ServersUnderFire : IDisposable
         }
     }
 
-    /// <summary>Whether the process lives, and has neither taken too much memory nor written too much.</summary>
-    /// <exception cref="FuzzFindingException">It does not, or it has.</exception>
+    /// <summary>Checks that the process is running and within its memory and output limits.</summary>
+    /// <exception cref="FuzzFindingException">The process has exited or exceeded a limit.</exception>
     public void RequireModesty()
     {
         if (_process.HasExited)
@@ -164,7 +172,7 @@ internal sealed class ServersUnderFire : IDisposable
         Directory.Delete(_directory, recursive: true);
     }
 
-    /// <summary>All are open at once, so that no port is returned twice.</summary>
+    /// <summary>Finds free ports. All listeners are open at once, so that no port is returned twice.</summary>
     private static int[] FreePorts(int count)
     {
         var listeners = Enumerable.Range(0, count).Select(static _ => new TcpListener(IPAddress.Loopback, 0)).ToArray();
@@ -188,7 +196,7 @@ internal sealed class ServersUnderFire : IDisposable
             }
             catch (HttpRequestException)
             {
-                // It does not listen yet.
+                // The server is not listening yet.
                 return false;
             }
         }

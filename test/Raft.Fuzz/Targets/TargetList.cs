@@ -3,7 +3,7 @@ using Raft.Fuzz.Running;
 
 namespace Raft.Fuzz.Targets;
 
-/// <summary>The targets by name; those that need servers share them.</summary>
+/// <summary>Creates fuzz targets by name. The targets that need servers share one group.</summary>
 internal sealed class TargetList : IAsyncDisposable
 {
     private static readonly Dictionary<string, Func<TargetList, Task<IFuzzTarget>>> ByName = new(StringComparer.Ordinal)
@@ -20,11 +20,11 @@ internal sealed class TargetList : IAsyncDisposable
     private ServersUnderFire? _servers;
     private TransportTarget? _transport;
 
-    /// <summary>All names, in the order in which they are best tried.</summary>
+    /// <summary>The names of all targets, in the recommended order.</summary>
     public static IReadOnlyCollection<string> Names => ByName.Keys;
 
-    /// <summary>Makes a target.</summary>
-    /// <exception cref="FormatException">There is none of that name.</exception>
+    /// <summary>Creates a target.</summary>
+    /// <exception cref="FormatException">No target has this name.</exception>
     public Task<IFuzzTarget> FindAsync(string name) => ByName.TryGetValue(name, out var make)
         ? make(this)
         : throw new FormatException($"there is no target '{name}'");

@@ -8,9 +8,9 @@ using Raft.Fuzz.Running;
 namespace Raft.Fuzz.Targets;
 
 /// <summary>
-/// The transport below Akka.Remote, with either order of bytes. The whole frames of any stream arrive, each as it was sent,
-/// however the stream is cut. A length that cannot be ends that connection and no other. The frames that strangers leave half
-/// done take no more memory than is set.
+/// Fuzzes the transport below Akka.Remote, in both byte orders. Every complete frame must be delivered unchanged, however the
+/// stream is split. An invalid length must close only its own connection. Frames that attackers leave incomplete must stay
+/// within the configured memory limit.
 /// </summary>
 internal sealed class TransportTarget : IFuzzTarget, IAsyncDisposable
 {
@@ -95,7 +95,7 @@ internal sealed class TransportTarget : IFuzzTarget, IAsyncDisposable
         }
     }
 
-    /// <summary>Somebody who begins something and leaves it so.</summary>
+    /// <summary>Opens a connection, sends half of a stream, and abandons the connection.</summary>
     private async Task StrayAsync(FuzzedLine line, byte[] stream)
     {
         var stray = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);

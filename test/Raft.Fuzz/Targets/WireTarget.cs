@@ -10,20 +10,22 @@ using Raft.Fuzz.Running;
 namespace Raft.Fuzz.Targets;
 
 /// <summary>
-/// The port of Akka.Remote. A stranger who knows the group's name, its servers' and Akka.NET's ways, and neither the group's
-/// identity nor what its servers ask one another, changes nothing: not the leader, not the term, not the members, not a
-/// value.
+/// Fuzzes the Akka.Remote port. The attacker knows the group's name, the server IDs and the Akka.NET protocol, but not the
+/// group's identity or the requests in flight between its servers. No input may change the leader, the term, the membership
+/// or a stored value.
 /// </summary>
 /// <remarks>
-/// A client's rights without TLS are not tried: anybody who reaches the port may write, and change the members. Commands are, for
-/// the golden ones make no sense to the host's state machine.
+/// Administrative requests are excluded, because without TLS any client that reaches the port may write and change the
+/// membership. Commands are included, because the golden ones are meaningless to the host's state machine.
 /// </remarks>
 internal sealed class WireTarget(ServersUnderFire servers) : IFuzzTarget
 {
     private const string Key = "canary";
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
 
-    /// <summary>Requests that a client may make and that change more than a value.</summary>
+    /// <summary>
+    /// The manifests of the administrative requests, which any client may send and which change more than a value.
+    /// </summary>
     private static readonly HashSet<string> Rights = new(StringComparer.Ordinal)
     {
         "q.t", "q.bs", "q.av", "q.an", "q.dv", "q.rm", "q.x", "q.rs", "q.rb", "q.rp", "q.rc", "q.se", "q.ts", "q.pb", "q.vr",
@@ -75,7 +77,9 @@ internal sealed class WireTarget(ServersUnderFire servers) : IFuzzTarget
         return bytes;
     }
 
-    /// <summary>A frame that stands for a client's right is left out.</summary>
+    /// <summary>
+    /// Corrupts a frame half of the time. Returns an empty frame instead if it contains an administrative request.
+    /// </summary>
     private static byte[] Damaged(byte[] frame, Random luck) =>
         HoldsRight(frame) ? [] : luck.Next(2) == 0 ? frame : Mutation.Of(frame, [], luck);
 
@@ -93,7 +97,7 @@ internal sealed class WireTarget(ServersUnderFire servers) : IFuzzTarget
     }
 
     /// <summary>
-    /// A message between servers in the name of any, for the right group and the right server; or a request or an answer.
+    /// Forges a peer message from an arbitrary sender with the correct group and recipient, or a client request or response.
     /// </summary>
     private byte[] Forged(Random luck, string actor, int server)
     {
@@ -138,7 +142,7 @@ internal sealed class WireTarget(ServersUnderFire servers) : IFuzzTarget
         };
     }
 
-    /// <summary>Sends it on the connection to a server, a new one where the server has closed the last.</summary>
+    /// <summary>Sends bytes to a server, and reconnects first if the server has closed the previous connection.</summary>
     private async Task SendAsync(int server, byte[] bytes, bool isLast)
     {
         try
@@ -157,14 +161,14 @@ internal sealed class WireTarget(ServersUnderFire servers) : IFuzzTarget
         }
         catch (Exception closed) when (closed is IOException or SocketException)
         {
-            // The server has closed it, as it may; the next input goes over another.
+            // The server may close the connection. The next input opens a new one.
             await CloseAsync(server);
             servers.RequireModesty();
         }
     }
 
     /// <summary>
-    /// Ends a connection when the server has read all that was sent: closed at once, it would lose what it has not read.
+    /// Closes a connection after the server has read everything. Closing it immediately would discard the unread data.
     /// </summary>
     private async Task CloseAsync(int server)
     {
@@ -186,13 +190,15 @@ internal sealed class WireTarget(ServersUnderFire servers) : IFuzzTarget
             }
             catch (Exception closed) when (closed is IOException or SocketException or OperationCanceledException)
             {
-                // The server was faster, or keeps it open: there is no more to be had.
+                // The server closed the connection first, or is keeping it open. Either way, there is nothing more to wait
+                // for.
             }
         }
     }
 
     /// <summary>
-    /// Nothing is read from a server but its handshake: there is something only where it says that this was the last.
+    /// Returns whether the server has closed the connection. A server sends only its handshake, so a readable socket without
+    /// data means end of stream.
     /// </summary>
     private static bool IsClosed(Socket socket) => socket.Poll(0, SelectMode.SelectRead) && socket.Available == 0;
 
@@ -203,7 +209,7 @@ internal sealed class WireTarget(ServersUnderFire servers) : IFuzzTarget
         var stream = new NetworkStream(socket, ownsSocket: true);
         await stream.WriteAsync(AkkaFrame.WithLength(AkkaFrame.Associate("stranger", "127.0.0.1", 1, 7)));
 
-        // The server's side of the handshake, and then nothing: its answers go to the address that was claimed.
+        // Read the server's handshake. Nothing follows it, because responses go to the address that the attacker claimed.
         var length = new byte[sizeof(int)];
         await stream.ReadExactlyAsync(length);
         await stream.ReadExactlyAsync(new byte[BinaryPrimitives.ReadInt32LittleEndian(length)]);

@@ -5,14 +5,15 @@ using Raft.TestKit.World;
 namespace Raft.Simulation.Clients;
 
 /// <summary>
-/// A client's way to its servers: it goes to the one that was named to it as the leader, most often, and has each
-/// answer traced.
+/// Sends a simulated client's requests, usually to the server in the last leader hint, and traces each response.
 /// </summary>
 internal sealed class Caller(SimulatedWorld world, CheckedGroup group, History history, string name, SeededRandom random)
 {
     private ServerId _hint;
 
-    /// <summary>The leader, by a server's answer: a server that led once need not lead again.</summary>
+    /// <summary>
+    /// Returns the leader that a response implies. A failure clears the hint, because a former leader may never lead again.
+    /// </summary>
     public static ServerId LeaderBy(object answer, ServerId asked) => answer switch
     {
         NotLeader refused => refused.LeaderId,
@@ -20,7 +21,7 @@ internal sealed class Caller(SimulatedWorld world, CheckedGroup group, History h
         _ => asked,
     };
 
-    /// <summary>Asks a server; the answer may come twice, late or never.</summary>
+    /// <summary>Sends a request to a server. The response may be duplicated, delayed or lost.</summary>
     public void Ask(IRaftRequest request, double followsHintRate, Action<object> onAnswer)
     {
         var id = history.NextId();

@@ -6,8 +6,8 @@ using Raft.TestKit.World;
 namespace Raft.Simulation.Clients;
 
 /// <summary>
-/// A client that asks one thing after the other: waits for the answer or loses patience, learns from the answer where
-/// the leader is, and goes on with something new, for nobody may repeat a command whose outcome is open.
+/// A client without a session that sends one request at a time. It waits for the response or a timeout, updates its leader
+/// hint, and moves on to a new operation, because a command with an unknown outcome must not be retried.
 /// </summary>
 internal sealed class Client : ISimulatedClient
 {
@@ -96,7 +96,8 @@ internal sealed class Client : ISimulatedClient
         : ReadConsistency.Linearizable;
 
     /// <summary>
-    /// Any server may answer: with all that was committed so long ago as it says, which is no longer than was asked for.
+    /// Sends a bounded-staleness read to any server. The result must include everything committed before its reported
+    /// staleness, which must not exceed the requested bound.
     /// </summary>
     private void ReadBounded()
     {
@@ -112,7 +113,7 @@ internal sealed class Client : ISimulatedClient
         });
     }
 
-    /// <summary>A leader that was confirmed knows at least what was acknowledged before it was asked.</summary>
+    /// <summary>Checks that a verified leader's commit index covers every write acknowledged before the request.</summary>
     private void VerifyLeader()
     {
         var acknowledged = _history.LastAcknowledged;
@@ -131,7 +132,7 @@ internal sealed class Client : ISimulatedClient
     {
         var isForAny = request is Read { Consistency: ReadConsistency.Follower or ReadConsistency.Bounded };
 
-        // A slow client that asks at random may miss a healthy leader for a whole minute (seed 1000026122702525).
+        // A slow client that picks servers at random may miss a healthy leader for a whole minute (seed 1000026122702525).
         var followsHint = _isFinishing ? Math.Max(_load.FollowsHintRate, 0.9) : _load.FollowsHintRate;
         var server = isForAny ? _group.ServerFor(default, 0, _reads) : _group.ServerFor(_hint, followsHint, _random);
         _waitingFor = id;
@@ -171,7 +172,7 @@ internal sealed class Client : ISimulatedClient
             _history.Arrived(id, life, request);
         });
 
-        // Once nothing fails any more every request must be answered: then there is no losing patience.
+        // After the faults have ended, every request must get a response, so there is no timeout.
         if (!_isFinishing)
         {
             _world.Schedule(_load.Patience, null, () => GoOnFrom(id));

@@ -3,8 +3,8 @@ using Raft.TestKit.World;
 namespace Raft.Simulation.Clients;
 
 /// <summary>
-/// The process of a client that is written for real time: its clock, which may go wrong, and its timers. It may stand still or
-/// die at any moment. All that happens in it happens in the world's thread, so the client's tasks must not leave it.
+/// A simulated process for client code written against real time. It provides a drifting clock and timers, and can be paused
+/// or killed at any moment. Everything runs on the simulation's thread, so the client's tasks must not switch threads.
 /// </summary>
 internal sealed class ClientProcess(SimulatedWorld world, double clockRate) : TimeProvider
 {
@@ -25,12 +25,14 @@ internal sealed class ClientProcess(SimulatedWorld world, double clockRate) : Ti
         return timer;
     }
 
-    /// <summary>From now on nothing happens in it for a while; then it goes on and knows nothing of it.</summary>
+    /// <summary>Pauses the process for a time. It then resumes without being notified of the pause.</summary>
     public void StandStill(TimeSpan time) => _standsStillUntil = world.Elapsed + time;
 
     public void Kill() => IsRunning = false;
 
-    /// <summary>Something comes to the process: it happens now, when it no longer stands still, or never.</summary>
+    /// <summary>
+    /// Runs an action in the process: immediately, after the current pause, or never if the process has been killed.
+    /// </summary>
     public void Run(Action action)
     {
         if (!IsRunning)
@@ -47,7 +49,7 @@ internal sealed class ClientProcess(SimulatedWorld world, double clockRate) : Ti
         action();
     }
 
-    /// <summary>Something happens in the process when this time has passed by its clock.</summary>
+    /// <summary>Runs an action in the process after a delay measured by the process's clock.</summary>
     public void After(TimeSpan time, Action action) =>
         world.Schedule((time / clockRate) + TimeSpan.FromTicks(1), null, () => Run(action));
 

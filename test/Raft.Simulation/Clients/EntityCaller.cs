@@ -6,8 +6,8 @@ using Raft.TestKit.World;
 namespace Raft.Simulation.Clients;
 
 /// <summary>
-/// Asks about entities until an answer comes, without a session. So each command may be applied several times, and some copies
-/// come seconds after their answer.
+/// Sends entity requests without a session, and retries until a response arrives. A command may therefore be applied several
+/// times, and some duplicates arrive seconds after the response.
 /// </summary>
 internal sealed class EntityCaller(SimulatedWorld world, Caller caller, History history, ClientLoad load, SeededRandom random)
 {
@@ -25,7 +25,7 @@ internal sealed class EntityCaller(SimulatedWorld world, Caller caller, History 
         onAnswer(answer);
     });
 
-    /// <summary>Sends a command for which nobody waits any more.</summary>
+    /// <summary>Sends a command after a delay and ignores its response.</summary>
     public void SendLate(EntityCommand command) => world.Schedule(
         random.Between(TimeSpan.FromTicks(1), TimeSpan.FromSeconds(random.Pick(0.1, 3))),
         null,
@@ -41,7 +41,7 @@ internal sealed class EntityCaller(SimulatedWorld world, Caller caller, History 
         var (isAnswered, attempts) = (false, 0);
         Attempt(0);
 
-        // A failure and the end of the patience both ask for the next attempt. The first of them counts.
+        // Both a failure and a timeout trigger the next attempt. Only the first of them takes effect.
         void Attempt(int number)
         {
             if (isAnswered || number != attempts)

@@ -6,8 +6,9 @@ using Raft.TestKit.World;
 namespace Raft.Simulation.Clients;
 
 /// <summary>
-/// A process with one incarnation of an entity at a time, and with a projection. There are few entities, so incarnations of
-/// several processes meet. They delete often: some worlds transfer a state in pieces of 100 bytes.
+/// A process that runs one incarnation of an entity at a time, plus a projection. There are few entities, so incarnations in
+/// different processes conflict. Events are deleted often to keep the state small, because some seeds transfer it in 100-byte
+/// chunks.
 /// </summary>
 internal sealed class EntityClient : ISimulatedClient
 {
@@ -79,7 +80,7 @@ internal sealed class EntityClient : ISimulatedClient
         act();
     }
 
-    /// <summary>Some numbers are left out, as those of rejected events are.</summary>
+    /// <summary>Creates the next write. It skips some sequence numbers, as rejected events do.</summary>
     private AppendEvents NextWrite()
     {
         var number = _highest;
@@ -149,7 +150,7 @@ internal sealed class EntityClient : ISimulatedClient
         }
     });
 
-    /// <summary>Any server may answer, also one that is behind the offset.</summary>
+    /// <summary>Reads the projection's next page from any server, including one that lags behind the offset.</summary>
     private void Project()
     {
         var read = new ReadEvents(_tag, _offset, _offset + 50, _random.Pick(200, 65536));

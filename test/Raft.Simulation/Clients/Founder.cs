@@ -5,8 +5,9 @@ using Raft.TestKit.World;
 namespace Raft.Simulation.Clients;
 
 /// <summary>
-/// Has servers that know of no group begin one, as discovery does (bootstrap-expect): each pledges itself to the first of
-/// them, which begins the group once all have. Nobody else may begin anything; it asks until something is committed.
+/// Bootstraps a group from unconfigured servers, as discovery does (bootstrap-expect). Each server casts its bootstrap vote
+/// for the first server, which bootstraps the group once all have voted. No other server may bootstrap. Requests are retried
+/// until an entry is committed.
 /// </summary>
 internal sealed class Founder
 {
@@ -29,7 +30,8 @@ internal sealed class Founder
 
     private void Act()
     {
-        // Not as soon as it is refused for having begun: it may lose what it has not written yet.
+        // An "already bootstrapped" rejection is no reason to stop, because the server may still lose what it has not yet
+        // written.
         if (_group.Rules.Committed > 0)
         {
             return;

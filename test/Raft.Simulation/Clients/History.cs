@@ -4,7 +4,7 @@ using Raft.TestKit.World;
 
 namespace Raft.Simulation.Clients;
 
-/// <summary>All that the clients asked and were told, in one order.</summary>
+/// <summary>The totally ordered history of all client requests and responses.</summary>
 internal sealed class History(RaftRules rules, ReadDeadlines reads)
 {
     private readonly List<Operation> _operations = [];
@@ -16,17 +16,17 @@ internal sealed class History(RaftRules rules, ReadDeadlines reads)
 
     public IReadOnlyList<Operation> Operations => _operations;
 
-    /// <summary>The highest index that a client was told to be applied.</summary>
+    /// <summary>The highest log index that has been acknowledged to a client.</summary>
     public long LastAcknowledged { get; private set; }
 
     public int Done { get; private set; }
 
     public long NextId() => ++_ids;
 
-    /// <summary>The value last seen in a register, for a compare-and-set that may succeed.</summary>
+    /// <summary>Returns the last value seen in a register, so that a compare-and-set has a chance to succeed.</summary>
     public long LastKnown(int key) => _lastKnown.GetValueOrDefault(key);
 
-    /// <summary>A client asks; where no value to write is named, it is the operation's own number.</summary>
+    /// <summary>Records the invocation of an operation. The value to write defaults to the operation's ID.</summary>
     public Operation Call(int client, OperationKind kind, int key, long expected, long? value = null)
     {
         var id = NextId();
@@ -53,7 +53,7 @@ internal sealed class History(RaftRules rules, ReadDeadlines reads)
         Done++;
     }
 
-    /// <summary>A state that was made up has replaced the group's, at an index.</summary>
+    /// <summary>Records that a manual restore replaced the group's state at an index.</summary>
     public void Restored(IEnumerable<Operation> operations, long index, long term)
     {
         rules.CheckRestoredByHand(index, term);
@@ -70,7 +70,9 @@ internal sealed class History(RaftRules rules, ReadDeadlines reads)
         rules.CheckNotDone(operation);
     }
 
-    /// <summary>The operation's session has ended: unless it was applied before, it never will be.</summary>
+    /// <summary>
+    /// Records that the operation's session has ended. If the operation has not been applied yet, it must never be.
+    /// </summary>
     public void Ended(Operation operation)
     {
         if (!rules.WasApplied(operation))
@@ -79,24 +81,27 @@ internal sealed class History(RaftRules rules, ReadDeadlines reads)
         }
     }
 
-    /// <summary>A request has come to a life of a server.</summary>
+    /// <summary>Records that a request arrived at an incarnation of a server.</summary>
     public void Arrived(long id, Life life, IRaftRequest request)
     {
         _unanswered[id] = life;
         reads.Arrived(id, life, request);
     }
 
-    /// <summary>A server has said an answer, which may yet be lost.</summary>
+    /// <summary>Records that a server sent a response, which may still be lost.</summary>
     public void Said(long id) => reads.Answered(id);
 
     public void Answered(long id) => _unanswered.Remove(id);
 
-    /// <summary>The requests that came to a server which has not answered them.</summary>
+    /// <summary>The requests that arrived at a server and whose responses have not been received.</summary>
     public IReadOnlyList<long> Unanswered => [.. _unanswered.Keys];
 
     public bool IsUnanswered(long id) => _unanswered.ContainsKey(id);
 
-    /// <summary>Where no message is lost, a life that goes on answers each request, or has another server answer it.</summary>
+    /// <summary>
+    /// Checks that every request that arrived at a still-running incarnation got a response, from that server or another.
+    /// This holds only if no message is lost.
+    /// </summary>
     public void CheckAnswered(IReadOnlyList<long> asked)
     {
         foreach (var id in asked)
@@ -109,7 +114,7 @@ internal sealed class History(RaftRules rules, ReadDeadlines reads)
         }
     }
 
-    /// <summary>A read of bounded staleness shows what was committed as long ago as it says.</summary>
+    /// <summary>Checks that a bounded-staleness read reflects everything committed before its reported staleness.</summary>
     public void ReadBounded(ReadResult result, TimeSpan bound, Arrival arrival)
     {
         Done++;

@@ -1,14 +1,16 @@
 namespace Raft.Simulation.Clients;
 
-/// <summary>A client, as the code that runs the world sees it.</summary>
+/// <summary>A simulated client, as seen by the simulation driver.</summary>
 internal interface ISimulatedClient
 {
-    /// <summary>Whether its last operation, which it tried until it was done, is done.</summary>
+    /// <summary>Whether the client's final operation has succeeded.</summary>
     bool IsFinished { get; }
 
-    /// <summary>The answer that it waits for, for a report.</summary>
+    /// <summary>A description of what the client is waiting for, for violation reports.</summary>
     string Waits { get; }
 
-    /// <summary>From now on there are no faults: it tries one thing until it is done.</summary>
+    /// <summary>
+    /// Notifies the client that all faults have ended, so that it retries one final operation until it succeeds.
+    /// </summary>
     void Finish();
 }

@@ -6,9 +6,8 @@ using Raft.TestKit.World;
 namespace Raft.Simulation.Clients;
 
 /// <summary>
-/// Reads by lease, again and again, from each server that takes itself for the leader: so that the moments are hit in which
-/// there are two of them, which other clients seldom do. Its reads must be no older than the writes acknowledged before it
-/// asked.
+/// Continuously sends lease reads to every server that considers itself the leader, to hit the moments with two such servers,
+/// which other clients rarely do. Each read must reflect all writes acknowledged before it was sent.
 /// </summary>
 internal sealed class LeaseReader
 {

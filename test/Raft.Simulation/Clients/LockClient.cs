@@ -7,8 +7,8 @@ using Raft.TestKit.World;
 namespace Raft.Simulation.Clients;
 
 /// <summary>
-/// A process that takes locks, keeps them for a while and gives them back; with the library's own client, or as those do who
-/// speak HTTP. Now and then it stands still, is cut off from the group, or dies and starts anew.
+/// A process that acquires locks, holds them for a while and releases them, using either the library's client or the protocol
+/// of an HTTP client. It is occasionally paused, partitioned from the group, or killed and restarted.
 /// </summary>
 internal sealed class LockClient : ISimulatedClient
 {
@@ -84,7 +84,8 @@ internal sealed class LockClient : ISimulatedClient
         ClientProcess process,
         string life)
     {
-        // It is never cancelled. But where there is a token, tasks that several wait for go on in the world's thread.
+        // The token is never cancelled, but passing one keeps the continuations of tasks with several waiters on the
+        // simulation's thread.
         using var patient = new CancellationTokenSource();
         try
         {
@@ -99,7 +100,7 @@ internal sealed class LockClient : ISimulatedClient
             {
                 while (!await UseAsync(name, Timeout.InfiniteTimeSpan).ConfigureAwait(false))
                 {
-                    // The group was out of reach.
+                    // The group was unreachable, so retry.
                 }
             }
 
@@ -123,7 +124,7 @@ internal sealed class LockClient : ISimulatedClient
             return taken;
         }
 
-        // Whether it had the lock.
+        // Returns whether the lock was acquired.
         async Task<bool> UseAsync(string name, TimeSpan? patience)
         {
             try
@@ -134,7 +135,7 @@ internal sealed class LockClient : ISimulatedClient
                     return false;
                 }
 
-                // All permits of a process end with it. An HTTP client has one at most under each name.
+                // All permits of a process are released when it dies. An HTTP client holds at most one permit per name.
                 await using var another = !_isPlain && LockTable.PermitsOf(name) > 1 && _random.Chance(0.5)
                     ? await TakeAsync(name, null).ConfigureAwait(false)
                     : null;
@@ -149,8 +150,8 @@ internal sealed class LockClient : ISimulatedClient
     }
 
     /// <summary>
-    /// Sometimes it wants to keep a lock for longer than it can if it is cut off. In the end everybody is to have each lock once
-    /// more, and soon, so nobody keeps one.
+    /// Holds a lock for a while, sometimes for longer than it would survive a network partition. In the final phase it
+    /// returns immediately, so that every client can promptly acquire each lock once more.
     /// </summary>
     private async Task KeepAsync(ClientProcess process)
     {
@@ -192,7 +193,7 @@ internal sealed class LockClient : ISimulatedClient
         Disturb();
     });
 
-    /// <summary>Its answers take long, and then none comes for a while.</summary>
+    /// <summary>Delays the client's responses, and then partitions it from the group for a while.</summary>
     private void CutOff(LockGroup lockGroup, TimeSpan answersTake, TimeSpan time)
     {
         var timeToLive = _swarm.Load.LockTimeToLive;

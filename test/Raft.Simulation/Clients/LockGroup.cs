@@ -8,8 +8,8 @@ using Raft.TestKit.World;
 namespace Raft.Simulation.Clients;
 
 /// <summary>
-/// The group, as the coordination client of a process sees it. It sends a command again until one of them is answered, without a
-/// session: the others may be applied too, and late.
+/// The group as seen by one process's coordination client. It retries a command without a session until one attempt gets a
+/// response, so the other attempts may also be applied, possibly late.
 /// </summary>
 internal sealed class LockGroup(
     SimulatedWorld world, ClientProcess process, Caller caller, History history, Swarm swarm, SeededRandom random)
@@ -17,19 +17,20 @@ internal sealed class LockGroup(
 {
     private static readonly TimeSpan PauseAfterFailure = TimeSpan.FromMilliseconds(20);
 
-    // From some processes commands come twice, and the second time late: even when the process is dead, and its owner forgotten.
+    // Some processes duplicate their commands. The duplicate arrives late, even after the process has died and its owner has
+    // been removed.
     private readonly double _copyRate = random.Pick(0, 0.5);
     private readonly TimeSpan _copiesTake = random.Between(TimeSpan.Zero, swarm.Load.LockTimeToLive * 2);
 
-    // Longer than answers take: each copy of a renewal that is applied would renew the owner once more.
+    // Longer than a response takes, because every duplicate of a renewal that is applied would renew the owner again.
     private readonly TimeSpan _patience = swarm.Load.LockTimeToLive * 0.3;
 
     private readonly Dictionary<string, TimeSpan> _renewals = [];
 
-    /// <summary>Whether nothing goes to the group or comes from it.</summary>
+    /// <summary>Whether the process is partitioned from the group in both directions.</summary>
     public bool IsCut { get; set; }
 
-    /// <summary>How long answers take beside what the network needs.</summary>
+    /// <summary>The delay added to each response on top of the network's latency.</summary>
     public TimeSpan AnswersTake { get; set; }
 
     public async Task<CoordinationAnswer> ApplyAsync(
@@ -56,13 +57,16 @@ internal sealed class LockGroup(
         return CoordinationJson.ReadResource(((ReadOnlyMemory<byte>)read.Result!).Span);
     }
 
-    /// <summary>However wall clocks are set, an owner lives for its time to live by the clock of whoever leads.</summary>
+    /// <summary>
+    /// Checks that an owner does not expire before its time to live has elapsed on the leaders' monotonic clocks, regardless
+    /// of wall clocks.
+    /// </summary>
     private void CheckNotEarly(CoordinationCommand command, CoordinationAnswer answer, TimeSpan sent)
     {
         var owner = (command as Enter)?.Owner ?? (command as KeepAlive)?.Owner ?? (command as Acquire)?.Owner;
         if (command is KeepAlive { Token: > 0 })
         {
-            // It may also be told so because another request has got the owner another token.
+            // Here Expired may also mean that another request has given the owner a different token.
             return;
         }
 
@@ -81,7 +85,7 @@ internal sealed class LockGroup(
         }
     }
 
-    /// <summary>An answer to any of the messages will do, however late it is.</summary>
+    /// <summary>Retries a request until any attempt gets a response, however late it arrives.</summary>
     private async Task<object> AskAsync(Func<IRaftRequest> next, TimeSpan timeout, CancellationToken cancellation)
     {
         var answered = new TaskCompletionSource<object>();

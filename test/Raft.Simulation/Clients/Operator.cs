@@ -6,8 +6,8 @@ using Raft.TestKit.World;
 namespace Raft.Simulation.Clients;
 
 /// <summary>
-/// Looks at the leader now and then. Where its state machine has stopped at an entry, it asks to have that skipped, until it
-/// is.
+/// A simulated operator that polls the leader. If the leader's state machine has stopped at an entry, the operator requests a
+/// skip until the entry is skipped.
 /// </summary>
 internal sealed class Operator
 {

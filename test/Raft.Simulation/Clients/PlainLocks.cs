@@ -7,24 +7,24 @@ using Raft.TestKit.World;
 namespace Raft.Simulation.Clients;
 
 /// <summary>
-/// Takes locks as those do who speak HTTP. Each lock has an owner of its own, whose claims have no ticket: a grant is known by
-/// its token. Some name themselves, and ask again under that name, also after a restart. A client without a name leaves the line
-/// with its request.
+/// Acquires locks as HTTP clients do. Each lock has its own owner, whose claims have no ticket, so a grant is identified by
+/// its token. Named clients retry under the same name, even after a restart. An anonymous client leaves the wait queue when
+/// its request ends.
 /// </summary>
-/// <param name="group">The group.</param>
-/// <param name="process">The process that wants locks.</param>
-/// <param name="random">Decides.</param>
-/// <param name="settings">How long locks live.</param>
-/// <param name="name">The process's name in all of its lives.</param>
-/// <param name="life">Its name in this life.</param>
+/// <param name="group">The coordination group.</param>
+/// <param name="process">The process that acquires the locks.</param>
+/// <param name="random">The source of random choices.</param>
+/// <param name="settings">The locks' time to live and other timing settings.</param>
+/// <param name="name">The process's name across all incarnations.</param>
+/// <param name="life">The name of the current incarnation.</param>
 internal sealed class PlainLocks(
     ICoordinationGroup group, ClientProcess process, SeededRandom random, CoordinationSettings settings, string name, string life)
 {
     private readonly long _timeToLive = (long)settings.TimeToLive.TotalMilliseconds;
     private int _requests;
 
-    /// <summary>Takes a lock; null: it was not free in time.</summary>
-    /// <exception cref="RaftRequestException">The group did not answer.</exception>
+    /// <summary>Acquires a lock. Returns null if it did not become free in time.</summary>
+    /// <exception cref="RaftRequestException">The group did not respond.</exception>
     public async Task<TakenLock?> AcquireAsync(string resource, TimeSpan? patience, CancellationToken cancellation)
     {
         var isNamed = random.Chance(0.5);
@@ -74,7 +74,9 @@ internal sealed class PlainLocks(
         }
     }
 
-    /// <summary>Counts on a lock from when it was asked for, and renews it until it is given back or lost.</summary>
+    /// <summary>
+    /// Treats a lock as held from the time that it was requested, and renews it until it is released or lost.
+    /// </summary>
     private TakenLock Hold(Acquire acquire, long token, long sent)
     {
         var (confirmed, isOver) = (sent, false);
@@ -101,7 +103,7 @@ internal sealed class PlainLocks(
             }
         }
 
-        // The token may be missing where the owner never had another one. That is refused where it may be wrong.
+        // The token may be omitted if the owner never had another one. The group rejects such a release if it is ambiguous.
         async ValueTask GiveBackAsync()
         {
             isOver = true;
@@ -116,7 +118,9 @@ internal sealed class PlainLocks(
     private Task<CoordinationAnswer> SendAsync(CoordinationCommand command, CancellationToken cancellation) =>
         group.ApplyAsync(command, settings.RequestTimeout, cancellation);
 
-    /// <summary>Null: the group did not answer, and time ends what is open.</summary>
+    /// <summary>
+    /// Sends a command. Returns null if the group did not respond, in which case any remaining claim expires by itself.
+    /// </summary>
     private async Task<CoordinationAnswer?> TrySendAsync(CoordinationCommand command)
     {
         try

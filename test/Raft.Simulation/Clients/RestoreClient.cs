@@ -6,9 +6,9 @@ using Raft.TestKit.World;
 namespace Raft.Simulation.Clients;
 
 /// <summary>
-/// Makes up states and restores them, one after the other: sends each step again until it is answered, sometimes once more,
-/// sometimes names a wrong checksum, sometimes walks away. For the history a restore writes every register at once. The locks in
-/// it are those of some time before.
+/// Generates states and restores them manually, one at a time. It retries each step until it gets a response, and sometimes
+/// duplicates a step, sends a wrong checksum or abandons the restore. In the history, a restore writes every register at
+/// once. The restored locks come from an earlier state.
 /// </summary>
 internal sealed class RestoreClient : ISimulatedClient
 {
@@ -46,8 +46,8 @@ internal sealed class RestoreClient : ISimulatedClient
     }
 
     /// <summary>
-    /// It has nothing to prove at the end: a restore of somebody who walked away may stand in the way of the next for a
-    /// minute.
+    /// Whether the client is idle in the final phase. It needs no final successful restore, because an abandoned restore may
+    /// block the next one for a minute.
     /// </summary>
     public bool IsFinished => _isFinishing && !_isBusy;
 
@@ -83,7 +83,7 @@ internal sealed class RestoreClient : ISimulatedClient
         _attempts = 0;
         if (_random.Chance(0.02) || _isFinishing)
         {
-            // Walks away. A restore stays incomplete unless somebody asks to complete it.
+            // Abandon the restore. It stays incomplete unless CompleteRestore has been sent.
             End(_mayBeDone ? OperationOutcome.Unknown : OperationOutcome.NotDone);
             return;
         }

@@ -5,8 +5,8 @@ using Raft.TestKit.World;
 namespace Raft.Simulation.Clients;
 
 /// <summary>
-/// A client with a session: has several commands in flight and sends each again, to just any server, until it is answered;
-/// sometimes once more after that. It holds every answer to a command against the first one.
+/// A client with a session. It keeps several commands in flight and retries each, on any server, until it gets a response,
+/// and sometimes once more afterwards. It checks that every result of a command equals the first.
 /// </summary>
 internal sealed class SessionClient : ISimulatedClient
 {
@@ -99,7 +99,7 @@ internal sealed class SessionClient : ISimulatedClient
 
         if (!_isFinishing && _inFlight.Count == 0 && _random.Chance(0.1))
         {
-            // Nobody hears whether it worked: what comes next is told.
+            // The response is ignored, because the next command reveals the outcome.
             var closes = _random.Chance(0.3);
             _isClosed |= closes;
             Ask(closes ? new CloseSession(session) : new KeepSessionAlive(session, _sequence + 1), static _ => { });
@@ -130,7 +130,7 @@ internal sealed class SessionClient : ISimulatedClient
         After(_load.Patience, () => Retry(call, attempt));
     }
 
-    /// <summary>Sends a command again, unless that was done already or it is answered.</summary>
+    /// <summary>Resends a command, unless it has already been resent or has a result.</summary>
     private void Retry(Call call, int attempt)
     {
         if (call.Attempts == attempt && call.IsWaiting)
@@ -153,7 +153,7 @@ internal sealed class SessionClient : ISimulatedClient
                 _history.Report($"{call} is waited for and was answered by {answer}");
                 break;
             case RaftFailure:
-                // The answer is about this copy alone.
+                // The failure applies only to this attempt.
                 After(_random.Around(_load.ThinkTime), () => Retry(call, attempt));
                 break;
         }
@@ -195,7 +195,9 @@ internal sealed class SessionClient : ISimulatedClient
         After(_random.Around(_load.ThinkTime), () => NextCommand(call.Session));
     }
 
-    /// <summary>Of this command it is not known whether an earlier copy was applied; but no later one may be.</summary>
+    /// <summary>
+    /// Handles an expired session. An earlier attempt of the command may have been applied, but no later attempt may be.
+    /// </summary>
     private void OnExpired(Call call)
     {
         _history.Ended(call.Operation);
@@ -209,8 +211,8 @@ internal sealed class SessionClient : ISimulatedClient
     }
 
     /// <summary>
-    /// A command that was applied keeps its session alive for the session's timeout, by the clock of whoever leads, however wall
-    /// clocks are set.
+    /// Checks that a session does not expire early. An applied command extends its session by the session timeout, measured
+    /// on the leaders' monotonic clocks regardless of wall clocks.
     /// </summary>
     private void CheckNotEarly(Call call)
     {
@@ -222,7 +224,10 @@ internal sealed class SessionClient : ISimulatedClient
         }
     }
 
-    /// <summary>A session of a second is over before a client that does not listen has found the leader twice.</summary>
+    /// <summary>
+    /// Sends a request. In the final phase it always follows the leader hint, because a one-second session would expire
+    /// before a client that ignores hints reached the leader twice.
+    /// </summary>
     private void Ask(IRaftRequest request, Action<object> onAnswer) =>
         _caller.Ask(request, _isFinishing ? 1 : _load.FollowsHintRate, onAnswer);
 
@@ -234,12 +239,12 @@ internal sealed class SessionClient : ISimulatedClient
 
         public long Sequence => sequence;
 
-        /// <summary>Whether it was begun when no fault could come any more.</summary>
+        /// <summary>Whether the command was started after all faults had ended.</summary>
         public bool IsLast => isLast;
 
         public int Attempts { get; set; }
 
-        /// <summary>When it was first sent. The session was used then, or later.</summary>
+        /// <summary>The time of the first attempt, which is a lower bound on when the command used the session.</summary>
         public required TimeSpan FirstSentAt { get; init; }
 
         public bool IsWaiting { get; set; } = true;

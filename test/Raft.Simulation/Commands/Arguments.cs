@@ -3,16 +3,19 @@ using System.Globalization;
 namespace Raft.Simulation.Commands;
 
 /// <summary>
-/// The words behind a command's name: values, options with a value, and flags. An unknown word is an error.
+/// The arguments that follow a command's name: positional values, options with a value, and flags. An unknown option is an
+/// error.
 /// </summary>
 internal sealed class Arguments
 {
     private readonly Dictionary<string, string> _options = new(StringComparer.Ordinal);
     private readonly List<string> _values = [];
 
-    /// <summary>Takes them apart.</summary>
-    /// <param name="arguments">The typed words.</param>
-    /// <param name="names">The options that the command knows; one that ends with <c>!</c> is a flag and has no value.</param>
+    /// <summary>Parses the arguments.</summary>
+    /// <param name="arguments">The command-line arguments.</param>
+    /// <param name="names">
+    /// The options that the command accepts. A name that ends with <c>!</c> is a flag and takes no value.
+    /// </param>
     public Arguments(IReadOnlyList<string> arguments, params string[] names)
     {
         for (var i = 0; i < arguments.Count; i++)
@@ -50,7 +53,7 @@ internal sealed class Arguments
 
     public TimeSpan? Seconds(string name) => Text(name) is { } text ? TimeSpan.FromSeconds(Parse<double>(name, text)) : null;
 
-    /// <summary>A value that is a seed.</summary>
+    /// <summary>Parses the positional value at an index as a seed.</summary>
     public ulong Seed(int place) =>
         place < Values.Count ? Parse<ulong>("the seed", Values[place]) : throw new UsageException("a seed is missing");
 
@@ -61,5 +64,5 @@ internal sealed class Arguments
             : throw new UsageException($"{name} cannot be '{text}'");
 }
 
-/// <summary>A command line that cannot be understood.</summary>
+/// <summary>The exception thrown for an invalid command line.</summary>
 internal sealed class UsageException(string message) : Exception(message);

@@ -4,14 +4,16 @@ using Raft.Simulation.Seeds;
 
 namespace Raft.Simulation.Commands;
 
-/// <summary>How a case (a seed, and what of its faults and load is left) is named on a command line.</summary>
+/// <summary>
+/// Parses and formats the command line of a test case: a seed, and the subset of its faults and load to run.
+/// </summary>
 internal static class CaseArguments
 {
     private const string Program = "dotnet run -c Release --project test/Raft.Simulation --";
 
     public static string[] Names { get; } = ["--faults", "--clients", "--keys", "--until", "--seconds", "--luck"];
 
-    /// <summary>Reads the options of a seed.</summary>
+    /// <summary>Parses the simulation options for a seed.</summary>
     public static SimulationOptions Parse(ulong seed, Arguments arguments)
     {
         var options = new SimulationOptions
@@ -30,7 +32,7 @@ internal static class CaseArguments
             : options;
     }
 
-    /// <summary>The command that runs a case again.</summary>
+    /// <summary>Formats the command line that reproduces a case.</summary>
     public static string Line(string command, ulong seed, SimulationOptions options)
     {
         var standard = new SimulationOptions();

@@ -5,18 +5,18 @@ using Raft.Simulation.Seeds;
 
 namespace Raft.Simulation.Commands;
 
-/// <summary>The trace hashes of seeds: prints them, or compares those of the recorded seeds with the record.</summary>
+/// <summary>Prints the trace hashes of seeds, or compares them with the recorded hashes.</summary>
 /// <remarks>
-/// The record proves that a change which must not change behaviour has changed none: a seed's hash stands for every step of its
-/// history. <c>docs/testing.md</c> says when the record may change, and how to renew it.
+/// A seed's hash covers every step of its run, so matching hashes show that a refactoring has not changed behaviour.
+/// <c>docs/testing.md</c> explains when the recorded hashes may change, and how to regenerate them.
 /// </remarks>
 internal static class HashesCommand
 {
-    /// <summary>Where the record is: a line per seed, as this command prints it.</summary>
+    /// <summary>The path of the recorded hashes. The file has one line per seed, in this command's output format.</summary>
     public static string RecordFile => Path.Combine(AppContext.BaseDirectory, "Traces", "hashes.txt");
 
     /// <summary>Runs the command.</summary>
-    /// <returns>0; 1 if a seed's hash differs from the record.</returns>
+    /// <returns>0, or 1 if a seed's hash differs from its recorded hash.</returns>
     public static int Run(string[] typed)
     {
         var arguments = new Arguments(typed, "--check!", "--parallel");
@@ -42,9 +42,9 @@ internal static class HashesCommand
         return 0;
     }
 
-    /// <summary>Reads the record.</summary>
+    /// <summary>Reads the recorded hashes.</summary>
     /// <returns>The recorded hashes, by seed.</returns>
-    /// <exception cref="FormatException">A line is not a seed and a hash; the message names it.</exception>
+    /// <exception cref="FormatException">A line is malformed or repeats a seed; the message quotes the line.</exception>
     public static SortedDictionary<ulong, ulong> ReadRecord(string file)
     {
         var recorded = new SortedDictionary<ulong, ulong>();
@@ -63,8 +63,8 @@ internal static class HashesCommand
         return recorded;
     }
 
-    /// <summary>Runs recorded seeds again.</summary>
-    /// <returns>A line for each seed whose hash differs from the recorded one, in the order of seeds.</returns>
+    /// <summary>Reruns recorded seeds and compares their hashes.</summary>
+    /// <returns>One line for each seed whose hash differs from the recorded one, in seed order.</returns>
     public static IReadOnlyList<string> Differences(IEnumerable<KeyValuePair<ulong, ulong>> recorded, int parallel)
     {
         var cases = recorded.ToArray();

@@ -1,21 +1,21 @@
 namespace Raft.Simulation.Commands;
 
-/// <summary>A deliberate bug: a place in the library's source and what is put there.</summary>
-/// <param name="Name">The bug, in words.</param>
-/// <param name="File">The file, below <see cref="Project"/>.</param>
-/// <param name="Right">The text there; it must stand there exactly once.</param>
-/// <param name="Wrong">What replaces it.</param>
+/// <summary>A deliberate bug for mutation testing: a text replacement in the library's source.</summary>
+/// <param name="Name">A description of the bug.</param>
+/// <param name="File">The file to change, relative to <see cref="Project"/>.</param>
+/// <param name="Right">The original text, which must occur exactly once in the file.</param>
+/// <param name="Wrong">The replacement text.</param>
 internal sealed record Mutation(string Name, string File, string Right, string Wrong)
 {
     private const string RunAtOnce = "((Action<Action>)(static run => run()))(() =>";
 
-    /// <summary>The directory of the project that it changes, from the repository's root.</summary>
+    /// <summary>The directory of the project to change, relative to the repository's root.</summary>
     public string Project { get; init; } = "Raft.Actors";
 
-    /// <summary>The beginning of the range of seeds in which it shows.</summary>
+    /// <summary>The start of the seed range that can expose the bug.</summary>
     public ulong FirstSeed { get; init; }
 
-    /// <summary>Each of them breaks a promise that the simulation must see broken.</summary>
+    /// <summary>All mutations. Each breaks a guarantee, and the simulation must detect it.</summary>
     public static IReadOnlyList<Mutation> All { get; } =
     [
         new("vote answered before it is durable", "Node/RaftNode.Voting.cs",

@@ -6,8 +6,8 @@ using Raft.Simulation.Groups;
 namespace Raft.Simulation.Commands;
 
 /// <summary>
-/// Puts one bug after the other into a copy of the library, and counts the seeds until the simulation finds it; if none does, a
-/// scenario file may. A bug that is not found shows what the simulation is blind to.
+/// Runs mutation testing. It injects one bug at a time into a copy of the library, and counts the seeds until the simulation
+/// detects it; a scenario file may also detect it. An undetected bug reveals a blind spot of the simulation.
 /// </summary>
 internal static partial class MutationsCommand
 {
@@ -39,7 +39,7 @@ internal static partial class MutationsCommand
                 }
                 catch (InvalidOperationException outdated)
                 {
-                    // The others are tried all the same.
+                    // Continue with the remaining mutations.
                     Console.WriteLine(outdated.Message);
                     missed++;
                     continue;
@@ -74,11 +74,11 @@ internal static partial class MutationsCommand
         File.WriteAllText(file, right.Replace(mutation.Right, mutation.Wrong, StringComparison.Ordinal));
         try
         {
-            // The simulation itself stays as it is, so that the library alone is compiled.
+            // The simulation is unchanged, so compile only the library.
             Build(copy, $"'{mutation.Name}'", mutation.Project, "--no-restore", "--no-dependencies");
             File.Copy(Path.Combine(copy, mutation.Project, Output, assembly), library, overwrite: true);
 
-            // The cheapest first. A situation that chance seldom brings about may have a scenario.
+            // Run the cheapest checks first. A situation that random seeds rarely produce may be covered by a scenario.
             var first = Math.Min(seeds, FirstSeeds);
             var from = 1 + (long)mutation.FirstSeed;
             return BySeeds(copy, from, first)

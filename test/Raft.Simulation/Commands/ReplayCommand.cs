@@ -1,9 +1,9 @@
 namespace Raft.Simulation.Commands;
 
-/// <summary>Runs single seeds again.</summary>
+/// <summary>Replays a single seed.</summary>
 internal static class ReplayCommand
 {
-    /// <summary>Prints a seed's trace, what rules it broke, and its hash.</summary>
+    /// <summary>Prints a seed's trace, invariant violations and trace hash.</summary>
     public static int Run(string[] typed)
     {
         var arguments = new Arguments(typed, CaseArguments.Names);

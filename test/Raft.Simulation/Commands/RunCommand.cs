@@ -4,7 +4,7 @@ using Raft.Simulation.Seeds;
 
 namespace Raft.Simulation.Commands;
 
-/// <summary>Runs a range of seeds, several at once, and says what came of them.</summary>
+/// <summary>Runs a range of seeds in parallel and prints a summary.</summary>
 internal static class RunCommand
 {
     private const int MaxShown = 20;
@@ -21,7 +21,7 @@ internal static class RunCommand
         var clock = Stopwatch.StartNew();
         var total = new Totals(options, seeds, time, clock);
 
-        // Said first: a run that dies of its memory says nothing any more.
+        // Print the first seed now, because a run that runs out of memory prints nothing more.
         Console.WriteLine($"seeds from {from} on, {parallel} at a time");
         SeedThreads.Run((int)parallel, SeedThreads.From(from).TakeWhile((_, begun) => MayBegin(begun)), seed =>
         {
@@ -112,7 +112,7 @@ internal static class RunCommand
             }
         }
 
-        /// <summary>A bar if somebody watches, and a line now and then if the output goes to a file.</summary>
+        /// <summary>Shows a progress bar on a terminal, or a periodic status line if the output is redirected.</summary>
         private void ShowProgress()
         {
             var elapsed = clock.Elapsed;
@@ -124,7 +124,7 @@ internal static class RunCommand
             _shownAt = elapsed;
             if (Console.IsErrorRedirected)
             {
-                // Which seeds run tells where to look, should this line be the last.
+                // List the running seeds, so that a crash after this line can be traced to one of them.
                 var memory = Environment.WorkingSet / (1024 * 1024);
                 Console.Error.WriteLine(
                     $"{_seeds} seeds, {_violations} violations, {memory} MiB; running: {string.Join(", ", _running)}");

@@ -2,10 +2,10 @@ using Raft.Simulation.Scripting;
 
 namespace Raft.Simulation.Commands;
 
-/// <summary>Runs scenario files and tells what happens in them.</summary>
+/// <summary>Runs scenario files and prints their progress.</summary>
 internal static class ScenariosCommand
 {
-    /// <summary>The scenarios that come with the simulation.</summary>
+    /// <summary>The directory of the built-in scenarios.</summary>
     public static string Directory => Path.Combine(AppContext.BaseDirectory, "Scenarios");
 
     public static int Run(string[] typed)

@@ -5,7 +5,7 @@ using Raft.Simulation.Shrinking;
 
 namespace Raft.Simulation.Commands;
 
-/// <summary>Makes a failing seed small, and prints what is left of it.</summary>
+/// <summary>Shrinks a failing seed and prints the smallest failing case.</summary>
 internal static class ShrinkCommand
 {
     public static int Run(string[] typed)

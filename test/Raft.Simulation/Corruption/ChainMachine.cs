@@ -4,10 +4,10 @@ using Raft.TestKit.World;
 
 namespace Raft.Simulation.Corruption;
 
-/// <summary>The digest of all writes in their order, so that a lost or changed write shows for ever.</summary>
+/// <summary>A running digest of all writes in order, so that a lost or changed write stays detectable.</summary>
 /// <param name="Index">The index of the last write.</param>
 /// <param name="Digest">The digest.</param>
-/// <param name="CorruptedOn">The server on which it went wrong; null while it is right.</param>
+/// <param name="CorruptedOn">The server on which the state was corrupted, or null if it is correct.</param>
 internal sealed record Chain(long Index, ulong Digest, string? CorruptedOn)
 {
     public static readonly Chain Empty = new(0, 0, null);
@@ -19,7 +19,7 @@ internal sealed record Chain(long Index, ulong Digest, string? CorruptedOn)
     private ulong Mix(long value) => TestKit.World.Digest.Mix(Digest, (ulong)value);
 }
 
-/// <summary>An in-memory state machine that can be corrupted, and that reports its calls to the rules.</summary>
+/// <summary>An in-memory state machine that can be corrupted, and that reports its calls to the invariant checker.</summary>
 internal class ChainMachine(Replica replica, CorruptionRules rules, SeededRandom random) : IStateMachine
 {
     public Chain State { get; protected set; } = Chain.Empty;

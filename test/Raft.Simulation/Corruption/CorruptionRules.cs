@@ -4,30 +4,35 @@ using Raft.TestKit.World;
 
 namespace Raft.Simulation.Corruption;
 
-/// <summary>The safety rules of isolation and repair. They know which states are right, which the library cannot.</summary>
+/// <summary>
+/// The safety invariants of replica isolation and repair. Unlike the library, this checker knows which states are correct.
+/// </summary>
 internal sealed class CorruptionRules(SimulatedWorld world)
 {
-    // A stop takes a few messages, but a paused process handles none of them.
+    // Stopping takes only a few messages, but a paused process handles none of them.
     private static readonly TimeSpan StopTime = TimeSpan.FromSeconds(5);
 
     private readonly SortedList<long, (long Write, Chain Chain)> _writes = new() { [0] = (0, Chain.Empty) };
     private readonly HashSet<(string Server, long Index)> _wrongHashes = [];
     private long _inspectedTo;
 
-    // The copies of a wrong state are confirmed then. They outvote its origin, if a restart makes that one right again.
+    // After such a check, the copies of a corrupt state count as verified. They outvote the original server if a restart
+    // makes its state correct again.
     private bool _haveAllAgreedOnWrong;
 
     public List<string> Violations { get; } = [];
 
     public SortedDictionary<string, int> Counts { get; } = new(StringComparer.Ordinal);
 
-    /// <summary>Whether a wrong state was sent to another server before a check had found it.</summary>
+    /// <summary>Whether a corrupt state was sent to another server before a check detected it.</summary>
     public bool HasSpread { get; private set; }
 
-    /// <summary>Whether an operator has chosen a wrong state, for lack of a right one or by mistake.</summary>
+    /// <summary>
+    /// Whether an operator has chosen a corrupt state as the source, by mistake or because no correct one was left.
+    /// </summary>
     public bool HasWrongSource { get; private set; }
 
-    /// <summary>The right state after all writes.</summary>
+    /// <summary>The correct state after all writes.</summary>
     public Chain Latest => _writes.Values[^1].Chain;
 
     public void Violate(string rule) =>

@@ -4,7 +4,9 @@ using Raft.TestKit.World;
 
 namespace Raft.Simulation.Corruption;
 
-/// <summary>The same state on a simulated disk, whose damage any call may find.</summary>
+/// <summary>
+/// A <see cref="ChainMachine"/> whose state is stored on a simulated disk. Any call may detect damage to that state.
+/// </summary>
 internal sealed class DurableChainMachine(Replica replica, CorruptionRules rules, SeededRandom random)
     : ChainMachine(replica, rules, random), IDurableStateMachine
 {

@@ -2,17 +2,20 @@ using Raft.Persistence.Messages;
 
 namespace Raft.Simulation.Entities;
 
-/// <summary>What commands must do to entities, in lists that forget no event. It shares no code with the real rules.</summary>
+/// <summary>
+/// A reference model of the entity commands, built on lists that retain every event. It shares no code with the real
+/// implementation.
+/// </summary>
 internal sealed class EntityModel
 {
     private readonly Dictionary<string, Entity> _entities = [];
 
-    /// <summary>All events by position, also the deleted ones.</summary>
+    /// <summary>All events by position, including deleted ones.</summary>
     public List<StoredEvent> Events { get; } = [];
 
     public Entity this[string name] => _entities.TryGetValue(name, out var entity) ? entity : _entities[name] = new Entity();
 
-    /// <summary>Compares by content, which records do not do for their arrays.</summary>
+    /// <summary>Compares events by content, because record equality compares arrays by reference.</summary>
     public static bool AreEqual(IEnumerable<StoredEvent> one, IEnumerable<StoredEvent> other) =>
         EntityCodec.Encode(new EventPage([.. one], 0, 0)).SequenceEqual(EntityCodec.Encode(new EventPage([.. other], 0, 0)));
 
@@ -52,7 +55,7 @@ internal sealed class EntityModel
 
         public HashSet<(string Writer, long Last)> Writes { get; } = [];
 
-        /// <summary>Each snapshot as its parts.</summary>
+        /// <summary>The snapshots, each as a list of its parts.</summary>
         public List<List<SaveSnapshotPart>> Snapshots { get; } = [];
 
         public long Highest => Events is [.., var last] ? last.Data.Number : 0;

@@ -2,7 +2,7 @@ using Raft.Persistence.Store;
 
 namespace Raft.Simulation.Entities;
 
-/// <summary>A small state of entities that never changes, so that a commit and a view copy nothing.</summary>
+/// <summary>A small immutable entity state, so that commits and views need no copy.</summary>
 internal sealed record MemoryRows(
     Totals Totals,
     ImmutableArray<EntityHead> AllHeads,
@@ -51,10 +51,13 @@ internal sealed record MemoryRows(
     ];
 }
 
-/// <summary>Stands for SQLite. Its owner gives each commit to a simulated disk, and takes one from there to open it.</summary>
+/// <summary>
+/// An in-memory substitute for the SQLite store. Its owner writes each commit to a simulated disk, and loads one from that
+/// disk to open the store.
+/// </summary>
 internal sealed class MemoryEventStore : IEventStore
 {
-    // Servers commit at different times, so they differ in the deleted rows that they still have.
+    // Servers commit at different times, so they differ in which deleted rows they have purged.
     private const int CommitsPerCleaning = 7;
 
     private MemoryRows _rows = MemoryRows.Empty;

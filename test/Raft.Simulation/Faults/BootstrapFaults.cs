@@ -1,11 +1,11 @@
 namespace Raft.Simulation.Faults;
 
 /// <summary>
-/// A server is asked to leave it to another to begin a group. One that has state refuses; one that waits to be added keeps
-/// its word, through crashes, and joins all the same.
+/// Asks a server for its bootstrap vote. A server that has state rejects the request. A server that is waiting to be added
+/// keeps its vote across crashes, and can still join the group.
 /// </summary>
-/// <param name="Server">The server that is asked.</param>
-/// <param name="Coordinator">To whom it is to leave it.</param>
+/// <param name="Server">The server that receives the request.</param>
+/// <param name="Coordinator">The server to vote for.</param>
 internal sealed record Pledge(ServerId Server, ServerId Coordinator) : Fault
 {
     protected override string What => $"{Coordinator} asks {Server} for its pledge";

@@ -1,8 +1,8 @@
 namespace Raft.Simulation.Faults;
 
 /// <summary>
-/// A server loses its disk and comes back with an empty one. One after the other, as the docs allow it: each voter is a voter
-/// again, with the journal that it has, before the next one is struck.
+/// Restarts a server with an empty disk. As the documentation requires, disks are lost one at a time: each voter regains its
+/// vote with its new journal before the next disk is lost.
 /// </summary>
 internal sealed record DiskLoss(ServerId Server, TimeSpan Down) : Fault
 {
@@ -18,7 +18,7 @@ internal sealed record DiskLoss(ServerId Server, TimeSpan Down) : Fault
     }
 }
 
-/// <summary>A disk that was lost is found again, and put back.</summary>
+/// <summary>Restarts a server with the disk that it lost earlier.</summary>
 internal sealed record DiskReturn(ServerId Server, TimeSpan Down) : Fault
 {
     protected override string What => $"{Server} gets its earlier disk back, start it after {Text(Down)}";
@@ -34,8 +34,8 @@ internal sealed record DiskReturn(ServerId Server, TimeSpan Down) : Fault
 }
 
 /// <summary>
-/// A server is started with another group's data, until somebody notices and gives it its own disk back. One at a time: a
-/// majority of the other group's servers would be that group.
+/// Restarts a server with another group's data, and later returns its own disk. Only one server is affected at a time,
+/// because a majority with the other group's data would be that group.
 /// </summary>
 internal sealed record ForeignDisk(ServerId Server, TimeSpan Down, TimeSpan For) : Fault
 {

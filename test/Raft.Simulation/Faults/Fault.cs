@@ -5,24 +5,24 @@ using Raft.TestKit.World;
 namespace Raft.Simulation.Faults;
 
 /// <summary>
-/// One thing that befalls a group, with all its parameters: it draws nothing when it strikes, so that it stays the same
-/// when the faults around it are taken away.
+/// A fault to inject into a group, with all its parameters. Injection draws no random numbers, so a fault behaves the same
+/// when shrinking removes the faults around it.
 /// </summary>
 internal abstract record Fault
 {
-    /// <summary>Its place in the whole schedule of its seed, by which a replay names it.</summary>
+    /// <summary>The fault's position in its seed's full schedule, which identifies it in a replay.</summary>
     public int Number { get; init; }
 
-    /// <summary>The name of the <see cref="FaultKind"/> that drew it.</summary>
+    /// <summary>The name of the <see cref="FaultKind"/> that generated the fault.</summary>
     public string Kind { get; init; } = string.Empty;
 
-    /// <summary>When it strikes, in virtual time.</summary>
+    /// <summary>The virtual time at which the fault is injected.</summary>
     public TimeSpan At { get; init; }
 
-    /// <summary>Its description, for people.</summary>
+    /// <summary>A human-readable description.</summary>
     protected abstract string What { get; }
 
-    /// <summary>Does it. An effect that ends later asks <see cref="Nemesis.Later"/> for it.</summary>
+    /// <summary>Injects the fault. A temporary fault schedules its own end with <see cref="Nemesis.Later"/>.</summary>
     public abstract void Strike(Nemesis nemesis);
 
     public sealed override string ToString() =>
@@ -31,20 +31,20 @@ internal abstract record Fault
     protected static string Text(TimeSpan time) => string.Create(CultureInfo.InvariantCulture, $"{time.TotalSeconds:0.###} s");
 }
 
-/// <summary>The source of a fault: a random stream of its kind's own, and the world that it is for.</summary>
+/// <summary>The context for generating a fault: the random stream of its kind, and the seed's parameters.</summary>
 internal sealed record FaultDraw(SeededRandom Random, Swarm Swarm)
 {
-    /// <summary>Any server.</summary>
+    /// <summary>Picks a random server.</summary>
     public ServerId Victim() => CheckedGroup.IdOf(1 + Random.Next(Swarm.AllServers));
 
-    /// <summary>Every server.</summary>
+    /// <summary>All servers.</summary>
     public IEnumerable<ServerId> Servers => Enumerable.Range(1, Swarm.AllServers).Select(CheckedGroup.IdOf);
 
     public TimeSpan Seconds(double low, double high) => Random.Between(TimeSpan.FromSeconds(low), TimeSpan.FromSeconds(high));
 
-    /// <summary>How long a server stays down.</summary>
+    /// <summary>Picks a server's downtime.</summary>
     public TimeSpan Downtime() => Swarm.DrawDowntime(Random);
 
-    /// <summary>How long something lasts: mostly up to one bound, now and then up to another.</summary>
+    /// <summary>Picks a duration in seconds, usually up to the first upper bound and occasionally up to the second.</summary>
     public TimeSpan Length(double low, double often, double rarely) => Seconds(low, Random.Chance(0.2) ? rarely : often);
 }

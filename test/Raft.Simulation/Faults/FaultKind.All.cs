@@ -2,7 +2,7 @@ namespace Raft.Simulation.Faults;
 
 internal sealed partial record FaultKind
 {
-    /// <summary>All that can befall a group. A new kind is a line here and a record that strikes.</summary>
+    /// <summary>All kinds of faults. To add one, add a line here and a <see cref="Fault"/> record that injects it.</summary>
     public static IReadOnlyList<FaultKind> All { get; } =
     [
         NowAndThen("crash", static from => new ServerCrash(from.Victim(), from.Downtime())),
@@ -24,7 +24,7 @@ internal sealed partial record FaultKind
         NowAndThen("disk failure", static from => new DiskFailure(from.Victim(), from.Seconds(0.05, 3))),
         NowAndThen("clock jump", static from => new ClockJump(from.Victim(), from.Seconds(-10, 10))),
         NowAndThen("clock step", static from => new ClockJump(from.Victim(), from.Seconds(-7200, 7200))),
-        // Where locks have times to live.
+        // Only in seeds with locks, which have a time to live.
         new FaultKind("clock wrong by years", static (from, duration) => from.Swarm.Load.LockClients > 0
             ? NowAndThen("clock wrong by years", static from => new ClockJump(
                 from.Victim(), TimeSpan.FromDays(from.Random.Between(-3650, 3650)))).Draw(from, duration)
@@ -40,7 +40,8 @@ internal sealed partial record FaultKind
             from.Victim())),
         NowAndThen("transfer", static from => new Transfer(from.Random.Chance(0.5) ? default : from.Victim())),
         NowAndThen("move", static from => new Move(from.Victim(), from.Downtime())),
-        // Never where a group is being begun: a pledge to another coordinator is kept for ever, and it would not come about.
+        // Never in seeds that bootstrap by voting: a vote for a different coordinator is permanent, so the group would never
+        // form.
         new FaultKind("pledge", static (from, duration) => from.Swarm is { Spares: > 0, IsFounded: false }
             ? NowAndThen("pledge", static from => new Pledge(from.Victim(), from.Victim())).Draw(from, duration)
             : []),
@@ -52,7 +53,7 @@ internal sealed partial record FaultKind
                 static from => new ForeignDisk(from.Victim(), from.Downtime(), from.Seconds(0.5, 8)))
                 .Draw(from, duration)
             : []),
-        // In few seeds: while a group is stopped not much else happens to it.
+        // Only in a few seeds, because little else happens to a group while its state machines are stopped.
         new FaultKind("poison", static (from, duration) => from.Random.Chance(0.2)
             ? NowAndThen("poison", static _ => new Poison()).Draw(from, duration)
             : []),

@@ -1,20 +1,19 @@
 namespace Raft.Simulation.Faults;
 
 /// <summary>
-/// A kind of fault and how a seed draws it. Each kind has a random stream of its own, named after it: a new kind leaves
-/// what the others draw as it was.
+/// A kind of fault and its generator. Each kind has its own random stream, named after the kind, so adding a kind does not
+/// change the faults that the others generate.
 /// </summary>
-/// <param name="Name">Its name, in a schedule and in the summary of a run.</param>
-/// <param name="Draw">Draws all faults of the kind for a run of some length, with the times at which they strike.</param>
+/// <param name="Name">The name shown in schedules and run summaries.</param>
+/// <param name="Draw">Generates all faults of this kind, with their injection times, for a run of the given duration.</param>
 internal sealed partial record FaultKind(string Name, Func<FaultDraw, TimeSpan, IEnumerable<Fault>> Draw)
 {
-    /// <summary>A fault that some seeds have, each at its own rate.</summary>
+    /// <summary>Creates a kind of fault that recurs in some seeds, at a rate that each seed chooses.</summary>
     public static FaultKind NowAndThen(string name, Func<FaultDraw, Fault> draw) =>
         new(name, (from, duration) => Repeat(from, duration, draw));
 
     /// <summary>
-    /// A state of the world that begins and ends: in most seeds it lasts from the start to the end, in others it comes and
-    /// goes.
+    /// Creates a kind of fault that lasts for a period: the whole run in most seeds, and intermittent periods in the others.
     /// </summary>
     public static FaultKind Period(string name, Func<FaultDraw, TimeSpan, Fault?> draw) =>
         new(name, (from, duration) => Alternate(from, duration, draw));

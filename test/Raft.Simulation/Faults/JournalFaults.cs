@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace Raft.Simulation.Faults;
 
-/// <summary>A disk does nothing for a while.</summary>
+/// <summary>Stalls a disk for a while.</summary>
 internal sealed record DiskStall(ServerId Server, TimeSpan For) : Fault
 {
     protected override string What => $"the disk of {Server} stalls for {Text(For)}";
@@ -15,7 +15,7 @@ internal sealed record DiskStall(ServerId Server, TimeSpan For) : Fault
     }
 }
 
-/// <summary>A disk fails with each write and read for a while.</summary>
+/// <summary>Fails every read and write of a disk for a while.</summary>
 internal sealed record DiskFailure(ServerId Server, TimeSpan For) : Fault
 {
     protected override string What => $"the disk of {Server} fails for {Text(For)}";
@@ -28,7 +28,7 @@ internal sealed record DiskFailure(ServerId Server, TimeSpan For) : Fault
     }
 }
 
-/// <summary>Some writes are slow, fail, are rejected, or have the process die around them, on all disks.</summary>
+/// <summary>Makes some writes on all disks slow, fail, get rejected, or crash the process.</summary>
 internal sealed record DiskNoise(
     double SlowWriteRate, TimeSpan SlowWriteTime, double FailRate, double RejectRate, double CrashRate, TimeSpan For) : Fault
 {

@@ -2,10 +2,10 @@ using System.Globalization;
 
 namespace Raft.Simulation.Faults;
 
-/// <summary>Some links carry nothing, each in one direction.</summary>
-/// <param name="Name">Its description, for people.</param>
-/// <param name="Links">From whom, to whom.</param>
-/// <param name="For">How long.</param>
+/// <summary>A network partition that drops all messages on some one-way links.</summary>
+/// <param name="Name">A human-readable description.</param>
+/// <param name="Links">The sender and recipient of each link.</param>
+/// <param name="For">The duration.</param>
 internal sealed record Cut(string Name, ImmutableArray<(ServerId From, ServerId To)> Links, TimeSpan For) : Fault
 {
     protected override string What => $"{Name} for {Text(For)}";
@@ -17,9 +17,9 @@ internal sealed record Cut(string Name, ImmutableArray<(ServerId From, ServerId 
     }
 }
 
-/// <summary>The leader is no longer heard.</summary>
-/// <param name="StillHeardByLeader">Whose messages still reach it.</param>
-/// <param name="For">How long.</param>
+/// <summary>Drops all messages from the leader, and most messages to it.</summary>
+/// <param name="StillHeardByLeader">The servers whose messages still reach the leader.</param>
+/// <param name="For">The duration.</param>
 internal sealed record LeaderCutOff(ImmutableArray<ServerId> StillHeardByLeader, TimeSpan For) : Fault
 {
     protected override string What =>
@@ -44,7 +44,7 @@ internal sealed record LeaderCutOff(ImmutableArray<ServerId> StillHeardByLeader,
     }
 }
 
-/// <summary>Messages are lost, doubled, and on their way for long.</summary>
+/// <summary>Drops, duplicates and delays random messages.</summary>
 internal sealed record NetworkNoise(
     double LossRate, double DuplicationRate, double LongDelayRate, TimeSpan LongDelay, TimeSpan For) : Fault
 {

@@ -10,10 +10,13 @@ internal enum MembershipAction
     RemoveLeader,
 }
 
-/// <summary>An operator asks the leader for a change of the configuration.</summary>
+/// <summary>Asks the leader for a configuration change, as an operator would.</summary>
 internal sealed record MembershipChange(MembershipAction Action, ServerId Server) : Fault
 {
-    /// <summary>Longer than a leader's lease: for so long one that was heard before counts as healthy.</summary>
+    /// <summary>
+    /// The time for which a disk loss may go undetected. It exceeds the leader lease, during which a server that responded
+    /// earlier still counts as healthy.
+    /// </summary>
     private static readonly TimeSpan UnseenFor = TimeSpan.FromSeconds(1);
 
     protected override string What =>
@@ -28,7 +31,8 @@ internal sealed record MembershipChange(MembershipAction Action, ServerId Server
 
         if (nemesis.Group.Servers.Exists(server => nemesis.World.Now - server.MountedAt <= UnseenFor.Ticks))
         {
-            // Its leader cannot know yet that a voter's disk is lost (seed 317): it may take another vote, and leave no majority.
+            // The leader cannot have detected the voter's lost disk yet (seed 317), so it might remove another voter and
+            // leave no majority.
             return;
         }
 
@@ -44,8 +48,8 @@ internal sealed record MembershipChange(MembershipAction Action, ServerId Server
     }
 }
 
-/// <summary>An operator has leadership handed over.</summary>
-/// <param name="To">To whom; none for anyone.</param>
+/// <summary>Requests a leadership transfer, as an operator would.</summary>
+/// <param name="To">The target server, or none to let the leader choose.</param>
 internal sealed record Transfer(ServerId To) : Fault
 {
     protected override string What => $"an operator hands leadership to {(To.IsNone ? "anyone" : To.Value)}";
@@ -60,9 +64,9 @@ internal sealed record Transfer(ServerId To) : Fault
 }
 
 /// <summary>
-/// A server dies and starts again under another address, which an operator then puts into the configuration. Never a second
-/// one while the first is not known to the group, or while a lost disk's server has no vote, and never one without which the
-/// group has no majority: servers that do not know where the others are cannot elect a leader that would tell them
+/// Restarts a server at a new address, which an operator then writes to the configuration. The fault is skipped while an
+/// earlier move is not in the configuration, while a server with a lost disk has no vote, or if the group needs this server
+/// for a majority. Servers that cannot reach each other cannot elect the leader that would distribute the new address
 /// (docs/run.md).
 /// </summary>
 internal sealed record Move(ServerId Server, TimeSpan Down) : Fault

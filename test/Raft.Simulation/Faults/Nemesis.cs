@@ -6,7 +6,7 @@ using Raft.TestKit.World;
 
 namespace Raft.Simulation.Faults;
 
-/// <summary>Does to a group what a schedule has in store for it, until it is told to stop.</summary>
+/// <summary>Injects the faults of a schedule into a group until it is stopped.</summary>
 internal sealed class Nemesis
 {
     private readonly SortedDictionary<string, int> _struck = new(StringComparer.Ordinal);
@@ -27,19 +27,19 @@ internal sealed class Nemesis
 
     public CheckedGroup Group { get; }
 
-    /// <summary>Has the group skip what its state machines cannot apply. There is one from when it is first needed.</summary>
+    /// <summary>The operator that skips entries that the state machines cannot apply. It is created on first use.</summary>
     public Operator Operator => _operator ??= new Operator(World, Group);
 
-    /// <summary>How many commands were sent that no state machine can apply.</summary>
+    /// <summary>The number of poison commands sent, which no state machine can apply.</summary>
     public int Poisons { get; set; }
 
-    /// <summary>How often links were cut.</summary>
+    /// <summary>The number of network partitions.</summary>
     public int Partitions { get; private set; }
 
-    /// <summary>How often each kind of fault struck.</summary>
+    /// <summary>The number of injected faults, by kind.</summary>
     public IReadOnlyDictionary<string, int> Struck => _struck;
 
-    /// <summary>Lets something happen later, unless all faults have ended by then.</summary>
+    /// <summary>Schedules an action, which is dropped if the nemesis has stopped by then.</summary>
     public void Later(TimeSpan delay, Action action) => World.Schedule(delay, null, () =>
     {
         if (!_isOver)
@@ -49,7 +49,7 @@ internal sealed class Nemesis
     });
 
     /// <summary>
-    /// Cuts links, and mends them later. Cuts may lie over one another: a link is whole when no cut lies on it.
+    /// Cuts links, and heals them later. Cuts may overlap, so a link works again only when all its cuts have healed.
     /// </summary>
     public void Cut(ImmutableArray<(ServerId From, ServerId To)> links, TimeSpan length)
     {
@@ -70,7 +70,7 @@ internal sealed class Nemesis
         });
     }
 
-    /// <summary>Makes links slow, and quick again later. Delays add up.</summary>
+    /// <summary>Adds latency to links, and removes it later. Overlapping delays add up.</summary>
     public void Slow(ImmutableArray<(ServerId From, ServerId To)> links, TimeSpan by, TimeSpan length)
     {
         foreach (var (from, to) in links)
@@ -88,8 +88,8 @@ internal sealed class Nemesis
     }
 
     /// <summary>
-    /// Ends all faults: mends the links, wakes what is paused, starts what is down. Shutdowns that have begun still take
-    /// their time.
+    /// Ends all faults: heals the links, resumes paused servers and starts stopped ones. Shutdowns in progress still run to
+    /// completion.
     /// </summary>
     public void Stop()
     {
@@ -117,7 +117,8 @@ internal sealed class Nemesis
 
             if (CheckedGroup.Observe(server) is { StoppedAt: > 0 })
             {
-                // Its trouble has gone, or every server has the same. It would try again by itself, some time.
+                // Either the fault has cleared or every server has it. Restart now instead of waiting for the server's own
+                // retry.
                 Group.Crash(server);
             }
 

@@ -3,13 +3,13 @@ using Raft.Simulation.Registers;
 namespace Raft.Simulation.Faults;
 
 /// <summary>
-/// A client sends the leader a command at which every state machine throws, and goes away. An operator has the group skip it.
+/// Sends the leader a poison command, which makes every state machine throw. An operator then skips the entry.
 /// </summary>
 internal sealed record Poison : Fault
 {
     /// <summary>
-    /// Each costs an operator some seconds of the time in which the group has to come to rest (seed 780001644 had eleven, one
-    /// behind the other).
+    /// The maximum number of poison commands per run. Skipping each takes several seconds of the time in which the group must
+    /// converge (seed 780001644 had eleven in a row).
     /// </summary>
     public const int Most = 4;
 

@@ -3,12 +3,12 @@ using Raft.TestKit.World;
 
 namespace Raft.Simulation.Faults;
 
-/// <summary>All that befalls a group in one run, in the order of time: data, drawn before the run begins.</summary>
+/// <summary>All faults of one run in time order. The schedule is plain data, generated before the run starts.</summary>
 internal sealed record Schedule(IReadOnlyList<Fault> Faults)
 {
     public static Schedule None { get; } = new([]);
 
-    /// <summary>Draws a seed's whole schedule. The faults are numbered from 1 in the order of time.</summary>
+    /// <summary>Generates a seed's full schedule. The faults are numbered from 1 in time order.</summary>
     public static Schedule Draw(ulong seed, Swarm swarm, TimeSpan duration)
     {
         Fault[] faults =
@@ -20,10 +20,10 @@ internal sealed record Schedule(IReadOnlyList<Fault> Faults)
                 .OrderBy(static fault => fault.At),
         ];
 
-        // Changes of the configuration may leave two voters. Two survive no damage (see SnapshotDamage), and none that moves
-        // where nobody leads: an uncommitted configuration of two needs both, and nobody can tell the group where the other
-        // is. Three survive one of these, but not both: one without a state and one that nobody finds leave no majority (seed
-        // 5000395).
+        // Configuration changes may leave only two voters. Two voters survive neither snapshot damage (see SnapshotDamage)
+        // nor an address change while there is no leader: an uncommitted configuration of two needs both, and no leader can
+        // distribute the new address. Three voters survive either fault but not both, because one server without a state and
+        // one at an unknown address leave no majority (seed 5000395).
         var changesVoters = faults.Any(static fault => fault is MembershipChange);
         var damages = faults.Any(static fault => fault is SnapshotDamage);
         return new([.. faults
@@ -32,7 +32,7 @@ internal sealed record Schedule(IReadOnlyList<Fault> Faults)
             .Select(static (fault, index) => fault with { Number = index + 1 })]);
     }
 
-    /// <summary>The part of it that is named by numbers; they stay what they were.</summary>
+    /// <summary>Returns the subset of faults with the given numbers, without renumbering them.</summary>
     public Schedule Only(IReadOnlySet<int> numbers) => new([.. Faults.Where(fault => numbers.Contains(fault.Number))]);
 
     public override string ToString() => string.Join(Environment.NewLine, Faults);

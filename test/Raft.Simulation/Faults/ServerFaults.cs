@@ -1,6 +1,6 @@
 namespace Raft.Simulation.Faults;
 
-/// <summary>A server dies between two messages.</summary>
+/// <summary>Crashes a server between two messages.</summary>
 internal sealed record ServerCrash(ServerId Server, TimeSpan Down) : Fault
 {
     protected override string What => $"crash {Server}, start it after {Text(Down)}";
@@ -8,7 +8,7 @@ internal sealed record ServerCrash(ServerId Server, TimeSpan Down) : Fault
     public override void Strike(Nemesis nemesis) => nemesis.Group.Crash(nemesis.Group.Server(Server), Down);
 }
 
-/// <summary>A server dies in the middle of a handler, after some of what it had to say was sent.</summary>
+/// <summary>Crashes a server in the middle of a handler, after it has sent only some of its messages.</summary>
 internal sealed record CrashWhileSending(ServerId Server, int Sends) : Fault
 {
     protected override string What => $"crash {Server} at message {Sends} that it sends";
@@ -22,9 +22,9 @@ internal sealed record CrashWhileSending(ServerId Server, int Sends) : Fault
     }
 }
 
-/// <summary>A server dies again and again, each time shortly after its start.</summary>
+/// <summary>Crashes a server repeatedly, each time shortly after it starts.</summary>
 /// <param name="Server">The server.</param>
-/// <param name="Rounds">How long it is down, and then up, each time.</param>
+/// <param name="Rounds">The downtime and the following uptime of each round.</param>
 internal sealed record CrashLoop(ServerId Server, ImmutableArray<(TimeSpan Down, TimeSpan Up)> Rounds) : Fault
 {
     protected override string What =>
@@ -45,8 +45,8 @@ internal sealed record CrashLoop(ServerId Server, ImmutableArray<(TimeSpan Down,
     }
 }
 
-/// <summary>All servers die at once.</summary>
-/// <param name="Downs">How long each of them is down.</param>
+/// <summary>Crashes all servers at once.</summary>
+/// <param name="Downs">The downtime of each server.</param>
 internal sealed record PowerFailure(ImmutableArray<TimeSpan> Downs) : Fault
 {
     protected override string What => $"crash all servers, start them after {string.Join(", ", Downs.Select(Text))}";
@@ -60,7 +60,7 @@ internal sealed record PowerFailure(ImmutableArray<TimeSpan> Downs) : Fault
     }
 }
 
-/// <summary>The leader dies.</summary>
+/// <summary>Crashes the leader.</summary>
 internal sealed record LeaderCrash(TimeSpan Down) : Fault
 {
     protected override string What => $"crash the leader, start it after {Text(Down)}";
@@ -74,7 +74,7 @@ internal sealed record LeaderCrash(TimeSpan Down) : Fault
     }
 }
 
-/// <summary>A server stops in good order and is started again.</summary>
+/// <summary>Shuts a server down gracefully and restarts it.</summary>
 internal sealed record ShutDown(ServerId Server, TimeSpan Down) : Fault
 {
     protected override string What => $"shut {Server} down, start it after {Text(Down)}";
@@ -82,7 +82,7 @@ internal sealed record ShutDown(ServerId Server, TimeSpan Down) : Fault
     public override void Strike(Nemesis nemesis) => nemesis.Group.ShutDown(nemesis.Group.Server(Server), Down);
 }
 
-/// <summary>A server is stopped and goes on later, with all that came in the meantime.</summary>
+/// <summary>Pauses a server. When it resumes, it processes all messages that arrived in the meantime.</summary>
 internal sealed record Pause(ServerId Server, TimeSpan For) : Fault
 {
     protected override string What => $"pause {Server} for {Text(For)}";
@@ -97,7 +97,7 @@ internal sealed record Pause(ServerId Server, TimeSpan For) : Fault
     }
 }
 
-/// <summary>A wall clock jumps.</summary>
+/// <summary>Steps a server's wall clock.</summary>
 internal sealed record ClockJump(ServerId Server, TimeSpan By) : Fault
 {
     protected override string What => $"the clock of {Server} jumps by {Text(By)}";
@@ -105,9 +105,9 @@ internal sealed record ClockJump(ServerId Server, TimeSpan By) : Fault
     public override void Strike(Nemesis nemesis) => nemesis.Group.Server(Server).StepClock(By);
 }
 
-/// <summary>State machines throw.</summary>
-/// <param name="Rate">How often, for each command that is applied.</param>
-/// <param name="For">How long.</param>
+/// <summary>Makes state machines throw at random.</summary>
+/// <param name="Rate">The probability per applied command.</param>
+/// <param name="For">The duration.</param>
 internal sealed record StateMachineFaults(double Rate, TimeSpan For) : Fault
 {
     protected override string What => $"state machines throw once in {1 / Rate:0} commands, for {Text(For)}";

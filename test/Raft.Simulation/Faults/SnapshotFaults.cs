@@ -1,6 +1,6 @@
 namespace Raft.Simulation.Faults;
 
-/// <summary>A server is asked to take a snapshot.</summary>
+/// <summary>Asks a server to take a snapshot.</summary>
 internal sealed record AskForSnapshot(ServerId Server) : Fault
 {
     protected override string What => $"ask {Server} for a snapshot";
@@ -9,13 +9,15 @@ internal sealed record AskForSnapshot(ServerId Server) : Fault
 }
 
 /// <summary>
-/// A chunk in a snapshot store is lost or damaged. One server of three voters or more has this: a snapshot must be left
-/// somewhere, and a majority without this one, which does not campaign while it has no state, although its log may be the
-/// longest.
+/// Deletes or corrupts a chunk in a snapshot store. Only one server is affected, in groups of at least three voters: an
+/// intact snapshot must remain somewhere, and so must a majority without this server, which cannot start an election while it
+/// has no state, even if its log is the longest.
 /// </summary>
 /// <param name="Server">The server.</param>
-/// <param name="Where">Which of its chunks, and which byte, from 0 to 1.</param>
-/// <param name="IsLost">Whether the chunk is gone, and a state on disk with it; else a byte of it is another.</param>
+/// <param name="Where">The relative position of the chunk and the byte, from 0 to 1.</param>
+/// <param name="IsLost">
+/// Whether the chunk is deleted, together with any state on disk. Otherwise one byte of it is changed.
+/// </param>
 internal sealed record SnapshotDamage(ServerId Server, double Where, bool IsLost) : Fault
 {
     protected override string What => $"a chunk of a snapshot of {Server} is {(IsLost ? "lost" : "damaged")}";

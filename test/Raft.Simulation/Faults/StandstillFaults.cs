@@ -3,8 +3,8 @@ using Raft.TestKit.Servers;
 namespace Raft.Simulation.Faults;
 
 /// <summary>
-/// A machine stands still (a virtual machine that is moved, a process that collects garbage): unlike in a
-/// <see cref="Pause"/>, what is sent to it waits in the network, and what was sent first may come in last.
+/// Freezes a machine, as a VM migration or a garbage collection does. Unlike in a <see cref="Pause"/>, messages to it wait in
+/// the network and may be reordered.
 /// </summary>
 internal sealed record Freeze(ServerId Server, TimeSpan For) : Fault
 {
@@ -25,13 +25,15 @@ internal sealed record Freeze(ServerId Server, TimeSpan For) : Fault
 }
 
 /// <summary>
-/// The leader stands still, and hears its group late when it goes on: it finds the answers that were on their way to it
-/// when it stopped, and clients who know more than it does.
+/// Freezes the leader, and delays its peers' messages after it resumes. It then receives the responses that were in flight
+/// when it froze, and requests from clients that have seen newer state.
 /// </summary>
-/// <param name="For">How long it stands still.</param>
-/// <param name="HearsLateBy">The others' messages come so long after that; with zero, they come in at once.</param>
+/// <param name="For">The duration of the freeze.</param>
+/// <param name="HearsLateBy">
+/// The additional delay of peer messages after the freeze. With zero, they arrive immediately.
+/// </param>
 /// <param name="AtAnswer">
-/// Whether it stops with an answer to a heartbeat on its way to it, which a clock alone seldom hits.
+/// Whether to freeze while a heartbeat response is in flight to the leader, which random timing rarely achieves.
 /// </param>
 internal sealed record LeaderFreeze(TimeSpan For, TimeSpan HearsLateBy, bool AtAnswer) : Fault
 {
@@ -70,10 +72,10 @@ internal sealed record LeaderFreeze(TimeSpan For, TimeSpan HearsLateBy, bool AtA
     }
 }
 
-/// <summary>Some links are slow, each in one direction.</summary>
-/// <param name="Links">From whom, to whom.</param>
-/// <param name="By">How much longer each message takes.</param>
-/// <param name="For">How long.</param>
+/// <summary>Adds latency to some one-way links.</summary>
+/// <param name="Links">The sender and recipient of each link.</param>
+/// <param name="By">The added latency per message.</param>
+/// <param name="For">The duration.</param>
 internal sealed record SlowLinks(ImmutableArray<(ServerId From, ServerId To)> Links, TimeSpan By, TimeSpan For) : Fault
 {
     protected override string What =>

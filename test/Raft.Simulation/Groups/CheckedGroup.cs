@@ -11,7 +11,10 @@ using Raft.TestKit.World;
 
 namespace Raft.Simulation.Groups;
 
-/// <summary>The servers of one group in a world: starts them, kills them, and has every step of theirs checked.</summary>
+/// <summary>
+/// The servers of one simulated group. This class starts and crashes them, and checks the invariants after each of their
+/// steps.
+/// </summary>
 internal sealed class CheckedGroup
 {
     public const string Group = "g";
@@ -58,20 +61,20 @@ internal sealed class CheckedGroup
 
     public RaftRules Rules { get; }
 
-    /// <summary>The configuration that the group begins with.</summary>
+    /// <summary>The group's initial configuration.</summary>
     public Configuration Configuration => _configuration;
 
-    /// <summary>A server that leads now, if one does.</summary>
+    /// <summary>A server that is currently a leader, or null.</summary>
     public SimulatedServer? Leader => Servers.Find(static server => Observe(server) is { Role: RaftRole.Leader });
 
-    /// <summary>A member that runs elsewhere than the group's committed configuration says, if one does.</summary>
+    /// <summary>A member whose actual address differs from the committed configuration, or null.</summary>
     public SimulatedServer? Misplaced => Servers.Find(server =>
         (Rules.Configuration.IsEmpty ? _configuration : Rules.Configuration).Find(server.Id) is { } member
             && member.Address != server.Address);
 
     /// <summary>
-    /// Whether the group can do without any one server until it knows where that server is: every member has the committed
-    /// configuration on its disk. One that is down may come back with an older one, and find nobody.
+    /// Whether the group can tolerate an address change of any one server, which requires the committed configuration to be
+    /// durable on every member. A member that is down might restart with an older configuration and reach no peer.
     /// </summary>
     public bool MayMove => Misplaced is null && Rules.Configuration.Voters.Length > 2 && Servers.TrueForAll(server =>
         Observe(server) is { } state
@@ -79,12 +82,12 @@ internal sealed class CheckedGroup
                 || (state.Configuration.Equals(Rules.Configuration) && state.DurableIndex >= Rules.ConfigurationIndex)
             : !Rules.Configuration.Contains(server.Id));
 
-    /// <summary>Whether every member has applied all that is committed, and has nothing under way.</summary>
+    /// <summary>Whether every member has applied all committed entries and has no commands in flight.</summary>
     public bool IsAtRest => Servers.TrueForAll(server =>
         !Rules.Configuration.Contains(server.Id)
             || Observe(server) is { InFlight: 0 } state && state.LastApplied == Rules.Committed);
 
-    /// <summary>How far the slowest member has applied what is committed.</summary>
+    /// <summary>The lowest applied index among the members.</summary>
     public long LeastApplied => Servers.Where(server => Rules.Configuration.Contains(server.Id))
         .Min(static server => Observe(server)?.LastApplied ?? 0);
 
@@ -92,16 +95,16 @@ internal sealed class CheckedGroup
 
     public int Starts { get; private set; }
 
-    /// <summary>How often a leader has had a follower rest.</summary>
+    /// <summary>The number of Quiesce messages that leaders have sent.</summary>
     public int Rests { get; private set; }
 
     /// <summary>
-    /// No server that dies by itself stays down for longer: a write that was begun before the faults end may still kill it
-    /// (seed 95001802).
+    /// The maximum downtime after an unscheduled crash. A write that started before the faults ended may still crash a server
+    /// afterwards (seed 95001802).
     /// </summary>
     public TimeSpan LongestDowntime { get; set; } = TimeSpan.MaxValue;
 
-    /// <summary>How often a state machine throws: for each command that it applies.</summary>
+    /// <summary>The probability that a state machine throws when it applies a command.</summary>
     public double StateMachineFaultRate { get; set; }
 
     public static ServerId IdOf(int number) => new($"n{number}");
@@ -161,7 +164,9 @@ internal sealed class CheckedGroup
         }
     }
 
-    /// <summary>Kills a server; it starts again by itself, if no time is named after one that the seed decides.</summary>
+    /// <summary>
+    /// Crashes a server, and restarts it after the given downtime, or after a random downtime if none is given.
+    /// </summary>
     public void Crash(SimulatedServer server, TimeSpan? down = null)
     {
         if (!server.IsUp)
@@ -176,7 +181,7 @@ internal sealed class CheckedGroup
         RestartAfter(server, down ?? (drawn < LongestDowntime ? drawn : LongestDowntime));
     }
 
-    /// <summary>Asks a server to stop in good order, and kills it if it takes too long.</summary>
+    /// <summary>Asks a server to shut down gracefully, and kills it if that takes too long.</summary>
     public void ShutDown(SimulatedServer server, TimeSpan down)
     {
         if (server.Life is not { IsAlive: true } life)
@@ -200,7 +205,7 @@ internal sealed class CheckedGroup
         }
     }
 
-    /// <summary>An operator asks a server for something. A reported change must be committed.</summary>
+    /// <summary>Sends an operator's request to a server, and checks that any reported change is committed.</summary>
     public void Ask(SimulatedServer server, IRaftRequest request)
     {
         var client = new ClientRef(_world, Network, "operator", answer =>
@@ -222,7 +227,9 @@ internal sealed class CheckedGroup
         Network.Request(server, request, client, static _ => { });
     }
 
-    /// <summary>An operator sees to it, now and again and without end, that the group knows where its servers are.</summary>
+    /// <summary>
+    /// Simulates an operator who periodically updates the configuration with the addresses of moved servers.
+    /// </summary>
     public void KeepAddresses()
     {
         if (Misplaced is { } misplaced && Leader is { } leader)
@@ -234,14 +241,14 @@ internal sealed class CheckedGroup
     }
 
     /// <summary>
-    /// An operator sees to it, now and again and without end, that a server that came to a group of a later version gets the
-    /// software that supports it.
+    /// Simulates an operator who periodically upgrades any server that does not support its group's state machine version.
     /// </summary>
     public void KeepUpgraded()
     {
         foreach (var server in Servers)
         {
-            // A server refuses a state on disk of a later version, and so may never get the configuration that names it.
+            // A server refuses to open a state on disk of a later version, so it may never receive the configuration that
+            // names that version.
             var least = _swarm.IsDurable && Rules.Configuration.Contains(server.Id) ? Rules.Configuration.StateMachineVersion : 0;
             if (Observe(server) is { } seen && Math.Max(seen.Configuration.StateMachineVersion, least) is var version
                 && version > server.SupportedVersion)
@@ -264,10 +271,10 @@ internal sealed class CheckedGroup
         }
     }
 
-    /// <summary>The present state of a server's node; null while it is down or reads its journal.</summary>
+    /// <summary>Returns the current state of a server's node, or null while the server is down or recovering.</summary>
     public static NodeObservation? Observe(SimulatedServer server) => server.Observe();
 
-    /// <summary>The server that a client goes to: mostly the one that was named to it, otherwise any server.</summary>
+    /// <summary>Chooses the server for a client's request: usually the hinted leader, otherwise a random server.</summary>
     public SimulatedServer ServerFor(ServerId hint, double followsHintRate, SeededRandom random)
     {
         var hinted = Servers.Find(server => server.Id == hint);
@@ -276,7 +283,8 @@ internal sealed class CheckedGroup
             return hinted;
         }
 
-        // Servers that were removed or never added have nothing to say, and a session of a second is over before all were asked.
+        // Prefer members. Servers that were removed or never added cannot help, and a one-second session would expire before
+        // the client had tried them all.
         var members = Servers.FindAll(server => Rules.Configuration.Contains(server.Id));
         var candidates = members.Count > 0 && random.Chance(0.9) ? members : Servers;
         return candidates[random.Next(candidates.Count)];
@@ -373,10 +381,10 @@ internal sealed class CheckedGroup
         return disk;
     }
 
-    /// <summary>A server dies and its disk with it: it comes back with an empty one.</summary>
+    /// <summary>Crashes a server and restarts it with an empty disk.</summary>
     public void LoseDisk(SimulatedServer server, TimeSpan down) => ReplaceDisk(server, down, NewDisk(server, server.Disk.Faults));
 
-    /// <summary>A server dies and comes back with the disk that it had before the present one.</summary>
+    /// <summary>Crashes a server and restarts it with its previous disk.</summary>
     public void ReturnDisk(SimulatedServer server, TimeSpan down)
     {
         if (server.EarlierDisk is { } earlier)
@@ -385,9 +393,7 @@ internal sealed class CheckedGroup
         }
     }
 
-    /// <summary>
-    /// A server dies and comes back with the data of another group of the same name and servers.
-    /// </summary>
+    /// <summary>Crashes a server and restarts it with the data of another group that has the same name and servers.</summary>
     public void MountForeignDisk(SimulatedServer server, TimeSpan down)
     {
         var disk = NewDisk(server, server.Disk.Faults, isForeign: true);
@@ -415,9 +421,9 @@ internal sealed class CheckedGroup
     }
 
     /// <summary>
-    /// Whether the group can bear the loss of a server's disk, as the docs allow it: the server does not vote and is not
-    /// being made a voter, or it is one of three voters or more, each of which has the journal that the group knows, and no
-    /// change of the configuration is under way. Nor is it borne beside damaged snapshots: that is a second disk.
+    /// Returns whether the group can tolerate the loss of a server's disk, within the documented limits. Either the server is
+    /// a nonvoter that is not being promoted, or it is one of at least three voters that all have their configured journals,
+    /// with no configuration change in progress. Damaged snapshots count as a second lost disk, so they rule it out.
     /// </summary>
     public bool MayLoseDisk(SimulatedServer server)
     {
@@ -434,21 +440,21 @@ internal sealed class CheckedGroup
     }
 
     /// <summary>
-    /// Whether nobody else whom the lists name has data: they would begin another group (docs/repair.md says to keep the
-    /// lists up to date; seed 731008252).
+    /// Returns whether no other server in the initial server list has data, in which case the listed servers would bootstrap
+    /// a new group (docs/repair.md says to keep the lists up to date; seed 731008252).
     /// </summary>
     private bool IsLastOfList(SimulatedServer server) => _configuration.Voters.Contains(server.Id)
         && !_configuration.Voters.Any(listed => listed != server.Id && Server(listed).Disk.Durable.LastIndex > 0);
 
     /// <summary>
-    /// Whether a change that makes a server a voter may be under way: it is one already for whoever has that entry (seed
-    /// 730000439). A leader that is the only voter may make it the second one before it notices the loss, and then needs it
-    /// (seed 8800002045).
+    /// Returns whether a promotion of the server may be in progress, which makes it a voter for every server that has the
+    /// entry (seed 730000439). A leader that is the only voter may also promote it before detecting the loss, and then need
+    /// it for a majority (seed 8800002045).
     /// </summary>
     private bool MayBePromoted(SimulatedServer server) => Rules.Configuration.Voters.Length == 1 || Servers.Exists(other =>
         Rules.Configuration.Contains(other.Id) && (Observe(other) is not { } state || state.Configuration.IsVoter(server.Id)));
 
-    /// <summary>Whether a voter's disk was lost, and it has not got its vote back.</summary>
+    /// <summary>Whether a voter has lost its disk and has not yet regained its vote.</summary>
     public bool HasLostDisk => Rules.Configuration.Servers.Any(member =>
         member.RegainsVote || (member.Suffrage == Suffrage.Voter && Server(member.Id).Disk.Durable.Journal != member.Journal));
 

@@ -1,55 +1,57 @@
 namespace Raft.Simulation.Groups;
 
-/// <summary>How clients behave.</summary>
+/// <summary>The parameters of the simulated clients' workload.</summary>
 internal sealed record ClientLoad
 {
     public int Clients { get; init; } = 3;
 
     public int Keys { get; init; } = 3;
 
-    /// <summary>How long a client waits, on average, before its next operation.</summary>
+    /// <summary>The mean delay between a client's operations.</summary>
     public TimeSpan ThinkTime { get; init; } = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>How often a client reads where it would else draw from all kinds of operations.</summary>
+    /// <summary>The probability that a client reads instead of picking from all kinds of operations.</summary>
     public double ReadRate { get; init; }
 
     public TimeSpan Patience { get; init; } = TimeSpan.FromSeconds(3);
 
-    /// <summary>How often a client goes to the server that was named to it, and not to just any.</summary>
+    /// <summary>The probability that a client follows the leader hint instead of picking a random server.</summary>
     public double FollowsHintRate { get; init; } = 0.8;
 
-    /// <summary>How often a read that must be linearizable is asked of any server, or rests on the leader's lease.</summary>
+    /// <summary>The probability that a linearizable read is sent as a follower read or a lease read.</summary>
     public double OtherReadRate { get; init; } = 0.5;
 
-    /// <summary>How often a client asks for something of bounded staleness instead.</summary>
+    /// <summary>The probability that a client sends a bounded-staleness read instead of its usual operation.</summary>
     public double BoundedReadRate { get; init; } = 0.1;
 
     /// <summary>
-    /// Whether the last thing that each client wants is a read, so that nobody's write helps a new leader to commit.
+    /// Whether each client's final operation is a read, so that no client write helps a new leader to commit.
     /// </summary>
     public bool EndsWithReads { get; init; }
 
-    /// <summary>How often a write may wait while the intake is full.</summary>
+    /// <summary>
+    /// The probability that a write has an enqueue timeout, and so may wait while the admission limit is reached.
+    /// </summary>
     public double EnqueueTimeoutRate { get; init; } = 0.3;
 
-    /// <summary>How many clients there are beside them that have sessions.</summary>
+    /// <summary>The number of additional clients that use sessions.</summary>
     public int SessionClients { get; init; }
 
-    /// <summary>Whether somebody restores snapshots by hand beside them.</summary>
+    /// <summary>Whether an additional client restores snapshots manually.</summary>
     public bool Restores { get; init; }
 
-    /// <summary>How many processes have entities, which need a state on disk.</summary>
+    /// <summary>The number of processes that run entities, which require a durable state machine.</summary>
     public int EntityClients { get; init; }
 
-    /// <summary>How many processes want locks.</summary>
+    /// <summary>The number of processes that acquire locks.</summary>
     public int LockClients { get; init; }
 
-    /// <summary>After this time the locks of a process that has died are free.</summary>
+    /// <summary>The time after which the locks of a dead process are released.</summary>
     public TimeSpan LockTimeToLive { get; init; } = TimeSpan.FromSeconds(3);
 
-    /// <summary>How much two clocks may differ in speed, as those believe who hold locks.</summary>
+    /// <summary>The maximum relative difference in clock rates that lock holders assume.</summary>
     public double MaxClockDrift { get; init; }
 
-    /// <summary>How many commands a client with a session has under way.</summary>
+    /// <summary>The number of commands that a session client keeps in flight.</summary>
     public int CommandsInFlight { get; init; } = 2;
 }

@@ -10,8 +10,8 @@ internal static class ForeignGroup
     private const int Key = 24;
 
     /// <summary>
-    /// As every group begins: entry 1 of term 1, then a leader in term 2, so that indexes and terms fit those of the group
-    /// that it comes to.
+    /// Returns the journal's events. As in every group, entry 1 has term 1 and the first leader has term 2, so the indexes
+    /// and terms match those of the group under test.
     /// </summary>
     public static IEnumerable<IJournalEvent> Events(Configuration configuration, ServerId server)
     {

@@ -6,17 +6,19 @@ using Raft.TestKit.World;
 namespace Raft.Simulation.Groups;
 
 /// <summary>
-/// The traits of one seed's world. Each seed draws its own mix, many of them extreme: a bug that needs slow disks, quick
-/// restarts and no loss is never met where everything is always a little wrong (swarm testing).
+/// The parameters of one seed's simulation (swarm testing). Each seed draws its own mix, often an extreme one, because a bug
+/// that needs slow disks, quick restarts and no message loss never appears if every run has a little of every fault.
 /// </summary>
 internal sealed record Swarm
 {
-    /// <summary>The seeds from here on keep their state on disk. So the number alone still tells a world.</summary>
+    /// <summary>
+    /// The first seed that uses durable state machines. Using seed ranges lets the seed alone identify a simulation.
+    /// </summary>
     public const ulong FirstDurableSeed = 1_000_000_000_000_000;
 
     /// <summary>
-    /// The seeds from here on compare their replicas, and the odd ones keep their state on disk. No state is corrupted, so every
-    /// alarm is a false one. The lower seeds have no checks, which keeps their recorded traces.
+    /// The first seed that runs consistency checks; from here on, odd seeds use durable state machines. No state is
+    /// corrupted, so every alarm is a false alarm. Lower seeds run no checks, which preserves their recorded traces.
     /// </summary>
     public const ulong FirstCheckedSeed = 4_000_000_000_000_000;
 
@@ -29,10 +31,10 @@ internal sealed record Swarm
 
     public int Servers { get; init; } = 3;
 
-    /// <summary>How many of the servers do not vote.</summary>
+    /// <summary>The number of servers that are nonvoters.</summary>
     public int Nonvoters { get; init; }
 
-    /// <summary>How many servers there are beside these, which know of no group until they are added.</summary>
+    /// <summary>The number of additional servers, which have no configuration until they are added to the group.</summary>
     public int Spares { get; init; }
 
     public int AllServers => Servers + Spares;
@@ -44,21 +46,25 @@ internal sealed record Swarm
 
     public DiskFaults Disk { get; init; } = new();
 
-    /// <summary>How many of the kinds of faults befall the group. Where there are few, more is done between them.</summary>
+    /// <summary>
+    /// The probability that each kind of fault is enabled. With fewer kinds, the group makes more progress between faults.
+    /// </summary>
     public double FaultKindRate { get; init; } = 0.5;
 
-    /// <summary>Whether the journals are databases, in which a write that was given up may still be made.</summary>
+    /// <summary>Whether the journals behave like databases, in which a write that timed out may still complete.</summary>
     public bool WritesMayComeLate { get; init; }
 
-    /// <summary>Whether servers come back with software that supports a later version of the commands.</summary>
+    /// <summary>Whether servers restart with software that supports a later state machine version.</summary>
     public bool IsUpgraded { get; init; }
 
-    /// <summary>Whether the servers know of no group at first and begin one as those do that find one another.</summary>
+    /// <summary>
+    /// Whether the servers start without a configuration and bootstrap by voting, as they do with discovery.
+    /// </summary>
     public bool IsFounded { get; init; }
 
     public ClientLoad Load { get; init; } = new();
 
-    /// <summary>Whether a client reads by lease all the time, from every server that believes it leads.</summary>
+    /// <summary>Whether a client continuously sends lease reads to every server that considers itself the leader.</summary>
     public bool HasLeaseReader { get; init; }
 
     public double ClockDrift { get; init; }
@@ -69,10 +75,10 @@ internal sealed record Swarm
 
     public TimeSpan LongestTurn { get; init; } = TimeSpan.FromMicroseconds(20);
 
-    /// <summary>Whether all servers die and start once more when the clients want their last thing.</summary>
+    /// <summary>Whether all servers crash and restart just before the clients' final operations.</summary>
     public bool EndsWithPowerFailure { get; init; }
 
-    /// <summary>A world without faults, in which everything must go well.</summary>
+    /// <summary>Creates the parameters of a fault-free simulation, in which every operation must succeed.</summary>
     public static Swarm Calm(int servers) => new() { Servers = servers };
 
     public static Swarm Draw(ulong seed)
@@ -84,7 +90,7 @@ internal sealed record Swarm
             : swarm with { Settings = swarm.Settings with { Integrity = DrawIntegrity(SeededRandom.Stream(seed, "checks")) } };
     }
 
-    /// <summary>Draws frequent checks and scrubs.</summary>
+    /// <summary>Draws settings with frequent consistency checks and scrubs.</summary>
     public static IntegritySettings DrawIntegrity(SeededRandom random) => new()
     {
         CheckInterval = Milliseconds(random.Pick(100, 1000, 5000)),
@@ -94,7 +100,8 @@ internal sealed record Swarm
     };
 
     /// <summary>
-    /// In half of the seeds a group may rest, mostly at once. In half of these a few slow clients leave it time for that.
+    /// Enables quiescence in half of the seeds, usually with a very short delay. Half of those seeds use a few slow clients,
+    /// so that the group is idle long enough to quiesce.
     /// </summary>
     private static Swarm WithRests(Swarm swarm, SeededRandom random)
     {
@@ -102,7 +109,7 @@ internal sealed record Swarm
         var resting = swarm with { Settings = swarm.Settings with { RestAfter = after } };
         return after == TimeSpan.Zero || random.Chance(0.5) ? resting : resting with
         {
-            // Their sessions must outlast their pauses (seed 26122600119).
+            // The clients' sessions must outlast their think times (seed 26122600119).
             Settings = resting.Settings with { Sessions = swarm.Settings.Sessions with { Timeout = TimeSpan.FromMinutes(10) } },
             HasLeaseReader = false,
             Load = swarm.Load with
@@ -116,7 +123,10 @@ internal sealed record Swarm
         };
     }
 
-    /// <summary>A state on disk is not restored by hand, and has little to show without snapshots.</summary>
+    /// <summary>
+    /// Draws the parameters for durable state machines. Manual restores are off because they are unsupported, and snapshots
+    /// are on because little would be tested without them.
+    /// </summary>
     private static Swarm DrawDurable(ulong seed)
     {
         var (swarm, random) = (DrawInMemory(seed), SeededRandom.Stream(seed, "durable"));
@@ -183,7 +193,7 @@ internal sealed record Swarm
                 LockTimeToLive = TimeSpan.FromSeconds(locks.Pick(1, 3, 10)),
                 MaxClockDrift = DifferenceOf(swarm.ClockDrift),
             },
-            // Those that find one another begin as voters.
+            // Servers that bootstrap through discovery all start as voters.
             IsFounded = swarm.IsFounded && swarm.Nonvoters == 0,
             HasLeaseReader = reads.Lease && SeededRandom.Stream(seed, "lease reader").Chance(0.5),
             Settings = (swarm.Settings with { Reads = reads }).Validate(),
@@ -191,14 +201,16 @@ internal sealed record Swarm
     }
 
     /// <summary>
-    /// While a clock that runs slow by the drift counts the heartbeat timeout less this, one that runs fast by it does not
-    /// count more than the timeout.
+    /// Returns the clock drift allowance for leader leases. While the slowest possible clock measures the heartbeat timeout
+    /// minus this allowance, the fastest measures at most the full timeout.
     /// </summary>
     public static TimeSpan AllowanceFor(double clockDrift, TimeSpan heartbeatTimeout) =>
         (heartbeatTimeout * DifferenceOf(clockDrift)) + TimeSpan.FromMicroseconds(1);
 
-    /// <summary>By which part a clock may be slower than another one, where each of them is wrong by the drift at
-    /// most.</summary>
+    /// <summary>
+    /// Returns the largest fraction by which one clock can be slower than another, if each deviates by at most the given
+    /// drift.
+    /// </summary>
     public static double DifferenceOf(double clockDrift) => 2 * clockDrift / (1 + clockDrift);
 
     private static ReadSettings DrawReads(SeededRandom random, TimeSpan heartbeatTimeout, double clockDrift) => new()
@@ -208,7 +220,7 @@ internal sealed record Swarm
         Timeout = TimeSpan.FromSeconds(random.Pick(1, 5)),
     };
 
-    /// <summary>How long a server stays down.</summary>
+    /// <summary>Draws a server's downtime.</summary>
     public TimeSpan DrawDowntime(SeededRandom random) => random.Chance(QuickRestartRate)
         ? random.Between(TimeSpan.FromMilliseconds(1), TimeSpan.FromMilliseconds(100))
         : random.Between(TimeSpan.FromMilliseconds(100), LongestDowntime);
@@ -250,14 +262,15 @@ internal sealed record Swarm
             },
             Integrity = NoChecks,
             RestartMaxBackoff = TimeSpan.FromSeconds(random.Pick(1, 10)),
-            // As ever, so that the recorded traces stay: a world has one thread, whatever the dispatcher.
+            // Keep the original dispatchers, to preserve the recorded traces. A simulation runs on one thread with any
+            // dispatcher.
             Dispatcher = string.Empty,
             StateMachineDispatcher = "raft.state-machine-dispatcher",
             StateMachineMaxBatchSize = random.Pick(1, 3, 1024),
         }.Validate();
     }
 
-    /// <summary>Small thresholds, so that snapshots are taken all the time; in some seeds there are none.</summary>
+    /// <summary>Draws small thresholds, so that snapshots are frequent. Some seeds disable snapshots.</summary>
     private static SnapshotSettings DrawSnapshots(SeededRandom random) => new()
     {
         Plugin = random.Chance(0.15) ? SnapshotSettings.NoPlugin : SnapshotPlugin,

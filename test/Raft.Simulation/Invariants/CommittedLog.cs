@@ -3,7 +3,8 @@ using Raft.TestKit.Journal;
 namespace Raft.Simulation.Invariants;
 
 /// <summary>
-/// The entries that the group has committed, taken from the server that committed each entry first. No server knows all of this.
+/// The group's committed entries, each recorded from the server that committed it first. This is a global view that no single
+/// server has.
 /// </summary>
 internal sealed class CommittedLog
 {
@@ -12,19 +13,19 @@ internal sealed class CommittedLog
 
     public long LastIndex => _entries.Count;
 
-    /// <summary>The entries up to an index.</summary>
+    /// <summary>Returns the entries up to an index.</summary>
     public IEnumerable<EntryIdentity> UpTo(long index) => _entries.Take((int)index).Select(static committed => committed.Entry);
 
     public EntryIdentity this[long index] => _entries[(int)index - 1].Entry;
 
-    /// <summary>Adds the next entry, which a leader committed in a term, at a time.</summary>
+    /// <summary>Appends the next committed entry, with the term and time at which a leader committed it.</summary>
     public void Add(EntryIdentity entry, long commitTerm, long time)
     {
         _entries.Add((entry, commitTerm));
         _times.Add(time);
     }
 
-    /// <summary>The last index that was committed before a time.</summary>
+    /// <summary>Returns the last index that was committed before a time.</summary>
     public long LastIndexAt(long time)
     {
         var place = _times.BinarySearch(time);
@@ -37,7 +38,9 @@ internal sealed class CommittedLog
         return place;
     }
 
-    /// <summary>The last index that was committed in a term before another: a leader of that term must have it.</summary>
+    /// <summary>
+    /// Returns the last index that was committed before a term. A leader of that term must have this entry.
+    /// </summary>
     public long LastIndexCommittedBefore(long term)
     {
         var index = _entries.Count;

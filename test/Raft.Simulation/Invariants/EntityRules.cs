@@ -3,20 +3,27 @@ using Raft.Simulation.Entities;
 
 namespace Raft.Simulation.Invariants;
 
-/// <summary>The rules of entities. A model takes each command when the first server applies it.</summary>
+/// <summary>
+/// The invariants of entities. Each command is applied to a reference model when the first server applies it.
+/// </summary>
 internal sealed class EntityRules(Action<string> report)
 {
     private readonly EntityModel _model = new();
     private readonly Dictionary<long, byte[]> _answers = [];
     private readonly Dictionary<string, EntityState> _told = [];
 
-    /// <summary>The most that any client was told of an entity. A recovery that begins now must see it.</summary>
+    /// <summary>
+    /// Returns the latest state of an entity that was acknowledged to any client. A recovery that starts now must observe it.
+    /// </summary>
     public EntityState ToldOf(string entity) => _told.GetValueOrDefault(entity) ?? new(0, 0, 0);
 
     public void Tell(string entity, long highest, long deletedTo) =>
         _told[entity] = new(Math.Max(ToldOf(entity).Highest, highest), Math.Max(ToldOf(entity).DeletedTo, deletedTo), 0);
 
-    /// <summary>Each server answers as the model does: a write is stored once, behind all that its writer knows.</summary>
+    /// <summary>
+    /// Checks that a server returns the same result as the model: a write is stored once, directly after the events that its
+    /// writer has seen.
+    /// </summary>
     public void CheckApplied(long index, ReadOnlyMemory<byte> command, byte[] answer)
     {
         if (!_answers.TryGetValue(index, out var right))
@@ -30,7 +37,9 @@ internal sealed class EntityRules(Action<string> report)
         }
     }
 
-    /// <summary>A recovery sees all that was acknowledged before it began: each event once, in order, and nothing else.</summary>
+    /// <summary>
+    /// Checks that a recovery sees everything acknowledged before it started: each event once, in order, and nothing else.
+    /// </summary>
     public void CheckRecovered(ReadHistory read, EntityState told, HistoryPage page)
     {
         var entity = _model[read.Entity];
@@ -50,7 +59,10 @@ internal sealed class EntityRules(Action<string> report)
         Tell(read.Entity, page.Highest, page.DeletedTo);
     }
 
-    /// <summary>A projection has seen each event up to its offset, but for deleted ones, and none will come below it.</summary>
+    /// <summary>
+    /// Checks that a projection has seen every non-deleted event up to its offset, and that no future event can get a
+    /// position below that offset.
+    /// </summary>
     public void CheckProjected(ReadEvents read, EventPage page)
     {
         if (page.Reached > _model.Events.Count || page.Reached < read.After)

@@ -5,32 +5,33 @@ using Raft.Simulation.Registers;
 namespace Raft.Simulation.Invariants;
 
 /// <summary>
-/// The promises of locks: no more processes hold one at the same moment, in true time, than may; tokens only
-/// rise; who came first is served first; and who has left gets nothing. Nobody loses a lock or a place in line but by a release,
-/// by the end of its time, or to its own process in a later life.
+/// The invariants of locks. At any moment of real time, a lock has no more holders than permits. Tokens only increase,
+/// waiters are served in FIFO order, and an owner that has left is granted nothing. An owner loses a lock or its queue
+/// position only by releasing it, by expiring, or to a later incarnation of its own process.
 /// </summary>
 internal sealed class LockRules(Action<string> report)
 {
     private readonly Dictionary<string, List<Holding>> _holdings = [];
     private readonly Dictionary<string, Tenure> _owners = [];
 
-    // When each owner began, and where. It is kept for good: a late message may have a dead one begin once more.
+    // The index and address at which each owner first registered. Entries are never removed, because a delayed message may
+    // register a dead owner again.
     private readonly Dictionary<string, Origin> _origins = [];
 
-    // Whose request has ended, with all that it wanted.
+    // The owners that have left, which withdraws all their claims.
     private readonly HashSet<string> _gone = [];
     private long _checkedUpTo;
     private long _lastToken;
 
     /// <summary>
-    /// A process has got a lock. The previous holder must have stopped to count on it, by its own clock. That can only end and
-    /// never begins again, so this is the moment to look.
+    /// Checks mutual exclusion when a process acquires a lock. The previous holder must already consider the lock lost, by
+    /// its own clock. A holder never regains a lost lock, so checking at acquisition is sufficient.
     /// </summary>
     public void CheckTaken(TakenLock held, string process, Func<bool> isRunning)
     {
         if (!held.IsHeld())
         {
-            // The answer came when its time was over, and it knows that.
+            // The grant arrived after it had expired, and the process knows that.
             return;
         }
 
@@ -45,10 +46,15 @@ internal sealed class LockRules(Action<string> report)
         _holdings[held.Name] = [.. others, new Holding(held, process, isRunning)];
     }
 
-    /// <summary>A backup may be of a lost group, which went on to give out a token in each millisecond until now.</summary>
+    /// <summary>
+    /// Raises the lower bound on tokens after an import. The backup may come from a lost group that kept issuing one token
+    /// per millisecond until now.
+    /// </summary>
     public void OnImported(long timestamp) => _lastToken = Math.Max(_lastToken, timestamp);
 
-    /// <summary>A server has applied a command. All of them do the same, so it is enough to look at the first one.</summary>
+    /// <summary>
+    /// Checks the effect of a command. All servers apply it identically, so only the first application is checked.
+    /// </summary>
     public void CheckApplied(
         in Command command, CoordinationCommand asked, IReadOnlyList<ResourceInfo> before, IReadOnlyList<ResourceInfo> after)
     {
@@ -98,7 +104,7 @@ internal sealed class LockRules(Action<string> report)
 
             _lastToken = granted.Token;
 
-            // An owner whose turn comes learns of it only by asking again.
+            // A waiter that is granted the lock finds out only by sending Acquire again.
             if (asked is Acquire own && own.Owner == granted.Claim.Owner && _owners.TryGetValue(own.Owner, out var tenure))
             {
                 _owners[own.Owner] = tenure with { Grants = tenure.Grants + 1 };
@@ -117,7 +123,8 @@ internal sealed class LockRules(Action<string> report)
         if (ClaimsOf(before).Except(ClaimsOf(after)).Any(
             claim => asked is Acquire acquire && Succeeds(acquire.Owner, claim.Owner)))
         {
-            // A client that takes back what its process had, or would have now, needs no place in line.
+            // A client that takes over the lock or queue position of its process's earlier incarnation does not have to
+            // queue.
             return;
         }
 
@@ -148,7 +155,7 @@ internal sealed class LockRules(Action<string> report)
     private bool IsAlive(string owner, long now) =>
         _owners.TryGetValue(owner, out var tenure) && now - tenure.RenewedAt < tenure.TimeToLive;
 
-    /// <summary>Keeps account of who lives.</summary>
+    /// <summary>Tracks which owners are alive.</summary>
     private void Follow(CoordinationCommand asked, in Command command)
     {
         var now = command.LogTime;

@@ -6,7 +6,7 @@ using Raft.TestKit.World;
 
 namespace Raft.Simulation.Invariants;
 
-/// <summary>The rules for what leaves a node: to its disk, to its peers, to its state machine and to clients.</summary>
+/// <summary>The invariants for a node's outputs: to its disk, its peers, its state machine and its clients.</summary>
 internal sealed partial class RaftRules
 {
     private readonly Dictionary<Life, long> _applied = [];
@@ -15,7 +15,8 @@ internal sealed partial class RaftRules
     private readonly List<long> _appliedIndexes = [];
 
     /// <summary>
-    /// A term on disk never falls, a vote in it is never changed, and what is committed is not replaced where it counts.
+    /// Checks a journal event as it becomes durable: the term never decreases, a vote never changes within a term, and a
+    /// committed entry is not overwritten where the quorum needs it.
     /// </summary>
     public void CheckBecomesDurable(SimulatedServer server, IJournalEvent change)
     {
@@ -54,9 +55,9 @@ internal sealed partial class RaftRules
     }
 
     /// <summary>
-    /// A committed entry may be replaced only where it does not count: a disk that hangs writes in the end what was decided
-    /// long ago, an entry and what took its place under a later leader, and meanwhile a still later one may have committed
-    /// the entry with the help of others (seed 8865039).
+    /// Checks that a committed entry is overwritten only if a quorum still holds it without this server. A stalled disk
+    /// eventually performs old writes: an entry, and its replacement from a later leader. Meanwhile, an even later leader may
+    /// have committed the original entry on other servers (seed 8865039).
     /// </summary>
     private void CheckReplaced(SimulatedServer server, EntriesAppended appended, long end, DurableLog durable)
     {
@@ -76,7 +77,7 @@ internal sealed partial class RaftRules
         }
     }
 
-    /// <summary>Nothing that asserts durability is said before it is true.</summary>
+    /// <summary>Checks that a message that implies durability is not sent before the data is durable.</summary>
     public void CheckSaid(SimulatedServer server, IPeerMessage message, string? asker)
     {
         if (server.Disk.IsForeign)
@@ -115,12 +116,13 @@ internal sealed partial class RaftRules
         }
     }
 
-    /// <summary>An entry that a follower confirms lies on its disk as its leader has it.</summary>
+    /// <summary>Checks that an entry acknowledged by a follower is on its disk and matches the leader's log.</summary>
     private void CheckConfirmed(SimulatedServer server, ServerId leader, long matchIndex, long term)
     {
         if (server.Disk.IsAheadOfItsReader)
         {
-            // It speaks for what it read: as it did before the message came that the late write is of (docs/testing.md).
+            // The node acknowledges the log that it recovered, as it could have before it received the message behind the
+            // late write (docs/testing.md).
             return;
         }
 
@@ -139,11 +141,12 @@ internal sealed partial class RaftRules
         }
     }
 
-    /// <summary>A fresh state machine begins with the first entry.</summary>
+    /// <summary>Records that a new state machine was created, which starts from the first entry.</summary>
     public void StateMachineBegins(Life life) => _applied[life] = 0;
 
     /// <summary>
-    /// State machine safety: committed commands only, the same at each index on all servers, each once, in order.
+    /// Checks state machine safety: only committed commands are applied, each once and in order, and all servers apply the
+    /// same command at each index.
     /// </summary>
     public void CheckApplied(SimulatedServer server, Life life, in Command command)
     {
@@ -185,7 +188,7 @@ internal sealed partial class RaftRules
     }
 
     /// <summary>
-    /// Which commands are applied and which are not (those of sessions, a second time) is the same on every server.
+    /// Checks that all servers agree on which commands are applied and which are suppressed as session duplicates.
     /// </summary>
     private void CheckSameCommands(SimulatedServer server, long last, long index)
     {
@@ -205,7 +208,7 @@ internal sealed partial class RaftRules
 
     public bool WasApplied(Operation operation) => _indexOfCommand.ContainsKey(operation.Id);
 
-    /// <summary>An entry that a client sees applied is committed, and is its own command.</summary>
+    /// <summary>Checks that the entry acknowledged to a client is committed and contains that client's command.</summary>
     public void CheckAcknowledged(Operation operation, long index, long term)
     {
         if (index > _committed.LastIndex || _committed[index].Term != term)
@@ -222,8 +225,8 @@ internal sealed partial class RaftRules
     }
 
     /// <summary>
-    /// An answer of bounded staleness shows all that was committed so long before the server answered as it says, by the
-    /// server's clock; and it answered after the question came.
+    /// Checks that a bounded-staleness read reflects everything committed earlier than its reported staleness, measured on
+    /// the server's clock. The request's arrival is a lower bound on the time of the response.
     /// </summary>
     public void CheckStaleness(ReadResult result, TimeSpan bound, Arrival arrival)
     {
@@ -245,7 +248,9 @@ internal sealed partial class RaftRules
         }
     }
 
-    /// <summary>A command that is certainly not done was not applied, and will not be.</summary>
+    /// <summary>
+    /// Checks that a command reported as not applied has not been applied, and records that it must never be.
+    /// </summary>
     public void CheckNotDone(Operation operation)
     {
         _notDone.Add(operation.Id);

@@ -5,7 +5,7 @@ using Raft.TestKit.Journal;
 
 namespace Raft.Simulation.Invariants;
 
-/// <summary>The rules for configurations (dissertation, chapter 4).</summary>
+/// <summary>The invariants for membership changes (dissertation, chapter 4).</summary>
 internal sealed partial class RaftRules
 {
     private readonly Dictionary<ServerId, LogEntry> _inForce = [];
@@ -16,13 +16,13 @@ internal sealed partial class RaftRules
     /// <summary>The latest configuration that the group has committed.</summary>
     public Configuration Configuration { get; private set; } = Configuration.Empty;
 
-    /// <summary>The index of its entry.</summary>
+    /// <summary>The log index of the latest committed configuration.</summary>
     public long ConfigurationIndex { get; private set; }
 
     /// <summary>
-    /// A change that is reported to an operator is committed. A leader that crashes in the very step in which it commits and
-    /// tells it is the only one that knew (seed 1730521742): then a quorum holds the entry, and what is committed there later
-    /// is what was told.
+    /// Checks that a change reported to an operator is committed. If the leader crashes in the step in which it commits and
+    /// reports the change, no other server has seen the commit (seed 1730521742). In that case a quorum must hold the entry,
+    /// and the entry later committed at that index must match the report.
     /// </summary>
     public void CheckChanged(ConfigurationChanged changed)
     {
@@ -62,10 +62,10 @@ internal sealed partial class RaftRules
     private Configuration ConfigurationCommittedAt(long index) =>
         _configurations.Find(known => known.Index == index).Configuration ?? Configuration.Empty;
 
-    /// <summary>A pledge is the vote in term 1, on the disk; there is one.</summary>
+    /// <summary>Checks that a reported bootstrap vote is durable as the server's only vote in term 1.</summary>
     public void CheckPledged(BootstrapPledged pledged)
     {
-        // The disk that it is on may have been lost while the answer was on its way (seed 430000009).
+        // The disk that holds the vote may have been lost while the response was in flight (seed 430000009).
         var server = servers.Find(known => known.Id == pledged.ServerId)!;
         if (!server.AllDisks.Any(disk => disk.Durable.VoteIn(1) == pledged.Coordinator))
         {
@@ -91,9 +91,9 @@ internal sealed partial class RaftRules
     }
 
     /// <summary>
-    /// The latest configuration in a node's log is the one in force there, committed or not, and no other after a truncation.
-    /// A leader appends one only when the one before is committed, and after it has committed an entry of its own term; and
-    /// it changes one vote at most.
+    /// Checks that a node uses the latest configuration in its log, committed or not, including after a truncation. A leader
+    /// may append a configuration only after committing the previous one and an entry of its own term, and may change at most
+    /// one voter.
     /// </summary>
     private void CheckConfiguration(ServerId server, in NodeObservation? before, in NodeObservation now)
     {
@@ -127,7 +127,9 @@ internal sealed partial class RaftRules
         }
     }
 
-    /// <summary>Where the log has no configuration any more, that of the snapshot is in force.</summary>
+    /// <summary>
+    /// Checks that a node uses its snapshot's configuration once all configuration entries have been compacted.
+    /// </summary>
     private void CheckCompactedConfiguration(ServerId server, in NodeObservation now)
     {
         if (now.Log.BaseIndex > 0 && !now.Configuration.Equals(ConfigurationAt(now.Log.BaseIndex)))
@@ -147,7 +149,7 @@ internal sealed partial class RaftRules
         var log = now.Log;
         if (LatestBelow(log, latest.Index) is { } previous)
         {
-            // The one before may have been committed in this very step.
+            // The previous configuration may have been committed in this same step.
             if (previous.Index > now.CommitIndex)
             {
                 Report(
@@ -173,7 +175,8 @@ internal sealed partial class RaftRules
     }
 
     /// <summary>
-    /// The latest configuration in a log; the one found last time where it is still there and nothing later is.
+    /// Returns the latest configuration entry in a log. If the previously found entry is still present, the search stops
+    /// there.
     /// </summary>
     private LogEntry? Latest(ServerId server, LogView log)
     {

@@ -2,18 +2,22 @@ using Raft.Actors.Node;
 
 namespace Raft.Simulation.Invariants;
 
-/// <summary>No flood of requests, no slow disk and no lost answer makes a node hold more than its settings allow.</summary>
+/// <summary>
+/// The memory invariants: request floods, slow disks and lost responses must not make a node hold more than its settings
+/// allow.
+/// </summary>
 internal sealed partial class RaftRules
 {
-    // For each event that waits, and for those who came after the last: the term that becomes durable, a vote and its copy, the
-    // candidate's own requests, a heartbeat, and a confirmation for each of the two writes.
+    // The callbacks allowed per queued event, and after the last event: the term becoming durable, a vote and its duplicate,
+    // the candidate's own requests, a heartbeat, and an acknowledgment for each of the two writes.
     private const int ActionsPerEvent = 8;
 
-    // An entry that followers commit while the leader's own disk is slow leaves the intake and still waits here: as much as comes
-    // in raft.journal.stall-timeout, behind which the leader steps down (seed 7100122). No simulated client sends so much.
+    // If the leader's disk is slow, an entry that the followers commit leaves admission control but stays in the journal
+    // queue. The backlog is bounded by what arrives within raft.journal.stall-timeout, after which the leader steps down
+    // (seed 7100122). No simulated workload reaches this number.
     private const int EntriesAheadOfDisk = 1000;
 
-    // Of an entry in a simulation, with what limits count beside its data.
+    // The maximum size of a simulated entry, including the overhead that the limits add to its data.
     private const int MaxEntryBytes = 400;
 
     private void CheckQueues(ServerId server, in NodeObservation now)
@@ -21,16 +25,17 @@ internal sealed partial class RaftRules
         var journal = now.Queues.Journal;
         var (intake, replication) = (settings.Intake, settings.Replication);
 
-        // A leader's intake, or the entries that leaders send before they have to wait for an answer: one leader for each term
-        // that waits.
+        // The bound is a leader's admission limit, or the entries that a leader can send without a response. Each queued term
+        // may have a different leader.
         var entries = Math.Max(
             intake.MaxCommandsInFlight + 4L,
             (replication.MaxMessagesInFlight + 1L) * replication.MaxEntriesPerMessage) * (journal.Others + 2);
         if (settings.Snapshots.AreOn && now.HasState)
         {
-            // Until it has its state, a node that starts keeps all that its journal held, for an older snapshot may have to
-            // serve. After it, it lets go (seed 330003659). The entries of one message when there was room, and the entries that
-            // leaders append unasked; and as much again of what is not committed yet, for only what follows it can commit it.
+            // Until its state is loaded, a starting node retains its whole journal, because it may have to fall back to an
+            // older snapshot. It compacts afterwards (seed 330003659). The bound allows for one message accepted just below
+            // the limit and for the entries that leaders append on their own. The limit is doubled for uncommitted entries,
+            // because only later entries can commit them.
             CheckBound(
                 server,
                 "bytes of its log",
@@ -38,7 +43,7 @@ internal sealed partial class RaftRules
                 (2 * settings.Snapshots.LogBound) + ((replication.MaxEntriesPerMessage + 50L) * MaxEntryBytes));
         }
 
-        // The one skip that a stopped state machine needs gets in without room (seed 26122632565).
+        // The one skip that a stopped state machine needs is admitted even above the limit (seed 26122632565).
         CheckBound(server, "commands in flight", now.InFlight, intake.MaxCommandsInFlight + (now.StoppedAt > 0 ? 1 : 0));
         CheckBound(server, "commands that wait", now.Queues.CommandsWaiting, intake.MaxCommandsWaiting);
         CheckBound(server, "reads that wait", now.Queues.ReadsWaiting, intake.MaxReadsWaiting);

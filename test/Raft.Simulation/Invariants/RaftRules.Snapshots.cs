@@ -6,25 +6,28 @@ using Raft.TestKit.World;
 namespace Raft.Simulation.Invariants;
 
 /// <summary>
-/// The rules for snapshots: they hold what is committed, and whoever restores one has the state that others had at its index.
+/// The invariants for snapshots: a snapshot contains only committed state, and restoring it yields the state that other
+/// servers had at its index.
 /// </summary>
 internal sealed partial class RaftRules
 {
-    // By the last command and the last restore by hand.
+    // Keyed by the index of the last command and the number of the last manual restore.
     private readonly Dictionary<(long Index, long Restored), (ulong Digest, string Server)> _states = new()
     {
         [(0, 0)] = (Digest.Start, "a fresh state machine"),
     };
     private readonly Dictionary<long, long> _replacedBehind = [];
 
-    /// <summary>How many snapshots were taken or installed.</summary>
+    /// <summary>The number of snapshots taken or installed.</summary>
     public int Snapshots { get; private set; }
 
-    /// <summary>How many of them came from a leader and replaced the log.</summary>
+    /// <summary>The number of snapshots that were installed from a leader and replaced the log.</summary>
     public int Installed { get; private set; }
 
-    /// <summary>A number is never used twice: a late write of the first use would spoil the second (mutation "number of a
-    /// snapshot used twice").</summary>
+    /// <summary>
+    /// Checks that a snapshot number is never reused, because a late write from the first use would corrupt the second
+    /// snapshot (mutation "snapshot number reused").
+    /// </summary>
     private void CheckBegun(SimulatedServer server, SnapshotBegun begun)
     {
         var highest = server.Disk.Durable.SnapshotNumber;
@@ -34,7 +37,7 @@ internal sealed partial class RaftRules
         }
     }
 
-    /// <summary>A snapshot counts: all of it is in the store, and it ends with a committed entry.</summary>
+    /// <summary>Checks a completed snapshot: all its chunks are in the store, and it ends at a committed entry.</summary>
     private void CheckCompleted(SimulatedServer server, SnapshotCompleted completed)
     {
         var durable = server.Disk.Durable;
@@ -88,10 +91,10 @@ internal sealed partial class RaftRules
         }
     }
 
-    /// <summary>How often a state was replaced by hand.</summary>
+    /// <summary>The number of manual restores.</summary>
     public int Replacements => _replacedBehind.Count;
 
-    /// <summary>The state behind each command is the same on all servers.</summary>
+    /// <summary>Checks that all servers have the same state after each command.</summary>
     public void CheckState(SimulatedServer server, long index, long restored, ulong digest)
     {
         if (!_states.TryAdd((index, restored), (digest, server.Id.Value)) && _states[(index, restored)].Digest != digest)
@@ -100,7 +103,10 @@ internal sealed partial class RaftRules
         }
     }
 
-    /// <summary>A state that was restored is the one behind its last command, and is not older than what was there.</summary>
+    /// <summary>
+    /// Checks that a restored state matches the state after its last command, and is not older than the state that it
+    /// replaces.
+    /// </summary>
     public void CheckRestored(SimulatedServer server, Life life, long index, long restored, ulong digest)
     {
         if (index < _applied[life])
@@ -121,8 +127,8 @@ internal sealed partial class RaftRules
     }
 
     /// <summary>
-    /// A state that a client made up replaces all servers' at one place between the commands, and only if the client was not
-    /// told otherwise.
+    /// Checks that a manual restore takes effect at the same log position on all servers, and only if it was not reported to
+    /// its client as not applied.
     /// </summary>
     public void CheckReplaced(
         SimulatedServer server, long index, long restored, IReadOnlyDictionary<int, long> registers, ulong digest)
@@ -144,7 +150,7 @@ internal sealed partial class RaftRules
         CheckState(server, index, restored, digest);
     }
 
-    /// <summary>A client that is told that a state was replaced is told the entry that did it.</summary>
+    /// <summary>Checks that the entry acknowledged for a manual restore is committed.</summary>
     public void CheckRestoredByHand(long index, long term)
     {
         if (index > _committed.LastIndex || _committed[index].Term != term)

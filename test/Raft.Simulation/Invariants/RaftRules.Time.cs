@@ -4,12 +4,12 @@ using Raft.TestKit.World;
 namespace Raft.Simulation.Invariants;
 
 /// <summary>
-/// The log's time: within a term the stamps of entries advance as the leader's monotonic clock does, whatever its wall clock
-/// does meanwhile. From one entry of a leader to the next they never go back.
+/// The invariants for log time. Within a term, entry timestamps advance with the leader's monotonic clock, regardless of its
+/// wall clock. They never decrease from one entry to the next.
 /// </summary>
 internal sealed partial class RaftRules
 {
-    // A stamp counts whole milliseconds.
+    // Timestamps have a resolution of one millisecond.
     private static readonly TimeSpan StampPrecision = TimeSpan.FromMilliseconds(2);
 
     private readonly Dictionary<long, (long Stamp, TimeSpan At)> _firstStamps = [];

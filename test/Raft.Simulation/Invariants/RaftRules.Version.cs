@@ -3,16 +3,17 @@ using Raft.TestKit.Servers;
 
 namespace Raft.Simulation.Invariants;
 
-/// <summary>The rules for the versions of commands.</summary>
+/// <summary>The invariants for state machine versions.</summary>
 internal sealed partial class RaftRules
 {
     private readonly SortedDictionary<long, int> _versions = [];
 
-    /// <summary>How many versions the group's commands had.</summary>
+    /// <summary>The highest version of any applied command.</summary>
     public int HighestVersion => _versions.Count == 0 ? 0 : _versions.Values.Max();
 
     /// <summary>
-    /// A command has one version, on every replica and in every replay, and none that the state machine does not support.
+    /// Checks that a command has the same version on every replica and in every replay, and that the state machine supports
+    /// that version.
     /// </summary>
     public void CheckVersion(SimulatedServer server, int supported, in Command command)
     {
@@ -32,7 +33,7 @@ internal sealed partial class RaftRules
     }
 
     /// <summary>
-    /// A state that commands of a version have led to is not given to a state machine that does not support it.
+    /// Checks that a state machine never restores a state produced by commands of a version that it does not support.
     /// </summary>
     public void CheckRestoredVersion(SimulatedServer server, int supported, long index)
     {

@@ -8,12 +8,13 @@ using Raft.TestKit.World;
 namespace Raft.Simulation.Invariants;
 
 /// <summary>
-/// The rules that no step may break (figure 3.2 of the dissertation, and what the library promises beyond it). Each
-/// violation names the two facts that clash. This half looks at nodes; the other at disks, messages and clients.
+/// The invariants that must hold after every step: figure 3.2 of the dissertation, and the library's additional guarantees.
+/// Each violation states the two conflicting facts. This file checks nodes; the other parts check disks, messages and
+/// clients.
 /// </summary>
 internal sealed partial class RaftRules(SimulatedWorld world, List<SimulatedServer> servers, RaftSettings settings)
 {
-    // A world that is broken breaks in every step that follows: the first violations tell the story.
+    // After one violation, every later step tends to violate an invariant too, so only the first few are useful.
     private const int MaxViolations = 5;
 
     private readonly Dictionary<long, (ServerId Server, RaftNode Node)> _leaders = [];
@@ -24,21 +25,21 @@ internal sealed partial class RaftRules(SimulatedWorld world, List<SimulatedServ
 
     public List<string> Violations { get; } = [];
 
-    /// <summary>The rules for the locks of clients.</summary>
+    /// <summary>The invariants for clients' locks.</summary>
     public LockRules Locks => field ??= new LockRules(Report);
 
-    /// <summary>The rules for the entities of clients.</summary>
+    /// <summary>The invariants for clients' entities.</summary>
     public EntityRules Entities => field ??= new EntityRules(Report);
 
-    /// <summary>How many leaders there were.</summary>
+    /// <summary>The number of elected leaders.</summary>
     public int Elections => _leaders.Count;
 
-    /// <summary>How many checks have found the replicas consistent.</summary>
+    /// <summary>The number of consistency checks that found the replicas consistent.</summary>
     public int Checks => _checks.Count;
 
     public long Committed => _committed.LastIndex;
 
-    /// <summary>The committed entries that a snapshot of an index stands for.</summary>
+    /// <summary>Returns the committed entries that a snapshot at an index covers.</summary>
     public IEnumerable<EntryIdentity> CommittedUpTo(long index) => _committed.UpTo(index);
 
     public void Report(string violation)
@@ -54,7 +55,7 @@ internal sealed partial class RaftRules(SimulatedWorld world, List<SimulatedServ
         }
     }
 
-    /// <summary>Looks at a node after it handled a message.</summary>
+    /// <summary>Checks a node after it has handled a message.</summary>
     public void CheckStep(SimulatedServer server, Life life, RaftNode node)
     {
         var now = node.Observe();
@@ -134,7 +135,8 @@ internal sealed partial class RaftRules(SimulatedWorld world, List<SimulatedServ
     }
 
     /// <summary>
-    /// A server with another group's data has no part in this one: nobody votes for it, and it takes nothing over.
+    /// Checks that a server with another group's data takes no part in this group: it is never elected, follows no leader and
+    /// commits nothing.
     /// </summary>
     private void CheckForeign(SimulatedServer server, in NodeObservation now)
     {
@@ -149,7 +151,7 @@ internal sealed partial class RaftRules(SimulatedWorld world, List<SimulatedServ
         }
     }
 
-    /// <summary>A node that has read its journal has all that the journal holds.</summary>
+    /// <summary>Checks that a node has recovered everything in its journal.</summary>
     private void CheckRecovered(SimulatedServer server, in NodeObservation now)
     {
         var durable = server.Disk.Durable;
@@ -167,7 +169,8 @@ internal sealed partial class RaftRules(SimulatedWorld world, List<SimulatedServ
     }
 
     /// <summary>
-    /// A term, a commit index and what was applied never go back within a life; over lives, the journal's rules see to it.
+    /// Checks that the term, commit index and applied index never decrease within an incarnation. The journal invariants
+    /// cover restarts.
     /// </summary>
     private void CheckMonotone(ServerId server, in NodeObservation? before, in NodeObservation now)
     {
@@ -200,8 +203,8 @@ internal sealed partial class RaftRules(SimulatedWorld world, List<SimulatedServ
     }
 
     /// <summary>
-    /// Log matching: the same index and term means the same entry, behind an entry of the same term, and so by induction the
-    /// same log before it.
+    /// Checks the Log Matching property: entries with the same index and term are identical and follow an entry of the same
+    /// term, so by induction the preceding logs are identical.
     /// </summary>
     private void CheckNewEntries(ServerId server, LogView? before, LogView now)
     {
@@ -210,7 +213,7 @@ internal sealed partial class RaftRules(SimulatedWorld world, List<SimulatedServ
             return;
         }
 
-        // A compacted entry was looked at when it came.
+        // A compacted entry was already checked when it was appended.
         var lowest = Math.Max(now.BaseIndex, before?.BaseIndex ?? 0);
         var index = before is null ? lowest : Math.Max(lowest, Math.Min(before.LastIndex, now.LastIndex));
         while (before is not null && index > lowest && !ReferenceEquals(before[index], now[index]))
@@ -236,7 +239,7 @@ internal sealed partial class RaftRules(SimulatedWorld world, List<SimulatedServ
         }
     }
 
-    /// <summary>An entry that a node takes for durable is on its disk.</summary>
+    /// <summary>Checks that the term and entries that a node considers durable are on its disk.</summary>
     private void CheckDurable(SimulatedServer server, in NodeObservation now)
     {
         var durable = server.Disk.Durable;
@@ -245,7 +248,8 @@ internal sealed partial class RaftRules(SimulatedWorld world, List<SimulatedServ
             Report($"{server.Id} takes term {now.DurableTerm} for durable, but its journal holds term {durable.Term}");
         }
 
-        // Between a snapshot that replaces the log and its event in the journal, what is durable is what was committed before.
+        // After a snapshot replaces the log, and until its event is in the journal, the durable index still refers to the
+        // previously committed entries.
         if (now.DurableIndex < now.Log.BaseIndex)
         {
             return;
@@ -259,7 +263,7 @@ internal sealed partial class RaftRules(SimulatedWorld world, List<SimulatedServ
         }
     }
 
-    /// <summary>Election safety, leader completeness, leader append-only.</summary>
+    /// <summary>Checks the Election Safety, Leader Completeness and Leader Append-Only properties.</summary>
     private void CheckLeader(ServerId server, RaftNode node, in NodeObservation? before, in NodeObservation now)
     {
         if (!_leaders.TryGetValue(now.Term, out var leader))
@@ -292,13 +296,14 @@ internal sealed partial class RaftRules(SimulatedWorld world, List<SimulatedServ
     }
 
     /// <summary>
-    /// An entry is committed by a leader, in its own term, once a majority holds it durably; and then it stands.
+    /// Checks that only a leader commits a new entry, in its own term and once it is durable on a majority, and that a
+    /// committed entry never changes.
     /// </summary>
     private void CheckCommit(ServerId server, in NodeObservation? before, in NodeObservation now)
     {
         if (now.CommitIndex > _committed.LastIndex)
         {
-            // A leader that has no vote any more commits that and steps down in one step.
+            // A leader that is no longer a voter commits that change and steps down in the same step.
             if (now.Role != RaftRole.Leader && before?.Role != RaftRole.Leader)
             {
                 Report(
@@ -314,8 +319,8 @@ internal sealed partial class RaftRules(SimulatedWorld world, List<SimulatedServ
                         + $"by counting");
             }
 
-            // A leader that promotes a server in the step in which it commits that server's arrival has counted by the
-            // configuration before (seed 340001366).
+            // If a leader promotes a server in the same step in which it commits that server's addition, it has counted the
+            // quorum of the previous configuration (seed 340001366).
             _committedBy = before is { Role: RaftRole.Leader } earlier
                 && Holders(
                     now.CommitIndex, now.Log[now.CommitIndex].Term, earlier.Configuration) >= earlier.Configuration.QuorumSize
@@ -352,7 +357,7 @@ internal sealed partial class RaftRules(SimulatedWorld world, List<SimulatedServ
         }
     }
 
-    /// <summary>A committed entry lies on the disks of a majority, whatever happened.</summary>
+    /// <summary>Checks that the last committed entry is still durable on a majority after an event such as a crash.</summary>
     public void CheckCommittedIsHeld(string after)
     {
         if (_committed.LastIndex > 0)
@@ -373,8 +378,8 @@ internal sealed partial class RaftRules(SimulatedWorld world, List<SimulatedServ
     }
 
     /// <summary>
-    /// How many voters of a configuration, leaving one out, have an entry on their disks. A voter is a server with its
-    /// journal: a disk that was lost held what it held, and the one in its place counts for nothing.
+    /// Counts the voters of a configuration that have an entry on disk, optionally excluding one server. A voter is
+    /// identified by its journal, so a lost disk still counts and its replacement does not.
     /// </summary>
     private int Holders(long index, long term, Configuration configuration, SimulatedServer? without = null) =>
         servers.Count(server => server != without && DiskOf(server, configuration)?.Durable.TermAt(index) == term);

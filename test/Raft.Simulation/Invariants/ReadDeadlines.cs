@@ -5,21 +5,22 @@ using Raft.TestKit.World;
 namespace Raft.Simulation.Invariants;
 
 /// <summary>
-/// A server that runs ends each read in an answer within <c>raft.reads.timeout</c> by its own clock, whatever has become of
-/// its leader and its links. It is looked at when the time is over, and not in the end; what becomes of the answer on its way
-/// is another matter.
+/// Checks that a running server responds to each read within <c>raft.reads.timeout</c> by its own clock, regardless of the
+/// state of its leader and links. Each read is checked at its deadline, not at the end of the run. Only sending the response
+/// is required, not delivering it.
 /// </summary>
 internal sealed class ReadDeadlines(SimulatedWorld world, RaftRules rules, RaftSettings settings)
 {
-    // Only asked for single requests, never walked through.
+    // Used only for lookups and never enumerated, so its order does not affect determinism.
     private readonly HashSet<long> _waiting = [];
 
     /// <summary>
-    /// Deadlines are looked at once in a heartbeat's interval, and a busy server takes its time for what lies before it.
+    /// The tolerance. A server checks deadlines once per heartbeat interval, and a busy server first handles the messages
+    /// already queued.
     /// </summary>
     private TimeSpan Slack => settings.HeartbeatTimeout + TimeSpan.FromMilliseconds(500);
 
-    /// <summary>A request has come to a life of a server.</summary>
+    /// <summary>Records that a request arrived at an incarnation of a server.</summary>
     public void Arrived(long id, Life life, IRaftRequest request)
     {
         if (HasDeadline(request) && !life.IsStopping)
@@ -29,10 +30,13 @@ internal sealed class ReadDeadlines(SimulatedWorld world, RaftRules rules, RaftS
         }
     }
 
-    /// <summary>A server has said its answer.</summary>
+    /// <summary>Records that a server sent its response.</summary>
     public void Answered(long id) => _waiting.Remove(id);
 
-    /// <summary>A request that a follower passes on is the leader's to answer, and may be lost on the way.</summary>
+    /// <summary>
+    /// Returns whether the receiving server must respond in time. A forwarded request is the leader's responsibility, and may
+    /// be lost in transit.
+    /// </summary>
     private bool HasDeadline(IRaftRequest request) => request switch
     {
         VerifyLeader => true,
@@ -56,7 +60,7 @@ internal sealed class ReadDeadlines(SimulatedWorld world, RaftRules rules, RaftS
             }
             else if (stoodStillUntil > since)
             {
-                // While nothing of it runs nobody can expect anything of it.
+                // A paused or frozen server cannot respond, so restart the deadline.
                 LookLater(id, life, request, stoodStillUntil);
             }
             else

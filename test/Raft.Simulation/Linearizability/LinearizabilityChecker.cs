@@ -5,18 +5,18 @@ using Raft.TestKit.World;
 namespace Raft.Simulation.Linearizability;
 
 /// <summary>
-/// Whether a history of registers is linearizable: whether each operation can be given a moment between its call and its
-/// return such that the answers come out. Wing and Gong's search with Lowe's memory of what was tried and his
-/// just-in-time order; each key by itself, for linearizability is local.
+/// Checks whether a register history is linearizable: whether each operation has a linearization point between its call and
+/// its return that explains all results. It uses Wing and Gong's search with Lowe's memoization and just-in-time
+/// linearization. Each key is checked separately, because linearizability is a local property.
 /// </summary>
 /// <remarks>
-/// An operation of unknown outcome may happen at any time after its call, or never. One that writes a value which no answer shows
-/// is left out: every command answers with the value before it, so that nothing that was answered can have
-/// followed it directly. One that certainly did not happen must not show either, and is left out too.
+/// An operation with an unknown outcome may take effect at any time after its call, or never. It is omitted if no result
+/// shows the value that it writes: every command returns the previous value, so no completed operation can have followed it
+/// directly. An operation that definitely failed must not be visible either, so it is omitted too.
 /// </remarks>
 internal static class LinearizabilityChecker
 {
-    /// <summary>The flaw of a history; null if it has none.</summary>
+    /// <summary>Returns a description of the violation, or null if the history is linearizable.</summary>
     public static string? Check(IEnumerable<Operation> history)
     {
         foreach (var key in history.GroupBy(static operation => operation.Key).OrderBy(static group => group.Key))
@@ -51,7 +51,7 @@ internal static class LinearizabilityChecker
         private readonly HashSet<Configuration> _tried = [];
         private readonly Stack<(Entry Call, long Register)> _taken = new();
 
-        // The values of which an answer says what replaced them. No value is written twice.
+        // The values whose successor is known from a result. No value is written twice.
         private readonly HashSet<long> _overwritten;
         private int _open;
 
@@ -116,7 +116,7 @@ internal static class LinearizabilityChecker
                     continue;
                 }
 
-                // An operation returned before it could be given its moment: some earlier choice was wrong.
+                // An operation returned before it could be linearized, so an earlier choice was wrong.
                 if (_taken.Count > deepest)
                 {
                     (deepest, atDeepest, blockedAtDeepest) = (_taken.Count, register, entry?.Operation ?? -1);
@@ -135,10 +135,11 @@ internal static class LinearizabilityChecker
         }
 
         /// <summary>
-        /// An operation that was answered, fits, and changes nothing has its moment at once. Later would do no better; and a
-        /// change that comes first may turn out wrong only much later, at the return of what it passed.
+        /// Immediately linearizes every completed operation that matches the register and does not change it. Deferring such
+        /// an operation never helps, and a write linearized ahead of it might be refuted only much later, at the skipped
+        /// operation's return.
         /// </summary>
-        /// <returns>Where to look for what comes next.</returns>
+        /// <returns>The entry at which to continue the search.</returns>
         private Entry? TakeWhatChangesNothing(long register)
         {
             var entry = _head.Next;
@@ -163,8 +164,8 @@ internal static class LinearizabilityChecker
         }
 
         /// <summary>
-        /// Takes back the last choice, and returns where to look for another. An operation that changed nothing was no choice: it
-        /// was rightly given its moment as soon as it fitted, and would do no better later.
+        /// Backtracks over the last choice, and returns the entry at which to look for an alternative. Operations that did
+        /// not change the register are not choices, because linearizing them as early as possible is always optimal.
         /// </summary>
         private Entry? Undo(ref long register)
         {
@@ -183,9 +184,9 @@ internal static class LinearizabilityChecker
         }
 
         /// <summary>
-        /// One of unknown outcome may as well never have happened, unless what comes next depends on it: so it is given its
-        /// moment only right before that; and never where an operation that was answered tells that it followed the
-        /// register's present value. Without these rules each of them doubles what is to be searched.
+        /// Prunes operations with an unknown outcome, each of which would otherwise double the search space. Such an
+        /// operation may never have happened, so it is linearized only directly before an operation that depends on it, and
+        /// never when a completed operation is known to have overwritten the register's current value.
         /// </summary>
         private bool IsWorthTaking(Operation operation, long register)
         {
@@ -267,11 +268,11 @@ internal static class LinearizabilityChecker
 
         public Entry? Next { get; set; }
 
-        /// <summary>A call's return; null where it never returned.</summary>
+        /// <summary>The call's return entry, or null if it never returned.</summary>
         public Entry? Return { get; set; }
     }
 
-    /// <summary>Which operations have been given their moment, and what the register holds then.</summary>
+    /// <summary>A search state: the set of linearized operations and the resulting register value.</summary>
     private readonly struct Configuration(ulong[] linearized, long register) : IEquatable<Configuration>
     {
         private readonly ulong[] _linearized = linearized;

@@ -17,7 +17,7 @@ internal sealed class CallingClient
     private readonly TimeSpan _longestTimeout;
     private readonly double _cancelRate;
 
-    // When the last successful call of each kind began. Null stands for a write.
+    // The start time of the last successful call of each kind. A null kind is a write.
     private readonly TimeSpan[] _succeededAt = [.. Kinds.Select(static _ => TimeSpan.MinValue)];
 
     public CallingClient(LivenessWorld world, int number)
@@ -25,16 +25,18 @@ internal sealed class CallingClient
         (_world, _number, _random) = (world, number, SeededRandom.Stream(world.World.Seed, $"caller {number}"));
         _client = world.StartClient(_random);
 
-        // Most clients never have a call that lives as long as the attempt timeout of 2 s.
+        // Most clients never make a call that lasts as long as the attempt timeout of 2 s.
         _longestTimeout = TimeSpan.FromMilliseconds(_random.Pick(500, 1000, 1500, 10_000));
         _cancelRate = _random.Pick(0, 0.2);
         CallLater();
     }
 
-    /// <summary>Whether it makes no calls, so that it cannot learn from responses either.</summary>
+    /// <summary>Whether the client makes no calls, and therefore cannot learn about the group from responses.</summary>
     public bool IsIdle { get; set; }
 
-    /// <summary>Names a kind of call that has not succeeded since a time; null if all have.</summary>
+    /// <summary>
+    /// Describes a kind of call that has not succeeded since the given time, or returns null if all kinds have.
+    /// </summary>
     public string? FindStalled(TimeSpan since) => Array.FindIndex(_succeededAt, at => at < since) is >= 0 and var kind
         ? $"client {_number}, whose timeouts are at most {_longestTimeout.TotalMilliseconds} ms, has completed no "
             + (Kinds[kind] is { } consistency ? $"{consistency} read" : "write")
@@ -74,7 +76,7 @@ internal sealed class CallingClient
             Close();
         });
 
-        // As with a cancellation token, the application goes on while the client's actor still has the call.
+        // As with a cancellation token, the application continues while the client actor is still processing the call.
         if (_random.Chance(_cancelRate))
         {
             _world.World.Schedule(_random.Between(TimeSpan.Zero, timeout), null, Close);

@@ -9,7 +9,10 @@ using Raft.TestKit.World;
 
 namespace Raft.Simulation.Liveness;
 
-/// <summary>A group with a spare for each server, the library's real clients, and what the rules need to know.</summary>
+/// <summary>
+/// The environment of a liveness simulation: a group with one spare per server, the library's real clients, and the state
+/// that the invariants need.
+/// </summary>
 internal sealed class LivenessWorld
 {
     private readonly Dictionary<SimulatedServer, ChangeFeed> _feeds = [];
@@ -35,7 +38,7 @@ internal sealed class LivenessWorld
 
     public SimulatedGroup Group { get; }
 
-    /// <summary>The servers that the group began with. Clients are never told of any others.</summary>
+    /// <summary>The group's initial servers, which are the only contacts that clients are given.</summary>
     public ImmutableArray<SimulatedServer> Originals { get; }
 
     /// <summary>The default settings of a client.</summary>
@@ -55,7 +58,7 @@ internal sealed class LivenessWorld
     public void Violate(string rule) =>
         Violations.Add(FormattableString.Invariant($"at {World.Elapsed.TotalSeconds:F3} s: {rule}"));
 
-    /// <summary>Starts a client's actor in a process without a server.</summary>
+    /// <summary>Starts a client actor in a process that hosts no server.</summary>
     public IActorRef StartClient(RaftClientSettings settings, int seed = 1)
     {
         var life = new Life($"client-{++_clients}", 1, TimeSpan.Zero);
@@ -63,7 +66,7 @@ internal sealed class LivenessWorld
         return World.System.ActorOf(RaftClientActor.Props(settings, Connect, seed), life.Name);
     }
 
-    /// <summary>Starts a client's actor with random settings.</summary>
+    /// <summary>Starts a client actor with random settings.</summary>
     public IActorRef StartClient(SeededRandom random) => StartClient(
         ClientSettings with
         {
@@ -73,7 +76,7 @@ internal sealed class LivenessWorld
         },
         random.Next(int.MaxValue));
 
-    /// <summary>Sends a message to a client's actor and passes each response, with its sender, to a callback.</summary>
+    /// <summary>Sends a message to a client actor and passes each response, with its sender, to a callback.</summary>
     public void Ask(IActorRef client, Func<IActorRef, object> message, Action<object, IActorRef?> onResponse)
     {
         var user = new Wire(World, client.Path / "user", onResponse);

@@ -3,7 +3,7 @@ using Raft.TestKit.World;
 
 namespace Raft.Simulation.Liveness;
 
-/// <summary>Replaces the original servers by the spares, one at a time. Some removed servers are left running.</summary>
+/// <summary>Replaces the original servers with the spares, one at a time. Some removed servers are left running.</summary>
 internal sealed class ReplacingOperator
 {
     private readonly LivenessWorld _world;
@@ -16,12 +16,13 @@ internal sealed class ReplacingOperator
         StepLater();
     }
 
-    /// <summary>How many of the original servers are still members.</summary>
+    /// <summary>The number of original servers that are still members.</summary>
     public int Remaining => _world.Originals.Length - _replaced;
 
     /// <summary>
-    /// Whether the last original server may go. A client needs one refresh while a server that it knows is a connected member
-    /// (docs/protocol.md, How a client finds the group), and faults may prevent that (seed 3000000000000313).
+    /// Whether the last original server may be replaced. A client needs one refresh while a server that it knows is still a
+    /// connected member (docs/protocol.md, How a client finds the group), and faults may prevent that (seed
+    /// 3000000000000313).
     /// </summary>
     public bool MayReplaceLast { get; set; }
 

@@ -4,11 +4,10 @@ using Raft.Actors.Watching;
 namespace Raft.Simulation.Liveness;
 
 /// <summary>
-/// A register that can be watched, and one timer. A write returns the previous value, so the history shows a lost or repeated
-/// one.
+/// A watchable register with one timer. A write returns the previous value, so the history reveals a lost or repeated write.
 /// </summary>
 /// <param name="feed">The server's change feed.</param>
-/// <param name="written">Gets the index of each write.</param>
+/// <param name="written">A callback that receives the index of each write.</param>
 internal sealed class TimedRegister(ChangeFeed feed, Action<long> written) : IStateMachine, ITimedStateMachine, IRestoreObserver
 {
     private long _value;

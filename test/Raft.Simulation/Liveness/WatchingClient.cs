@@ -20,7 +20,7 @@ internal sealed class WatchingClient
         Watch();
     }
 
-    /// <summary>Describes the stall if the watch has delivered no write after an index; otherwise null.</summary>
+    /// <summary>Describes the stall if the watch has delivered no write after an index, or returns null otherwise.</summary>
     public string? FindStalled(long index) =>
         _lastSeen > index ? null : $"watcher {_number} has seen no write after index {index}; its last one was {_lastSeen}";
 

@@ -29,19 +29,19 @@ internal sealed class PartitionLoad
 
     public List<Operation> History { get; } = [];
 
-    /// <summary>The operations without an answer.</summary>
+    /// <summary>The number of operations that have no response yet.</summary>
     public int Open { get; private set; }
 
     public bool IsStopped { get; set; }
 
-    /// <summary>A new client reads each slot.</summary>
+    /// <summary>Reads every slot with a new client.</summary>
     public List<Operation> ReadAll()
     {
         var ask = _state.StartClient();
         return [.. _slots.Select(slot => Begin(0, ask, OperationKind.Read, slot, TimeSpan.FromSeconds(20)))];
     }
 
-    // It does not wait for answers: a slot that is away must not spare the others.
+    // The client does not wait for responses, so that an unavailable slot does not reduce the load on the others.
     private void GoOn(int client, Action<object, Action<object>> ask) =>
         _state.World.Schedule(_random.Around(TimeSpan.FromMilliseconds(400)), null, () =>
         {

@@ -6,7 +6,10 @@ using Raft.TestKit.World;
 
 namespace Raft.Simulation.Partitioned;
 
-/// <summary>Faults, and a restless operator. Some faults aim at the leaders of a move, in its midst.</summary>
+/// <summary>
+/// Injects faults and frequent operator actions into a partitioned group. Some faults target the leaders involved in a slot
+/// move while it is in progress.
+/// </summary>
 internal sealed class PartitionNemesis
 {
     private readonly PartitionedState _state;
@@ -114,7 +117,7 @@ internal sealed class PartitionNemesis
                 _state.Processes.ForEach(one => Later(0.5, one.Begin));
                 break;
 
-            // No group of three survives two lost disks.
+            // A group of three cannot survive two lost disks.
             case "disk loss" when !_hasLostDisk && !_state.Map.Owners.IsEmpty:
                 _hasLostDisk = true;
                 process.LoseDisk();

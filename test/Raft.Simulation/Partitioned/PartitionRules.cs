@@ -4,7 +4,10 @@ using Raft.TestKit.World;
 
 namespace Raft.Simulation.Partitioned;
 
-/// <summary>The rules that no step may break. They look at the replica of each group that has applied most.</summary>
+/// <summary>
+/// The partitioning invariants, which must hold after every step. They are checked against the most up-to-date replica of
+/// each group.
+/// </summary>
 internal sealed class PartitionRules(SimulatedWorld world)
 {
     private readonly Dictionary<int, (long Epoch, int[] Served)> _partitions = [];
@@ -14,10 +17,10 @@ internal sealed class PartitionRules(SimulatedWorld world)
 
     public List<string> Violations { get; } = [];
 
-    /// <summary>How often each fault and each kind of change has happened.</summary>
+    /// <summary>The number of occurrences of each fault and each kind of change.</summary>
     public Dictionary<string, int> Counts { get; } = [];
 
-    /// <summary>Called when a move has begun or is decided.</summary>
+    /// <summary>A callback that runs when a slot move starts or is decided.</summary>
     public Action<SlotMove>? Moving { get; set; }
 
     public void Violate(string what) => Violations.Add($"at {world.Elapsed.TotalSeconds:0.000} s: {what}");
@@ -72,7 +75,10 @@ internal sealed class PartitionRules(SimulatedWorld world)
         }
     }
 
-    /// <summary>A partition serves exactly the slots that the map gives it; a moving slot may have nobody.</summary>
+    /// <summary>
+    /// Checks that each partition serves exactly the slots that the map assigns to it. A moving slot may be served by no
+    /// partition.
+    /// </summary>
     private void Check()
     {
         foreach (var partition in Map.Partitions.Where(static one => one.IsFounded))

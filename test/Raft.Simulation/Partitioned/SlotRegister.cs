@@ -4,8 +4,8 @@ using Raft.TestKit.World;
 namespace Raft.Simulation.Partitioned;
 
 /// <summary>
-/// The register of one slot. A write answers with the value before it, so a lost or repeated one shows in the history. Each
-/// snapshot has other padding, so that pieces of two replicas' copies do not fit together.
+/// The register of one slot. A write returns the previous value, so the history reveals a lost or repeated write. Each
+/// snapshot has random padding, so that chunks from different replicas' snapshots cannot be combined.
 /// </summary>
 internal sealed class SlotRegister(SeededRandom random, Action<string> violate) : IStateMachine
 {
@@ -26,7 +26,8 @@ internal sealed class SlotRegister(SeededRandom random, Action<string> violate) 
 
     public object? Query(object query) => _value;
 
-    // A partition without state takes a snapshot of a blank register. That draws nothing, so the recorded traces stay valid.
+    // A partition without state takes a snapshot of an empty register. That draws no random number, so the recorded traces
+    // stay valid.
     public IStateMachineSnapshot TakeSnapshot() =>
         new View(new Saved(new string('.', _index == 0 ? 0 : random.Next(200)), _value, _index, _time));
 
@@ -34,7 +35,7 @@ internal sealed class SlotRegister(SeededRandom random, Action<string> violate) 
 
     internal sealed record Saved(string Padding, long Value, long Index, long Time);
 
-    /// <summary>The padding is stored, but replicas do not compare it.</summary>
+    /// <summary>A snapshot whose padding is stored but excluded from consistency checks.</summary>
     private sealed class View(Saved saved) : ICanonicalSnapshot
     {
         public IEnumerable<ReadOnlyMemory<byte>> Blocks() => JsonSnapshot.Of(saved).Blocks();

@@ -1,4 +1,4 @@
 namespace Raft.Simulation.Registers;
 
-/// <summary>When a request came to a server, whose clock goes so fast.</summary>
+/// <summary>The time at which a request arrived at a server, and that server's clock rate.</summary>
 internal readonly record struct Arrival(long Time, double ClockRate);

@@ -6,12 +6,13 @@ using Raft.TestKit.Journal;
 namespace Raft.Simulation.Registers;
 
 /// <summary>
-/// Registers and entities as a state on disk. It holds the library to what <see cref="IDurableStateMachine"/> promises.
+/// A durable state machine of registers and entities. It checks that the library honours the
+/// <see cref="IDurableStateMachine"/> contract.
 /// </summary>
-/// <param name="machine">The open transaction.</param>
-/// <param name="disk">The commits.</param>
-/// <param name="fails">Whether the disk fails just now.</param>
-/// <param name="report">Is told of a broken promise.</param>
+/// <param name="machine">The uncommitted state.</param>
+/// <param name="disk">The committed states.</param>
+/// <param name="fails">Returns whether the current disk operation fails.</param>
+/// <param name="report">A callback for contract violations.</param>
 internal sealed class DurableRegisters(RegisterMachine machine, SimulatedState disk, Func<bool> fails, Action<string> report)
     : IDurableStateMachine, IVersionedStateMachine, IRestoreObserver
 {
@@ -56,7 +57,10 @@ internal sealed class DurableRegisters(RegisterMachine machine, SimulatedState d
         return EntityTable.TryUnwrap((ReadOnlyMemory<byte>)query, out var inner) ? Entities.Query(inner) : machine.Query(query);
     }
 
-    /// <summary>Each second register is read from the last commit, as another connection would.</summary>
+    /// <summary>
+    /// Starts a query. Registers with even keys are read from the last commit, as a separate database connection would read
+    /// them.
+    /// </summary>
     public Func<object?>? BeginQuery(object query)
     {
         RequireSound("a query");
@@ -99,7 +103,10 @@ internal sealed class DurableRegisters(RegisterMachine machine, SimulatedState d
 
     public IStateMachineSnapshot TakeSnapshot() => machine.WithDigest(TakeView(_committed, Entities.TakeSnapshot()));
 
-    /// <summary>An empty block begins a difference. The registers that the follower has right are left out.</summary>
+    /// <summary>
+    /// Takes an incremental snapshot, which starts with an empty block and omits the registers that are already up to date on
+    /// the follower.
+    /// </summary>
     public IStateMachineSnapshot TakeChanges(ReadOnlyMemory<byte> mark)
     {
         var ofEntities = Entities.Mark().Length;
@@ -176,7 +183,7 @@ internal sealed class DurableRegisters(RegisterMachine machine, SimulatedState d
     {
         public IEnumerable<ReadOnlyMemory<byte>> Blocks()
         {
-            // The entities come first, so that a transfer that breaks off has something to take back.
+            // The entities come first, so that an aborted transfer has changes to roll back.
             foreach (var block in entities.Blocks().Select(EntityTable.Wrap).Concat(blocks))
             {
                 owner.FailSometimes();

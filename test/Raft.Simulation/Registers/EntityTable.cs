@@ -5,19 +5,22 @@ using Raft.Simulation.Entities;
 
 namespace Raft.Simulation.Registers;
 
-/// <summary>The real <see cref="EntityLog"/> on a store in memory, beside the registers of each state on disk.</summary>
-/// <param name="store">Its store.</param>
-/// <param name="observe">Looks at the index, the bytes and the answer of each command.</param>
+/// <summary>
+/// The real <see cref="EntityLog"/> on an in-memory store. Every simulated durable state machine has one alongside its
+/// registers.
+/// </summary>
+/// <param name="store">The entity log's store.</param>
+/// <param name="observe">A callback that receives the index, bytes and result of each command.</param>
 internal sealed class EntityTable(MemoryEventStore store, Action<long, ReadOnlyMemory<byte>, byte[]> observe)
 {
-    // No register has this key, and no query of the locks begins so.
+    // No register has this key, and no lock query starts with these bytes.
     private static readonly byte[] Prefix = BitConverter.GetBytes(-2);
 
     public MemoryEventStore Store => store;
 
     public EntityLog Log { get; } = new(store);
 
-    /// <summary>Stands for the heads and for the rows that count; 0 before the first command.</summary>
+    /// <summary>A digest of the entity heads and all non-deleted rows. It is 0 before the first command.</summary>
     public ulong Digest
     {
         get
@@ -39,11 +42,11 @@ internal sealed class EntityTable(MemoryEventStore store, Action<long, ReadOnlyM
         }
     }
 
-    /// <summary>The bytes of a command of the log, with a number that no other has.</summary>
+    /// <summary>Encodes an entity command for the log, with a unique command ID.</summary>
     public static byte[] ToBytes(long id, EntityCommand command) =>
         [.. new RegisterCommand(id, OperationKind.Persist, 0, 0, 0).ToBytes(), .. EntityCodec.Encode(command)];
 
-    /// <summary>Marks a query or a block as the entities'.</summary>
+    /// <summary>Adds the prefix that marks a query or snapshot block as belonging to the entities.</summary>
     public static byte[] Wrap(ReadOnlyMemory<byte> bytes) => [.. Prefix, .. bytes.Span];
 
     public static bool TryUnwrap(ReadOnlyMemory<byte> bytes, out ReadOnlyMemory<byte> inner)

@@ -4,28 +4,30 @@ using Raft.Coordination.Messages;
 
 namespace Raft.Simulation.Registers;
 
-/// <summary>Looks at what a command has done to the locks, in the order of <see cref="LockTable.Names"/>.</summary>
+/// <summary>
+/// Observes the state of the locks before and after a command, in the order of <see cref="LockTable.Names"/>.
+/// </summary>
 internal delegate void LockObserver(
     in Command command, CoordinationCommand asked, IReadOnlyList<ResourceInfo> before, IReadOnlyList<ResourceInfo> after);
 
-/// <summary>The library's coordinator, beside the registers of a state machine. Some groups have one.</summary>
+/// <summary>The library's lock coordinator, which runs alongside a state machine's registers in some seeds.</summary>
 internal sealed class LockTable(LockObserver observe, Action<long> imported)
 {
     private static readonly ulong Untouched = DigestOf(new Coordinator());
 
     private readonly Coordinator _coordinator = new();
 
-    /// <summary>The locks that clients want.</summary>
+    /// <summary>The names of the locks that clients acquire.</summary>
     public static IReadOnlyList<string> Names { get; } = ["door", "window", "seats"];
 
-    /// <summary>Stands for the whole state; 0 before the first command.</summary>
+    /// <summary>A digest of the whole state. It is 0 before the first command.</summary>
     public ulong Digest => DigestOf(_coordinator) ^ Untouched;
 
-    /// <summary>How many may have a lock at a time.</summary>
+    /// <summary>Returns the number of concurrent holders that a lock allows.</summary>
     public static int PermitsOf(string name) => name == "seats" ? 2 : 1;
 
-    /// <summary>The bytes of a command of the log.</summary>
-    /// <param name="id">The command's number, which no other has.</param>
+    /// <summary>Encodes a coordination command for the log.</summary>
+    /// <param name="id">The unique command ID.</param>
     /// <param name="command">The command for the coordinator.</param>
     public static byte[] ToBytes(long id, CoordinationCommand command) =>
         [.. new RegisterCommand(id, OperationKind.Coordinate, 0, 0, 0).ToBytes(), .. CoordinationJson.Write(command)];

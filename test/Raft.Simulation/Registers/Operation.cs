@@ -2,10 +2,10 @@ using System.Globalization;
 
 namespace Raft.Simulation.Registers;
 
-/// <summary>An operation of a client's history.</summary>
+/// <summary>An operation in a client history.</summary>
 internal sealed class Operation(long id, int client, OperationKind kind, int key, long value, long expected, long start)
 {
-    /// <summary>Also the value that it writes, which no other operation writes.</summary>
+    /// <summary>The operation's unique ID, which is also the value that it writes.</summary>
     public long Id => id;
 
     public int Client => client;
@@ -18,13 +18,13 @@ internal sealed class Operation(long id, int client, OperationKind kind, int key
 
     public long Expected => expected;
 
-    /// <summary>When it was called; times are places in the order of all that the clients did.</summary>
+    /// <summary>The logical time of the call: its position in the total order of all client events.</summary>
     public long Start => start;
 
-    /// <summary>When it returned; never, where its outcome is unknown.</summary>
+    /// <summary>The logical time of the return, or <c>long.MaxValue</c> if the outcome is unknown.</summary>
     public long End { get; private set; } = long.MaxValue;
 
-    /// <summary>The register's value right before it; not known of a restore.</summary>
+    /// <summary>The register's value immediately before the operation. It is unknown for a restore.</summary>
     public long Result { get; private set; }
 
     public OperationOutcome Outcome { get; private set; } = OperationOutcome.Unknown;
@@ -44,7 +44,9 @@ internal sealed class Operation(long id, int client, OperationKind kind, int key
         Outcome = OperationOutcome.NotDone;
     }
 
-    /// <summary>Applies it to a register, if its answer fits the register's value.</summary>
+    /// <summary>
+    /// Applies the operation to a register value, and returns whether the operation's result is consistent with that value.
+    /// </summary>
     public bool TryApply(long register, out long after)
     {
         after = kind is OperationKind.Write or OperationKind.Restore
@@ -61,14 +63,14 @@ internal sealed class Operation(long id, int client, OperationKind kind, int key
             + $"{(Outcome == OperationOutcome.Done ? $"returned at {End} with {Result}" : Outcome.ToString())}");
 }
 
-/// <summary>A client's knowledge of its operation.</summary>
+/// <summary>The outcome of an operation, as known to its client.</summary>
 internal enum OperationOutcome
 {
-    /// <summary>It may have happened, or may yet happen, or never.</summary>
+    /// <summary>The operation may have taken effect, may take effect later, or may never.</summary>
     Unknown,
 
     Done,
 
-    /// <summary>It has not happened and never will.</summary>
+    /// <summary>The operation has not taken effect and never will.</summary>
     NotDone,
 }

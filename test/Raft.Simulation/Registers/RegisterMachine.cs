@@ -9,10 +9,10 @@ namespace Raft.Simulation.Registers;
 /// <summary>The operations of a register.</summary>
 internal enum OperationKind : byte
 {
-    /// <summary>Asks by a linearizable read.</summary>
+    /// <summary>Reads the register with a linearizable read.</summary>
     Read,
 
-    /// <summary>Asks by a command that goes through the log.</summary>
+    /// <summary>Reads the register with a command that goes through the log.</summary>
     ReadThroughLog,
 
     Write,
@@ -20,20 +20,22 @@ internal enum OperationKind : byte
     /// <summary>Writes if the register has the expected value.</summary>
     CompareAndSet,
 
-    /// <summary>A whole state is restored by hand, and with it this register. Nobody is told what was there before.</summary>
+    /// <summary>
+    /// Sets the register as part of a manual restore of the whole state. The previous value is not returned.
+    /// </summary>
     Restore,
 
     /// <summary>Makes every state machine throw.</summary>
     Poison,
 
-    /// <summary>Is for the locks beside the registers.</summary>
+    /// <summary>Carries a command for the lock coordinator.</summary>
     Coordinate,
 
-    /// <summary>Is for the entities beside the registers.</summary>
+    /// <summary>Carries a command for the entity log.</summary>
     Persist,
 }
 
-/// <summary>A command as it stands in the log.</summary>
+/// <summary>A register command as it is stored in the log.</summary>
 internal readonly record struct RegisterCommand(long Id, OperationKind Kind, int Key, long Value, long Expected)
 {
     public const int Size = 8 + 1 + 4 + 8 + 8;
@@ -57,46 +59,45 @@ internal readonly record struct RegisterCommand(long Id, OperationKind Kind, int
         BinaryPrimitives.ReadInt64LittleEndian(bytes[21..]));
 }
 
-/// <summary>Looks at a command before it is applied.</summary>
+/// <summary>Observes a command before it is applied.</summary>
 internal delegate void CommandObserver(in Command command);
 
 /// <summary>
-/// Looks at a state: the last command that it was made by, the restore by hand that it goes back to (0 where there was none),
-/// and a digest of it.
+/// Observes a state: the index of its last command, the number of its last manual restore (0 if none), and its digest.
 /// </summary>
 internal delegate void StateObserver(long lastIndex, long restored, ulong digest);
 
-/// <summary>Looks at a state that is restored by hand, behind a last command.</summary>
+/// <summary>Observes a manually restored state, and the index of the last command before the restore.</summary>
 internal delegate void ReplacementObserver(long lastIndex, long restored, IReadOnlyDictionary<int, long> registers, ulong digest);
 
 /// <summary>
-/// The replicated state machine: registers by key, 0 while unwritten. Every command answers with the value before it, so
-/// that each answer pins down the whole state of its register and the checker has little left to guess.
+/// The simulation's replicated state machine: registers by key, each initially 0. Every command returns the previous value,
+/// so each result determines its register's state and narrows the linearizability checker's search.
 /// </summary>
 internal sealed class RegisterMachine(
     CommandObserver observe, StateObserver applied, StateObserver restored, ReplacementObserver replaced)
     : IStateMachine, IVersionedStateMachine, IRestoreObserver
 {
-    /// <summary>The version of commands that it supports; a command means the same in each of them.</summary>
+    /// <summary>The supported state machine version. Commands behave the same in every version.</summary>
     public int SupportedVersion { get; init; }
 
-    /// <summary>Stands where the last command would: no command made this state.</summary>
+    /// <summary>The last-command index that marks a manually restored state, which no command produced.</summary>
     private const long MadeByHand = -1;
 
-    // No client uses it.
+    // No client uses this key.
     private const int PoisonKey = 1000;
 
-    // Stands in a snapshot before what belongs to the locks.
+    // The key that prefixes the lock coordinator's blocks in a snapshot.
     private const int LocksKey = -1;
 
     private SortedDictionary<int, long> _registers = [];
     private long _lastIndex;
     private long _restored;
 
-    /// <summary>The content of a snapshot that a client makes up.</summary>
-    /// <param name="restored">Its own number, from 1 on.</param>
+    /// <summary>Builds the content of a snapshot for a manual restore.</summary>
+    /// <param name="restored">The number of the restore, starting at 1.</param>
     /// <param name="registers">The registers' values.</param>
-    /// <param name="locks">An earlier state of a server's locks.</param>
+    /// <param name="locks">An earlier snapshot of a server's locks.</param>
     public static byte[] ContentOf(
         long restored, IReadOnlyDictionary<int, long> registers, IReadOnlyList<ReadOnlyMemory<byte>> locks) =>
         [.. SnapshotFrames.Write([], [], new Snapshot(MadeByHand, restored, [.. registers], locks).Blocks()).SelectMany(
@@ -134,32 +135,40 @@ internal sealed class RegisterMachine(
         return BitConverter.GetBytes(before);
     }
 
-    /// <summary>The locks beside the registers; null where clients want none.</summary>
+    /// <summary>The lock coordinator, or null if no client uses locks.</summary>
     public LockTable? Locks { get; init; }
 
-    /// <summary>The entities beside the registers of a state on disk. They are not in its snapshots.</summary>
+    /// <summary>The entities of a durable state machine. They are not included in this class's snapshots.</summary>
     public EntityTable? Entities { get; init; }
 
-    /// <summary>Whether its software was mended, so that it can apply what other machines throw at.</summary>
+    /// <summary>
+    /// Returns whether this server's software has been fixed, so that it applies poison commands instead of throwing.
+    /// </summary>
     public Func<bool> TakesPoison { get; init; } = static () => false;
 
-    /// <summary>A state on disk is opened before the library can know that it is wrong. It must get no command then.</summary>
+    /// <summary>
+    /// Whether a restored state may contain the effect of a poison command. A state on disk is opened before the library can
+    /// know that it is invalid, and must then receive no commands.
+    /// </summary>
     public bool MayOpenWithPoison { get; init; }
 
-    /// <summary>A register's value, for scenarios and rules.</summary>
+    /// <summary>Returns a register's value, for scenarios and invariants.</summary>
     public long ValueOf(int key) => _registers.GetValueOrDefault(key);
 
     public object? Query(object query) => (ReadOnlyMemory<byte>)query is { Length: > sizeof(int) }
         ? Locks!.Query(query)
         : BitConverter.GetBytes(_registers.GetValueOrDefault(BitConverter.ToInt32(((ReadOnlyMemory<byte>)query).Span)));
 
-    /// <summary>Whether its snapshots can be compared.</summary>
+    /// <summary>Whether the snapshots are canonical, so that consistency checks can compare them.</summary>
     public bool IsCanonical { get; init; }
 
     public IStateMachineSnapshot TakeSnapshot() =>
         WithDigest(new Snapshot(_lastIndex, _restored, [.. _registers], Locks?.TakeSnapshot() ?? []));
 
-    /// <summary>Makes a snapshot of the present state canonical. The poison fault makes replicas differ on purpose.</summary>
+    /// <summary>
+    /// Wraps a snapshot of the current state to make it canonical. The digest excludes the poison register, in which replicas
+    /// differ on purpose.
+    /// </summary>
     public IStateMachineSnapshot WithDigest(IStateMachineSnapshot snapshot) => IsCanonical
         ? new DigestSnapshot(snapshot, DigestOf(new(_registers.Where(static one => one.Key != PoisonKey).ToDictionary()), Locks))
         : snapshot;
@@ -206,8 +215,10 @@ internal sealed class RegisterMachine(
         return digest ^ (locks?.Digest ?? 0) ^ (Entities?.Digest ?? 0);
     }
 
-    /// <summary>A block for the last command and the last restore, then one for each register, then those of the
-    /// locks.</summary>
+    /// <summary>
+    /// A snapshot with one header block for the last command and last restore, one block per register, and then the lock
+    /// coordinator's blocks.
+    /// </summary>
     private sealed class Snapshot(
         long lastIndex,
         long restored,
@@ -236,7 +247,7 @@ internal sealed class RegisterMachine(
 
         public void Dispose()
         {
-            // Nothing to give back.
+            // There are no resources to release.
         }
     }
 

@@ -1,10 +1,10 @@
 namespace Raft.Simulation.Registers;
 
-/// <summary>A lock that a process has got.</summary>
-/// <param name="Name">Its name.</param>
+/// <summary>A lock that a process has acquired.</summary>
+/// <param name="Name">The lock's name.</param>
 /// <param name="Token">The fencing token.</param>
-/// <param name="IsHeld">Whether the process still counts on it, by its own clock.</param>
-/// <param name="GiveBack">Gives it back.</param>
+/// <param name="IsHeld">Returns whether the process still considers the lock held, by its own clock.</param>
+/// <param name="GiveBack">Releases the lock.</param>
 internal sealed record TakenLock(string Name, long Token, Func<bool> IsHeld, Func<ValueTask> GiveBack) : IAsyncDisposable
 {
     public ValueTask DisposeAsync() => GiveBack();

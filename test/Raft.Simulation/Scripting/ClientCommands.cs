@@ -3,7 +3,8 @@ using Raft.Simulation.Registers;
 namespace Raft.Simulation.Scripting;
 
 /// <summary>
-/// The requests of clients. A request may have a name, by which its answer is asked for later: <c>propose 1 x=5 as a</c>.
+/// The scenario commands that send client requests. A request can be named, so that a later line can check its response:
+/// <c>propose 1 x=5 as a</c>.
 /// </summary>
 internal static class ClientCommands
 {
@@ -82,7 +83,7 @@ internal static class ClientCommands
         new("change SERVER add SERVER | add-nonvoter SERVER | demote SERVER | remove SERVER [force] [as NAME]", Change),
     ];
 
-    /// <summary>Registers are the letters a to z.</summary>
+    /// <summary>Returns the key of a register. Registers are named by the letters a to y.</summary>
     public static int KeyOf(string register, ScenarioLine line) =>
         register is [>= 'a' and <= 'y'] ? register[0] - 'a' : throw line.Error($"'{register}' is no register: they are a to y");
 
@@ -103,7 +104,7 @@ internal static class ClientCommands
         }
     }
 
-    /// <summary>A read that must see all that was acknowledged before it.</summary>
+    /// <summary>Creates the command for a read that must observe all previously acknowledged writes.</summary>
     private static Action<ScenarioWorld, ScenarioWords> ReadCommand(ReadConsistency consistency) => (world, words) =>
     {
         var server = world.Server(words.TakeServer(), words.Line);
@@ -111,7 +112,7 @@ internal static class ClientCommands
         world.Client.Read(server, TakeName(words), key, consistency);
     };
 
-    /// <summary>Asks a server for a change of the configuration.</summary>
+    /// <summary>Asks a server for a configuration change.</summary>
     private static void Change(ScenarioWorld world, ScenarioWords words)
     {
         var asked = world.Server(words.TakeServer(), words.Line);
@@ -128,7 +129,9 @@ internal static class ClientCommands
         });
     }
 
-    /// <summary>A command's number in a session, and the lowest number that its client still waits for.</summary>
+    /// <summary>
+    /// Parses a session name, the command's sequence number, and the client's lowest pending sequence number.
+    /// </summary>
     private static CommandSession TakeSession(ScenarioWorld world, ScenarioWords words)
     {
         var session = Named(world, words);

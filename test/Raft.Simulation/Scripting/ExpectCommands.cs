@@ -5,10 +5,11 @@ using Raft.TestKit.Servers;
 
 namespace Raft.Simulation.Scripting;
 
-/// <summary>A fact about the world, as <c>expect</c> and <c>await</c> name it.</summary>
-/// <param name="Usage">How it is written; its first word is its name.</param>
+/// <summary>A condition that the <c>expect</c> and <c>await</c> commands can check.</summary>
+/// <param name="Usage">The syntax, whose first word is the condition's name.</param>
 /// <param name="Read">
-/// Takes the words and answers with a check, which says what is so instead, or null where the fact holds.
+/// Parses the arguments and returns a check. The check returns null if the condition holds, or else a description of the
+/// actual state.
 /// </param>
 internal sealed record ScenarioFact(string Usage, Func<ScenarioWorld, ScenarioWords, Func<string?>> Read)
 {
@@ -171,7 +172,7 @@ internal sealed record ScenarioFact(string Usage, Func<ScenarioWorld, ScenarioWo
     private static string NameOf(ServerId server) => server.IsNone ? "none" : server.Value;
 }
 
-/// <summary>Holds facts against the world.</summary>
+/// <summary>The scenario commands that check conditions.</summary>
 internal static class ExpectCommands
 {
     private static readonly TimeSpan LongestWait = TimeSpan.FromSeconds(60);
@@ -207,7 +208,7 @@ internal static class ExpectCommands
     }
 }
 
-/// <summary>The group at a glance.</summary>
+/// <summary>Formats a one-line summary of the group's state.</summary>
 internal static class StateText
 {
     public static string Of(ScenarioWorld world) => string.Join("  ", world.Group.Servers.Select(static server =>

@@ -2,7 +2,7 @@ using Raft.Simulation.Groups;
 
 namespace Raft.Simulation.Scripting;
 
-/// <summary>The group's first state, time, and elections.</summary>
+/// <summary>The scenario commands that set the group's initial state, advance time and run elections.</summary>
 internal static class GroupCommands
 {
     private static readonly TimeSpan LongestElection = TimeSpan.FromSeconds(60);
@@ -37,7 +37,9 @@ internal static class GroupCommands
         new("elect SERVER", Elect),
     ];
 
-    /// <summary>Time passes in which nobody else's campaign is heard, until the server leads.</summary>
+    /// <summary>
+    /// Advances time until the server is elected, while the vote requests of all other servers are dropped.
+    /// </summary>
     private static void Elect(ScenarioWorld world, ScenarioWords words)
     {
         var server = world.Server(words.TakeServer(), words.Line);

@@ -1,6 +1,6 @@
 namespace Raft.Simulation.Scripting;
 
-/// <summary>The faults of links.</summary>
+/// <summary>The scenario commands that inject network faults.</summary>
 internal static class NetworkCommands
 {
     public static ScenarioCommand[] All { get; } =
@@ -19,7 +19,7 @@ internal static class NetworkCommands
         }),
     ];
 
-    /// <summary>Servers that are not named stand alone.</summary>
+    /// <summary>Partitions the network. Each server that is not listed is isolated from all others.</summary>
     private static void Partition(ScenarioWorld world, ScenarioWords words)
     {
         var groups = string.Join(' ', words.TakeRest()).Split('|')
@@ -39,7 +39,9 @@ internal static class NetworkCommands
         }
     }
 
-    /// <summary>Everything on a link, or messages of one kind, or AppendEntries that carry entries from some index on.</summary>
+    /// <summary>
+    /// Drops all messages on a link, messages of one type, or AppendEntries messages with entries at or above an index.
+    /// </summary>
     private static void Drop(ScenarioWorld world, ScenarioWords words)
     {
         var links = TakeLinks(world, words);

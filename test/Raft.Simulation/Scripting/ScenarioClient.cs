@@ -7,7 +7,7 @@ using Raft.TestKit.World;
 
 namespace Raft.Simulation.Scripting;
 
-/// <summary>A scenario's requests and their answers.</summary>
+/// <summary>A request sent by a scenario, and its response.</summary>
 internal sealed class Asked(string name, string text, IRaftRequest request)
 {
     public string Name => name;
@@ -18,11 +18,13 @@ internal sealed class Asked(string name, string text, IRaftRequest request)
 
     public object? Answer { get; set; }
 
-    /// <summary>The value that the answer carries: what a read saw, or what a command found before it.</summary>
+    /// <summary>
+    /// The value in the response: the value that a read observed, or the register's value before a command.
+    /// </summary>
     public long? Value { get; set; }
 }
 
-/// <summary>Asks for the scenario, and keeps the history that must be linearizable in the end.</summary>
+/// <summary>Sends a scenario's requests, and records the history that is checked for linearizability at the end.</summary>
 internal sealed class ScenarioClient(SimulatedWorld world, CheckedGroup group, History history)
 {
     private readonly List<Asked> _asked = [];
@@ -35,8 +37,8 @@ internal sealed class ScenarioClient(SimulatedWorld world, CheckedGroup group, H
     public Asked? Named(string name) => _asked.FindLast(asked => asked.Name == name);
 
     /// <summary>
-    /// Has a value written, by a command of a session where one is named. Answers false where it was written before: then the
-    /// history could not be checked.
+    /// Writes a value, within a session if one is given. Returns false if the value is 0 or was written before, because the
+    /// history could then not be checked.
     /// </summary>
     public bool Write(SimulatedServer server, string name, int key, long value, CommandSession? session = null)
     {
@@ -58,12 +60,12 @@ internal sealed class ScenarioClient(SimulatedWorld world, CheckedGroup group, H
         server, name, new Read((ReadOnlyMemory<byte>)BitConverter.GetBytes(key), consistency),
         history.Call(_asked.Count + 1, OperationKind.Read, key, 0));
 
-    /// <summary>Asks anything; where no operation stands for it, the answer is shown and enters no history.</summary>
-    /// <param name="server">The server that is asked.</param>
-    /// <param name="name">The name of the answer; may be empty.</param>
+    /// <summary>Sends any request. Without an operation, the response is kept but not added to the history.</summary>
+    /// <param name="server">The recipient.</param>
+    /// <param name="name">The name by which the scenario refers to the response. It may be empty.</param>
     /// <param name="request">The request.</param>
-    /// <param name="operation">Its operation in the history.</param>
-    /// <param name="times">How often it is sent, by one who takes any number of answers. Once is answered once.</param>
+    /// <param name="operation">The request's operation in the history.</param>
+    /// <param name="times">The number of times to send the request. If it is 1, a second response is a violation.</param>
     public void Ask(SimulatedServer server, string name, IRaftRequest request, Operation? operation = null, long times = 1)
     {
         var id = operation?.Id ?? history.NextId();

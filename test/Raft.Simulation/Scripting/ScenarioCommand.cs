@@ -1,15 +1,16 @@
 namespace Raft.Simulation.Scripting;
 
 /// <summary>
-/// A command of scenario files. To add one, put a line into one of the tables and, where it is long, a method beside it.
+/// A command of the scenario language. To add one, add a line to one of the command tables, with a separate method if it is
+/// long.
 /// </summary>
-/// <param name="Usage">How it is written; its first word is its name.</param>
-/// <param name="Run">Does it, with the words behind the name.</param>
+/// <param name="Usage">The syntax, whose first word is the command's name.</param>
+/// <param name="Run">Executes the command with the tokens that follow its name.</param>
 internal sealed record ScenarioCommand(string Usage, Action<ScenarioWorld, ScenarioWords> Run)
 {
     public string Name => Usage.Split(' ')[0];
 
-    /// <summary>Whether it describes the world before it begins; such commands stand above all others.</summary>
+    /// <summary>Whether the command sets up the initial state. Setup commands must precede all others.</summary>
     public bool IsBeginning { get; init; }
 
     public static IReadOnlyList<ScenarioCommand> All { get; } =

@@ -2,14 +2,14 @@ using System.Globalization;
 
 namespace Raft.Simulation.Scripting;
 
-/// <summary>A line of a scenario file that says something, in words.</summary>
+/// <summary>A non-empty line of a scenario file, split into tokens.</summary>
 internal sealed record ScenarioLine(string File, int Number, string Text)
 {
     private static readonly char[] Blanks = [' ', '\t'];
 
     public IReadOnlyList<string> Words { get; } = Text.Split(Blanks, StringSplitOptions.RemoveEmptyEntries);
 
-    /// <summary>The lines of a file without its comments (from # on) and empty lines.</summary>
+    /// <summary>Parses the lines of a file, dropping comments (from # to the end of the line) and empty lines.</summary>
     public static IReadOnlyList<ScenarioLine> Read(string file, string text) =>
     [
         .. text.Split('\n')
@@ -20,7 +20,7 @@ internal sealed record ScenarioLine(string File, int Number, string Text)
     public ScenarioException Error(string what) => new($"{File}:{Number}: {Text}: {what}");
 }
 
-/// <summary>The words of a line. Commands and facts take them one after the other.</summary>
+/// <summary>A cursor over the tokens of a line, which commands and conditions consume in order.</summary>
 internal sealed class ScenarioWords(ScenarioLine line, int next)
 {
     private int _next = next;
@@ -29,12 +29,12 @@ internal sealed class ScenarioWords(ScenarioLine line, int next)
 
     public bool IsAtEnd => _next >= line.Words.Count;
 
-    /// <summary>The next word, or null at the end; it stays the next.</summary>
+    /// <summary>Returns the next token without consuming it, or null at the end of the line.</summary>
     public string? Peek() => IsAtEnd ? null : line.Words[_next];
 
     public string Take(string what) => IsAtEnd ? throw line.Error($"{what} is missing") : line.Words[_next++];
 
-    /// <summary>Takes the next word if it is this one.</summary>
+    /// <summary>Consumes the next token if it equals the given word.</summary>
     public bool TakeIf(string word)
     {
         if (Peek() != word)
@@ -65,10 +65,10 @@ internal sealed class ScenarioWords(ScenarioLine line, int next)
 
     public long[] TakeNumbers(string what) => [.. TakeRest().Select(word => ToNumber(word, what))];
 
-    /// <summary>A number of a server.</summary>
+    /// <summary>Consumes a server number.</summary>
     public int TakeServer() => (int)TakeNumber("a server's number");
 
-    /// <summary>A time, such as <c>200ms</c> or <c>5s</c>.</summary>
+    /// <summary>Consumes a duration, such as <c>200ms</c> or <c>5s</c>.</summary>
     public TimeSpan TakeTime()
     {
         var word = Take("a time");
@@ -79,7 +79,7 @@ internal sealed class ScenarioWords(ScenarioLine line, int next)
             : throw line.Error($"'{word}' is no time: write 200ms or 5s");
     }
 
-    /// <summary>A step of a clock, such as <c>+1h</c> or <c>-30s</c>.</summary>
+    /// <summary>Consumes a clock step, such as <c>+1h</c> or <c>-30s</c>.</summary>
     public TimeSpan TakeStep()
     {
         var word = Take("a step");
@@ -105,5 +105,7 @@ internal sealed class ScenarioWords(ScenarioLine line, int next)
             : throw line.Error($"{what} is missing: '{word}' is no number");
 }
 
-/// <summary>A scenario that failed or cannot be understood; the message names the file, the line, and what is wrong.</summary>
+/// <summary>
+/// The exception thrown when a scenario fails or cannot be parsed. The message gives the file, the line and the reason.
+/// </summary>
 internal sealed class ScenarioException(string message) : Exception(message);

@@ -4,17 +4,17 @@ using Raft.Simulation.Linearizability;
 namespace Raft.Simulation.Scripting;
 
 /// <summary>
-/// Runs a scenario file. All rules of the simulation hold after every step of it; when the file ends, everything is mended, and
-/// the group must come to one state and the history be linearizable.
+/// Runs a scenario file, and checks all simulation invariants after every step. At the end of the file, all faults are
+/// healed; the group must then converge, and the history must be linearizable.
 /// </summary>
 internal static class ScenarioRunner
 {
     private static readonly TimeSpan RecoveryTime = TimeSpan.FromSeconds(60);
 
     /// <summary>
-    /// Runs a file and tells what happens, line by line. Throws <see cref="ScenarioException"/> where it fails.
+    /// Runs a scenario and reports its progress line by line. Throws <see cref="ScenarioException"/> if it fails.
     /// </summary>
-    /// <returns>The world's hash.</returns>
+    /// <returns>The trace hash.</returns>
     public static ulong Run(string file, Action<string> tell) => Run(Path.GetFileName(file), File.ReadAllText(file), tell);
 
     /// <inheritdoc cref="Run(string, Action{string})" />
@@ -59,7 +59,7 @@ internal static class ScenarioRunner
         var before = string.Empty;
         try
         {
-            // The world begins with the first command that is not about its beginning.
+            // The first command that is not a setup command starts the simulation.
             before = command.IsBeginning ? before : StateText.Of(world);
             command.Run(world, words);
         }

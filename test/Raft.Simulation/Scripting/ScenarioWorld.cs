@@ -14,8 +14,8 @@ using Raft.TestKit.World;
 namespace Raft.Simulation.Scripting;
 
 /// <summary>
-/// The world of one scenario: the simulated one, in which nothing happens by chance. Messages and disks take a millisecond, in
-/// order; clocks are right; nothing is lost but what the scenario loses.
+/// The simulated world of one scenario, which has no random faults. Messages and disk writes take one millisecond and stay in
+/// order, clocks do not drift, and only the scenario's commands lose anything.
 /// </summary>
 internal sealed class ScenarioWorld
 {
@@ -27,16 +27,18 @@ internal sealed class ScenarioWorld
     private readonly Dictionary<int, long> _terms = [];
     private Parts? _parts;
 
-    /// <summary>How many servers there are, and how many of them, the last ones, do not vote.</summary>
+    /// <summary>
+    /// The total number of servers, and how many of them are nonvoters. The nonvoters are the last servers.
+    /// </summary>
     public (int All, int Nonvoters) Size { get; set; } = (3, 0);
 
     /// <summary>
-    /// Whether the servers know of no group until pledges are asked of them, or one of them is told to begin it.
+    /// Whether the servers start without a configuration, and wait for bootstrap vote requests or a bootstrap request.
     /// </summary>
     public bool IsFounded { get; set; }
 
     /// <summary>
-    /// Whether a write of more than 10 s, which is told as failed, is made all the same, when the journal has been read anew.
+    /// Whether a write that takes over 10 s, and is reported as failed, still completes after the journal has been recovered.
     /// </summary>
     public bool WritesMayComeLate { get; set; }
 
@@ -55,20 +57,26 @@ internal sealed class ScenarioWorld
 
     private Parts Built => _parts ??= Build();
 
-    /// <summary>Before the world begins, sets a setting of reference.conf, without its <c>raft.</c></summary>
+    /// <summary>
+    /// Overrides a setting of reference.conf before the simulation starts. The name omits the <c>raft.</c> prefix.
+    /// </summary>
     public void Set(string name, string value) => _settings.Add($"raft.{name} = {value}");
 
-    /// <summary>Before the world begins, sets the terms of a server's log. The first entry is the configuration.</summary>
+    /// <summary>
+    /// Sets the terms of a server's initial log entries before the simulation starts. The first entry is the configuration.
+    /// </summary>
     public void BeginWithLog(int server, long[] terms) => _logs[server] = terms;
 
-    /// <summary>Before the world begins, sets a server's term, if it is above that of its last entry.</summary>
+    /// <summary>
+    /// Sets a server's initial term before the simulation starts. It applies only if it exceeds the term of the last entry.
+    /// </summary>
     public void BeginInTerm(int server, long term) => _terms[server] = term;
 
     public SimulatedServer Server(int number, ScenarioLine line) =>
         Group.Servers.Find(server => server.Id == CheckedGroup.IdOf(number))
             ?? throw line.Error($"there is no server {number}");
 
-    /// <summary>Lets time pass; ends early when a condition holds or a rule is broken.</summary>
+    /// <summary>Advances virtual time, and stops early when a condition holds or an invariant is violated.</summary>
     /// <returns>Whether the condition holds.</returns>
     public bool Advance(TimeSpan time, Func<bool>? condition = null)
     {
@@ -118,7 +126,9 @@ internal sealed class ScenarioWorld
             [.. terms.Select((term, place) => SeededEntry(place + 1, term, configuration)).ToImmutableArray()]);
     }
 
-    /// <summary>The same entry for the same index and term, whoever holds it; as a command it changes nothing.</summary>
+    /// <summary>
+    /// Creates an initial entry, which is identical on all servers for the same index and term. Its command has no effect.
+    /// </summary>
     private static LogEntry SeededEntry(long index, long term, Configuration configuration) => index == 1
         ? new LogEntry(1, term, EntryKind.Configuration, ConfigurationCodec.Encode(configuration), default, 0)
         : new LogEntry(

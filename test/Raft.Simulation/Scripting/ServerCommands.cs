@@ -3,7 +3,7 @@ using Raft.TestKit.Servers;
 
 namespace Raft.Simulation.Scripting;
 
-/// <summary>The faults of servers and their disks.</summary>
+/// <summary>The scenario commands that inject server and disk faults.</summary>
 internal static class ServerCommands
 {
     private static readonly TimeSpan Forever = TimeSpan.FromDays(1000);
@@ -66,7 +66,7 @@ internal static class ServerCommands
         new("mend-disk SERVER", static (world, words) => MendDisk(world.Server(words.TakeServer(), words.Line))),
     ];
 
-    /// <summary>Mends what a scenario left broken.</summary>
+    /// <summary>Heals all faults that a scenario has left active.</summary>
     public static void MendAll(ScenarioWorld world)
     {
         world.Group.Network.MendAll();
@@ -97,7 +97,8 @@ internal static class ServerCommands
     }
 
     /// <summary>
-    /// Without a point it dies now, and writes under way are lost; else it dies around the next write that it begins.
+    /// Crashes a server. Without a crash point, it crashes now and loses its writes in flight. Otherwise it crashes before or
+    /// after its next write.
     /// </summary>
     private static void Crash(ScenarioWorld world, ScenarioWords words)
     {
@@ -116,7 +117,9 @@ internal static class ServerCommands
         }
     }
 
-    /// <summary>Journal and snapshots are in two files, which may well be on two disks.</summary>
+    /// <summary>
+    /// Stalls the journal, the snapshot store or both. They are separate files, which may be on different disks.
+    /// </summary>
     private static void StallDisk(ScenarioWorld world, ScenarioWords words)
     {
         var disk = world.Server(words.TakeServer(), words.Line).Disk;
@@ -126,7 +129,9 @@ internal static class ServerCommands
         stall(world.World.Now + words.TakeTime().Ticks);
     }
 
-    /// <summary>Elsewhere it is reached at another address than the configuration has.</summary>
+    /// <summary>
+    /// Restarts a server. With <c>elsewhere</c>, it restarts at an address that differs from the one in the configuration.
+    /// </summary>
     private static void Restart(ScenarioWorld world, ScenarioWords words)
     {
         var server = world.Server(words.TakeServer(), words.Line);

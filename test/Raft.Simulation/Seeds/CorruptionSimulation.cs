@@ -8,8 +8,9 @@ using Raft.TestKit.World;
 namespace Raft.Simulation.Seeds;
 
 /// <summary>
-/// A seed whose states are corrupted silently, computed non-deterministically, or damaged on disk, among other faults. One
-/// server is spared. After the last fault all replicas must serve the same state, and that must hold every acknowledged write.
+/// A simulation in which, among other faults, replica states are silently corrupted, computed non-deterministically or
+/// damaged on disk. At least one server is spared. After the last fault, all replicas must serve the same state, which must
+/// contain every acknowledged write.
 /// </summary>
 internal sealed class CorruptionSimulation
 {
@@ -100,9 +101,9 @@ internal sealed class CorruptionSimulation
     }
 
     /// <summary>
-    /// Returns whether damage has left no state that the log can bring up to date. That happens if the spared server was away
-    /// for longer than the log reaches, or if the operator has replaced its state by one that was then damaged. A state that
-    /// was moved aside is empty, also after a restart.
+    /// Returns whether damage has left no state that the log can bring up to date. This happens if the spared server was down
+    /// for longer than the log covers, or if the operator replaced its state with one that was then damaged. A state that was
+    /// moved aside is empty, even after a restart.
     /// </summary>
     private bool NeedsBackup() => _group.Leader?.Observe() is { } leader && Replicas.Any(static one => one.IsDamaged)
         && Replicas.All(one => one.Server.Observe() is { } node
@@ -169,7 +170,7 @@ internal sealed class CorruptionSimulation
         }
     }
 
-    /// <summary>Does what the alarms ask for, and nothing else.</summary>
+    /// <summary>Performs only the operator actions that the integrity alarms call for.</summary>
     private void ActAsOperator()
     {
         foreach (var replica in Replicas)
@@ -211,7 +212,9 @@ internal sealed class CorruptionSimulation
         Repeat(interval, action);
     });
 
-    /// <summary>Runs until nothing is wrong, and reports what is still wrong after the bound.</summary>
+    /// <summary>
+    /// Runs until no fault remains, and reports a liveness violation if one still remains after the time limit.
+    /// </summary>
     private void Await(TimeSpan bound, Func<string?> findFault)
     {
         for (var end = _world.Elapsed + bound; !IsBroken && findFault() is { } fault;)

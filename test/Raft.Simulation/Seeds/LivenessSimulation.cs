@@ -7,22 +7,23 @@ using Raft.TestKit.World;
 namespace Raft.Simulation.Seeds;
 
 /// <summary>
-/// A seed with the library's real clients. An operator replaces all servers, all but one during the faults. The last fault is
-/// permanent, and after it every client, every watch and a timer must make progress within a bound.
+/// A simulation with the library's real clients. An operator replaces all servers, all but one of them while faults are
+/// active. The last fault is permanent; after it, every client, every watch and a timer must make progress within a time
+/// limit.
 /// </summary>
 internal sealed class LivenessSimulation
 {
     public const ulong FirstSeed = 3_000_000_000_000_000;
 
-    // An election, an attempt timeout, and enough calls for one of each kind to draw a sufficient timeout.
+    // Allows for an election, an attempt timeout, and enough calls that each kind of call draws a sufficient timeout once.
     private static readonly TimeSpan ProgressBound = TimeSpan.FromSeconds(20);
 
-    // An election and one refresh of an idle client's view.
+    // Allows for an election and one refresh of an idle client's view of the group.
     private static readonly TimeSpan RefreshTime = TimeSpan.FromSeconds(10);
 
     private static readonly TimeSpan TimerDelay = TimeSpan.FromSeconds(15);
 
-    // The default of raft.log-time-interval, and a leadership transfer.
+    // Allows for the default raft.log-time-interval plus a leadership transfer.
     private static readonly TimeSpan LossPerLeader = TimeSpan.FromSeconds(3);
 
     private readonly SimulatedWorld _clock;
@@ -72,7 +73,7 @@ internal sealed class LivenessSimulation
             _world.History.Count, _world.History.Count(static one => one.Outcome == OperationOutcome.Done), _clock.Trace.Text);
     }
 
-    /// <summary>Kills or isolates the leader.</summary>
+    /// <summary>Permanently kills or isolates the leader.</summary>
     private void StrikeForGood()
     {
         AwaitLeader();
@@ -100,7 +101,9 @@ internal sealed class LivenessSimulation
             .FirstOrDefault(static stall => stall is not null));
     }
 
-    /// <summary>In a quiet group a timer never fires early, and each change of leader delays it by a bounded time.</summary>
+    /// <summary>
+    /// Checks that a timer in an idle group never fires early, and that each leader change delays it by a bounded time.
+    /// </summary>
     private void CheckTimer()
     {
         _callers.ForEach(static caller => caller.IsIdle = true);
@@ -143,7 +146,9 @@ internal sealed class LivenessSimulation
 
     private void AwaitLeader() => Await(ProgressBound, () => Group.Leader is null ? "the group has no leader" : null);
 
-    /// <summary>Runs until nothing is stalled, and reports the stall that is left after the bound.</summary>
+    /// <summary>
+    /// Runs until nothing is stalled, and reports a liveness violation if a stall remains after the time limit.
+    /// </summary>
     private void Await(TimeSpan bound, Func<string?> findStalled)
     {
         for (var end = _clock.Elapsed + bound; !IsBroken && findStalled() is { } stall;)

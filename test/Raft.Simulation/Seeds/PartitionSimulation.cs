@@ -8,7 +8,7 @@ using Raft.TestKit.World;
 
 namespace Raft.Simulation.Seeds;
 
-/// <summary>A seed with a partitioned state: splits, merges, moves and hand-overs among faults.</summary>
+/// <summary>A simulation of a partitioned state, with splits, merges, moves and leadership transfers under faults.</summary>
 internal static class PartitionSimulation
 {
     public const ulong FirstSeed = 2_000_000_000_000_000;
@@ -22,7 +22,7 @@ internal static class PartitionSimulation
         var (state, rules) = (group.State, group.Rules);
         var (load, nemesis) = (new PartitionLoad(state, 2), new PartitionNemesis(state, rules));
 
-        // Half of the time, because there are several groups.
+        // Run for half the usual duration, because there are several groups.
         world.RunUntil(options.Until ?? options.Duration / 2, () => rules.Violations.Count > 0);
         load.IsStopped = nemesis.IsStopped = true;
         state.Heal();

@@ -1,17 +1,16 @@
 namespace Raft.Simulation.Seeds;
 
-/// <summary>Runs seeds on a few threads of its own: a world must stay in the thread that made it.</summary>
+/// <summary>Runs seeds on dedicated threads, because a simulated world must stay on the thread that created it.</summary>
 internal static class SeedThreads
 {
-    /// <summary>Runs each seed once, several at a time, and returns when all have ended.</summary>
-    /// <param name="threads">How many seeds run at a time.</param>
+    /// <summary>Runs each seed once, several at a time, and returns when all have finished.</summary>
+    /// <param name="threads">The number of seeds that run concurrently.</param>
     /// <param name="seeds">
-    /// The seeds. Each is drawn when a thread is free, by one thread at a time, so the sequence may end as soon as the caller
-    /// has seen enough.
+    /// The seeds. The sequence is advanced lazily, by one thread at a time, so the caller can end it early.
     /// </param>
-    /// <param name="run">Runs a seed, on one of the threads.</param>
+    /// <param name="run">Runs a seed on one of the threads.</param>
     /// <exception cref="AggregateException">
-    /// Seeds could not be run; the inner exceptions name them. No further seed begins after the first of them.
+    /// Running a seed threw; the inner exceptions name the seeds. No new seed starts after the first failure.
     /// </exception>
     public static void Run(int threads, IEnumerable<ulong> seeds, Action<ulong> run)
     {
@@ -36,7 +35,7 @@ internal static class SeedThreads
                 }
                 catch (Exception failure)
                 {
-                    // Left alone it would end the process, and with it the other seeds.
+                    // An unhandled exception would terminate the process, including the other seeds.
                     Fail(new InvalidOperationException($"seed {seed} cannot be run: {failure.Message}", failure));
                 }
             }
@@ -67,7 +66,7 @@ internal static class SeedThreads
         }
     }
 
-    /// <summary>The seeds that follow one another, from the first on, without end.</summary>
+    /// <summary>Returns an endless sequence of consecutive seeds.</summary>
     public static IEnumerable<ulong> From(ulong first)
     {
         for (var seed = first; ; seed++)

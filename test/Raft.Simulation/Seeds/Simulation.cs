@@ -9,45 +9,47 @@ using Raft.TestKit.World;
 
 namespace Raft.Simulation.Seeds;
 
-/// <summary>How a seed is run.</summary>
+/// <summary>The options for running a seed.</summary>
 internal sealed record SimulationOptions
 {
-    /// <summary>For how long a seed's schedule of faults is drawn, in virtual time.</summary>
+    /// <summary>The virtual time that the seed's fault schedule covers.</summary>
     public TimeSpan Duration { get; init; } = TimeSpan.FromSeconds(60);
 
-    /// <summary>When faults and clients end, if earlier.</summary>
+    /// <summary>The virtual time at which faults and client load end, if it is earlier than <see cref="Duration"/>.</summary>
     public TimeSpan? Until { get; init; }
 
-    /// <summary>Within this time after the last fault everything must be well again.</summary>
+    /// <summary>The time within which the group must recover after the last fault.</summary>
     public TimeSpan RecoveryTime { get; init; } = TimeSpan.FromSeconds(60);
 
     /// <summary>Whether to keep the trace as text.</summary>
     public bool KeepsText { get; init; }
 
-    /// <summary>The world's traits; null lets the seed decide.</summary>
+    /// <summary>The simulation's parameters, or null to derive them from the seed.</summary>
     public Swarm? Swarm { get; init; }
 
-    /// <summary>The group's faults; null lets the seed decide, and stands for nothing in a world that is given.</summary>
+    /// <summary>
+    /// The fault schedule. If null, it is derived from the seed, or is empty if <see cref="Swarm"/> is set.
+    /// </summary>
     public Schedule? Schedule { get; init; }
 
-    /// <summary>How many of the seed's clients there are; null means all.</summary>
+    /// <summary>The maximum number of the seed's clients to run, or null for all.</summary>
     public int? Clients { get; init; }
 
-    /// <summary>How many of the seed's keys they use; null means all.</summary>
+    /// <summary>The maximum number of the seed's keys to use, or null for all.</summary>
     public int? Keys { get; init; }
 
     /// <summary>
-    /// Another number lets the same faults befall the same world, with all else (delays, whose turn it is, what clients ask)
-    /// drawn anew.
+    /// Selects a variant of the seed, which keeps its parameters and faults but redraws all other random choices: delays,
+    /// scheduling and client requests.
     /// </summary>
     public int Luck { get; init; }
 
     /// <summary>
-    /// Whether the disks forget votes when they are read: a bug that is there to be found, for tests of this tool.
+    /// Whether the disks lose votes during recovery. This is a deliberate bug for testing the simulation itself.
     /// </summary>
     public bool DisksForgetVotes { get; init; }
 
-    /// <summary>The traits of a seed's world under these options.</summary>
+    /// <summary>Returns a seed's parameters under these options.</summary>
     public Swarm SwarmOf(ulong seed)
     {
         var swarm = Swarm ?? Swarm.Draw(seed);
@@ -65,12 +67,12 @@ internal sealed record SimulationOptions
         };
     }
 
-    /// <summary>The faults of a seed's group under these options.</summary>
+    /// <summary>Returns a seed's fault schedule under these options.</summary>
     public Schedule ScheduleOf(ulong seed) =>
         Schedule ?? (Swarm is null ? Schedule.Draw(seed, SwarmOf(seed), Duration) : Schedule.None);
 }
 
-/// <summary>The result of a seed.</summary>
+/// <summary>The result of running a seed.</summary>
 internal sealed record SimulationResult(
     ulong Seed,
     ulong Hash,
@@ -87,13 +89,13 @@ internal sealed record SimulationResult(
     int OperationsDone,
     string Text);
 
-/// <summary>One world from one seed: a group, its clients, and all that befalls them.</summary>
+/// <summary>Runs the deterministic simulation of one seed: a group, its clients and its faults.</summary>
 internal static class Simulation
 {
-    // Shutdowns that were asked for before the faults ended are over by then.
+    // Long enough for any shutdown requested before the faults ended to complete.
     private static readonly TimeSpan SettlingTime = TimeSpan.FromSeconds(9);
 
-    // More than anything may take to be answered in a healthy group.
+    // Longer than any response may take in a healthy group.
     private static readonly TimeSpan AnswerTime = TimeSpan.FromSeconds(15);
 
     public static SimulationResult Run(ulong seed, SimulationOptions? options = null)
@@ -172,7 +174,7 @@ internal static class Simulation
 
         if (rules.Violations.Count == 0 && group.Network.Lost == 0)
         {
-            // Clients with sessions go on asking: what they ask from here on is nobody's proof.
+            // Session clients keep sending requests, so check only the requests that are pending now.
             var asked = history.Unanswered;
             world.RunUntil(world.Elapsed + AnswerTime, () => rules.Violations.Count > 0 || !asked.Any(history.IsUnanswered));
             history.CheckAnswered(asked);
@@ -189,7 +191,10 @@ internal static class Simulation
             group.Crashes, nemesis.Partitions, counts, rules.Committed, history.Operations.Count, history.Done, trace.Text);
     }
 
-    /// <summary>Liveness: once faults end, every client's last write is done, and all servers come to the same state.</summary>
+    /// <summary>
+    /// Checks liveness: after the faults end, every client's final operation succeeds, and all servers converge to the same
+    /// state.
+    /// </summary>
     private static void CheckRecovers(SimulatedWorld world, CheckedGroup group, ISimulatedClient[] clients, TimeSpan bound)
     {
         var rules = group.Rules;
@@ -207,7 +212,8 @@ internal static class Simulation
             return;
         }
 
-        // A swarm may allow one entry per message. A server thousands behind is well while it goes on (seed 600010190).
+        // A seed may allow only one entry per message. A server that lags by thousands of entries is healthy as long as it
+        // makes progress (seed 600010190).
         long applied;
         do
         {
@@ -228,7 +234,7 @@ internal static class Simulation
                 + $"{state.CommitIndex} applied {state.LastApplied} in flight {state.InFlight}"
             : $"{server.Id} {(server.IsUp ? "recovering" : "down")}"));
 
-    /// <summary>An actor that throws, for any reason but a fault that was made here, is a bug of the library.</summary>
+    /// <summary>Reports any actor exception other than an injected fault as a bug in the library.</summary>
     private static void OnLogged(SimulatedWorld world, RaftRules rules, Life? life, LogEvent entry)
     {
         if (world.Trace.KeepsText && entry.LogLevel() >= LogLevel.InfoLevel)

@@ -4,16 +4,16 @@ using Raft.TestKit.Checking;
 
 namespace Raft.Simulation.Shrinking;
 
-/// <summary>A seed under options that make it fail.</summary>
+/// <summary>A seed and the options under which it fails.</summary>
 internal sealed record FailingCase(ulong Seed, SimulationOptions Options, SimulationResult Result)
 {
     public Schedule Schedule => Options.ScheduleOf(Seed);
 }
 
 /// <summary>
-/// Makes a failing seed small: fewer faults, fewer clients and keys, an earlier end, while a violation of the same kind
-/// persists. Each removal shifts all that follows, so each attempt is made with a few different lucks, and with
-/// more of them when nothing else helps.
+/// Shrinks a failing seed to fewer faults, clients and keys and a shorter run, while the same kind of violation still occurs.
+/// Each removal changes everything that follows it, so each attempt tries a few variants of the seed, and more of them when
+/// shrinking stalls.
 /// </summary>
 internal sealed class Shrinker(ulong seed, SimulationOptions options, int maxRuns = 1500)
 {
@@ -23,14 +23,14 @@ internal sealed class Shrinker(ulong seed, SimulationOptions options, int maxRun
     private int _lucks = 3;
     private string _kind = string.Empty;
 
-    /// <summary>How many worlds it ran.</summary>
+    /// <summary>The number of simulations run so far.</summary>
     public int Runs { get; private set; }
 
-    /// <summary>Told each time that it found a smaller case.</summary>
+    /// <summary>A callback that receives each smaller failing case.</summary>
     public Action<FailingCase>? Shrunk { get; init; }
 
-    /// <summary>Shrinks.</summary>
-    /// <returns>The smallest case that was found; null if the seed does not fail.</returns>
+    /// <summary>Shrinks the seed.</summary>
+    /// <returns>The smallest failing case found, or null if the seed does not fail.</returns>
     public FailingCase? Shrink()
     {
         var whole = options with { KeepsText = false, Schedule = options.ScheduleOf(seed) };
@@ -51,7 +51,7 @@ internal sealed class Shrinker(ulong seed, SimulationOptions options, int maxRun
             FewerKeys();
             if (SizeOf(_best!) == before)
             {
-                // The smaller the case, the rarer the order of things in which it still fails.
+                // The smaller the case, the fewer interleavings still fail, so try more variants.
                 _lucks *= 4;
             }
         }
@@ -87,7 +87,8 @@ internal sealed class Shrinker(ulong seed, SimulationOptions options, int maxRun
     }
 
     /// <summary>
-    /// Where the violation comes after all faults (liveness, linearizability), the time before it may be too long.
+    /// Tries to end the run earlier. This helps with violations that are detected only after all faults (liveness,
+    /// linearizability).
     /// </summary>
     private void ShortenTail()
     {
@@ -102,7 +103,7 @@ internal sealed class Shrinker(ulong seed, SimulationOptions options, int maxRun
 
     private bool Attempt(SimulationOptions smaller)
     {
-        // The luck that found the present case is the likeliest to find the next.
+        // The variant that produced the current case is the most likely to fail again.
         foreach (var luck in Enumerable.Range(0, _lucks).Prepend(smaller.Luck).Distinct())
         {
             if (Runs >= maxRuns)
@@ -128,12 +129,12 @@ internal sealed class Shrinker(ulong seed, SimulationOptions options, int maxRun
         return Seeds.Simulation.Run(seed, with);
     }
 
-    /// <summary>Keeps a case, without what comes after its violation.</summary>
+    /// <summary>Records a case as the smallest so far, truncated at its violation.</summary>
     private void Keep(SimulationOptions found, SimulationResult result)
     {
         if (result.VirtualTime < End(found))
         {
-            // Later events play no part: the run that ends there is the same.
+            // Later events cannot affect the violation, so a run that ends here is identical up to that point.
             var end = RoundUp(result.VirtualTime);
             found = found with
             {
@@ -150,7 +151,7 @@ internal sealed class Shrinker(ulong seed, SimulationOptions options, int maxRun
         failing.Schedule.Faults.Count + failing.Options.SwarmOf(seed).Load.Clients + failing.Options.SwarmOf(seed).Load.Keys
             + (int)End(failing.Options).TotalSeconds;
 
-    /// <summary>With less to disturb it the violation may come a little later.</summary>
+    /// <summary>Extends the end time, because the violation may occur slightly later when there are fewer faults.</summary>
     private TimeSpan WithSlack(TimeSpan end)
     {
         var later = end + TimeSpan.FromSeconds(3);
@@ -159,6 +160,6 @@ internal sealed class Shrinker(ulong seed, SimulationOptions options, int maxRun
 
     private static TimeSpan End(SimulationOptions options) => options.Until ?? options.Duration;
 
-    /// <summary>To a millisecond that people can type, and never to before the violation.</summary>
+    /// <summary>Rounds up to a whole millisecond, which is easy to type and never earlier than the violation.</summary>
     private static TimeSpan RoundUp(TimeSpan time) => TimeSpan.FromMilliseconds(Math.Floor(time.TotalMilliseconds) + 1);
 }

@@ -2,7 +2,7 @@ using System.Text.RegularExpressions;
 
 namespace Raft.Simulation.Shrinking;
 
-/// <summary>Says whether two violations are of one kind: their texts without the numbers and names of the occasion.</summary>
+/// <summary>Classifies violations by removing the run-specific numbers and names from their messages.</summary>
 internal static partial class ViolationKind
 {
     private const int Words = 12;

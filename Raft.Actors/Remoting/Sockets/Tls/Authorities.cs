@@ -6,8 +6,8 @@ using Akka.Event;
 namespace Raft.Actors.Remoting.Sockets.Tls;
 
 /// <summary>
-/// The authorities that count in the place of those that the machine trusts (<see cref="IPeerPolicy.AuthorityFiles"/>). Their
-/// files are checked at intervals, and new contents count for the next connection.
+/// The CA certificates that are trusted instead of the machine's trust store (<see cref="IPeerPolicy.AuthorityFiles"/>). The
+/// files are polled, and changes apply to new connections.
 /// </summary>
 internal sealed class Authorities : IDisposable
 {
@@ -20,12 +20,12 @@ internal sealed class Authorities : IDisposable
     private string _text;
     private string? _unusable;
 
-    /// <summary>Reads the files.</summary>
-    /// <param name="setting">The setting that names them, for messages.</param>
-    /// <param name="files">PEM files.</param>
-    /// <param name="log">Hears of new contents, and of those that cannot be used.</param>
-    /// <param name="time">Says when to check the files.</param>
-    /// <exception cref="ConfigurationException">One cannot be used; the message says why.</exception>
+    /// <summary>Loads the files and starts polling them.</summary>
+    /// <param name="setting">The name of the setting that lists the files, for error messages.</param>
+    /// <param name="files">The PEM files.</param>
+    /// <param name="log">Receives messages about reloads and invalid files.</param>
+    /// <param name="time">Provides the polling timer.</param>
+    /// <exception cref="ConfigurationException">A file cannot be loaded; the message gives the reason.</exception>
     public Authorities(string setting, ImmutableArray<string> files, ILoggingAdapter log, TimeProvider time)
     {
         (_setting, _files, _log) = (setting, files, log);
@@ -35,8 +35,9 @@ internal sealed class Authorities : IDisposable
             static own => ((Authorities)own!).Refresh(), this, OwnCertificate.Interval, OwnCertificate.Interval);
     }
 
-    /// <summary>How the certificates of the next connection are checked. Nothing is fetched from where a certificate
-    /// says.</summary>
+    /// <summary>
+    /// The chain policy for validating a new connection. It never downloads anything from URLs in a certificate.
+    /// </summary>
     public X509ChainPolicy Policy
     {
         get
@@ -52,12 +53,14 @@ internal sealed class Authorities : IDisposable
         }
     }
 
-    /// <summary>Reads files once, to see whether they can be used.</summary>
-    /// <exception cref="ConfigurationException">One cannot; the message says why.</exception>
+    /// <summary>Loads the files once, to validate them.</summary>
+    /// <exception cref="ConfigurationException">A file cannot be loaded; the message gives the reason.</exception>
     public static X509Certificate2Collection Read(string setting, ImmutableArray<string> files) =>
         Parse(setting, files, Text(setting, files));
 
-    /// <summary>Looks at the files. An unusable file gets one warning, and the earlier authorities stay.</summary>
+    /// <summary>
+    /// Reloads the files if they have changed. An invalid file is logged once, and the previous certificates stay in use.
+    /// </summary>
     public void Refresh()
     {
         if (!_lock.TryEnter())

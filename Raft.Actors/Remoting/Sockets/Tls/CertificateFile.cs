@@ -5,24 +5,24 @@ using Akka.Configuration;
 
 namespace Raft.Actors.Remoting.Sockets.Tls;
 
-/// <summary>A PKCS #12 file with a certificate and its key.</summary>
-/// <param name="Path">Where it is.</param>
-/// <param name="Password">Its password.</param>
-/// <param name="Flags">Where .NET keeps the key.</param>
+/// <summary>A PKCS #12 file with a certificate and its private key.</summary>
+/// <param name="Path">The file's path.</param>
+/// <param name="Password">The file's password.</param>
+/// <param name="Flags">The key storage flags.</param>
 internal sealed record CertificateFile(string Path, string Password, X509KeyStorageFlags Flags)
 {
     private const string Setting = "akka.remote.dot-netty.tcp.ssl.certificate";
 
-    /// <summary>Reads and understands it.</summary>
-    /// <exception cref="ConfigurationException">It cannot be; the message says why.</exception>
+    /// <summary>Reads and parses the file.</summary>
+    /// <exception cref="ConfigurationException">The file cannot be read or parsed; the message gives the reason.</exception>
     public (SslStreamCertificateContext Context, byte[] Bytes) Read()
     {
         var bytes = Bytes();
         return (Parse(bytes), bytes);
     }
 
-    /// <summary>Reads its content.</summary>
-    /// <exception cref="ConfigurationException">It cannot be read; the message says why.</exception>
+    /// <summary>Reads the file's raw content.</summary>
+    /// <exception cref="ConfigurationException">The file cannot be read; the message gives the reason.</exception>
     public byte[] Bytes()
     {
         if (Path.Length == 0)
@@ -46,8 +46,10 @@ internal sealed record CertificateFile(string Path, string Password, X509KeyStor
         }
     }
 
-    /// <summary>The certificate with its key, and the others that stand beside it.</summary>
-    /// <exception cref="ConfigurationException">There is none; the message says why.</exception>
+    /// <summary>Parses the certificate, its private key and any intermediate certificates.</summary>
+    /// <exception cref="ConfigurationException">
+    /// The content is invalid or has no private key; the message gives the reason.
+    /// </exception>
     public SslStreamCertificateContext Parse(byte[] bytes)
     {
         try

@@ -3,7 +3,7 @@ using System.Diagnostics.Metrics;
 
 namespace Raft.Actors.Remoting.Sockets.Tls;
 
-/// <summary>For how long the certificates that this process shows are still valid.</summary>
+/// <summary>Publishes the remaining validity of this process's certificates as a metric.</summary>
 internal static class CertificateMeter
 {
     /// <summary>The name of the meter.</summary>
@@ -18,7 +18,7 @@ internal static class CertificateMeter
         "d",
         "Days until the certificate ends that this process shows; below 0: it has ended. Of several, the first to end.");
 
-    /// <summary>Days until the first of them ends; null: there is none.</summary>
+    /// <summary>The number of days until the first certificate expires; null if there are no certificates.</summary>
     public static double? DaysLeft => Shown.Keys.Select(static own => (double?)own.Left.TotalDays).Min();
 
     public static void Add(OwnCertificate own) => Shown[own] = true;

@@ -4,16 +4,18 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace Raft.Actors.Remoting.Sockets.Tls;
 
-/// <summary>Why a peer's certificate is refused, in words that an operator can act on.</summary>
+/// <summary>Explains why a peer's certificate was rejected, in terms that an operator can act on.</summary>
 internal static class CertificateProblem
 {
-    /// <summary>Describes what is wrong; null: nothing is.</summary>
+    /// <summary>Describes a certificate's validation errors; returns null if there are none.</summary>
     /// <param name="certificate">The peer's certificate.</param>
-    /// <param name="chain">The findings about its issuers.</param>
-    /// <param name="errors">The errors that count; the caller has taken out those that its settings forgive.</param>
-    /// <param name="host">The name that was connected to; null if the peer has connected.</param>
-    /// <param name="now">The time.</param>
-    /// <param name="pinnedBy">The setting that names the authorities; null: the machine knows them.</param>
+    /// <param name="chain">The status of its chain.</param>
+    /// <param name="errors">The errors to report, excluding those that the settings ignore.</param>
+    /// <param name="host">The host that this side connected to; null for an inbound connection.</param>
+    /// <param name="now">The current time.</param>
+    /// <param name="pinnedBy">
+    /// The name of the setting that lists the trusted CAs; null if the machine's trust store is used.
+    /// </param>
     public static string? Describe(
         X509Certificate2? certificate,
         X509ChainStatusFlags chain,
@@ -46,12 +48,12 @@ internal static class CertificateProblem
         return $"its certificate ({certificate.Subject}) {string.Join("; and it ", problems)}";
     }
 
-    /// <summary>All that a chain's status says, as one value.</summary>
+    /// <summary>Combines all status flags of a chain.</summary>
     public static X509ChainStatusFlags StatusOf(X509Chain? chain) =>
         chain?.ChainStatus.Aggregate(X509ChainStatusFlags.NoError, static (all, status) => all | status.Status)
         ?? X509ChainStatusFlags.NoError;
 
-    /// <summary>A moment, as in the rest of the log.</summary>
+    /// <summary>Formats a time in UTC, as in other log messages.</summary>
     public static string Moment(DateTime time) =>
         time.ToUniversalTime().ToString("yyyy-MM-dd HH:mm:ss'Z'", CultureInfo.InvariantCulture);
 

@@ -3,31 +3,42 @@ using System.Security.Cryptography.X509Certificates;
 namespace Raft.Actors.Remoting.Sockets.Tls;
 
 /// <summary>
-/// An application's demands on its peers' certificates beyond <c>akka.remote.dot-netty.tcp.ssl</c>: who may have signed them, and
-/// whose they are. Connections call it from any thread.
+/// Application-defined requirements for peer certificates, in addition to <c>akka.remote.dot-netty.tcp.ssl</c>: the trusted
+/// issuers and the peer's identity. Implementations must be thread-safe.
 /// </summary>
 public interface IPeerPolicy
 {
     /// <summary>
-    /// PEM files of the only authorities that count; none: those that the machine trusts. New contents count for the next
-    /// connections.
+    /// The PEM files of the only trusted certificate authorities; empty to use the machine's trust store. Changes to the
+    /// files apply to new connections.
     /// </summary>
     ImmutableArray<string> AuthorityFiles { get; }
 
-    /// <summary>The setting that names these files, for error messages.</summary>
+    /// <summary>The name of the setting that lists <see cref="AuthorityFiles"/>, for error messages.</summary>
     string AuthoritySetting { get; }
 
-    /// <summary>Whether to call <see cref="Judge"/>.</summary>
+    /// <summary>Whether the transport calls <see cref="Judge"/> for each peer.</summary>
     bool JudgesPeers { get; }
 
-    /// <summary>Looks at a certificate whose authority, dates and names have been accepted.</summary>
-    /// <param name="certificate">The certificate. It is disposed with the connection, so keep a copy if you need it.</param>
-    /// <param name="target">The address that was connected to; null if the peer has connected.</param>
+    /// <summary>
+    /// Identifies and authorizes a peer whose certificate has passed chain, validity and host name validation.
+    /// </summary>
+    /// <param name="certificate">
+    /// The peer's certificate. It is disposed with the connection, so copy it if you need to keep it.
+    /// </param>
+    /// <param name="target">
+    /// The address that this side connected to; <see langword="null"/> for an inbound connection.
+    /// </param>
+    /// <returns>The peer's identity, and whether the connection is accepted.</returns>
     PeerVerdict Judge(X509Certificate2 certificate, Address? target);
 }
 
-/// <summary>The verdict of an <see cref="IPeerPolicy"/> on a peer.</summary>
-/// <param name="Peer">Whose the certificate is; <see cref="SocketConnection.Peer"/> has it from then on.</param>
-/// <param name="Refusal">Why the connection is refused, as the end of a sentence; null: it is not.</param>
-/// <param name="Remark">The note to log about a connection that is accepted, as the end of a sentence; null: nothing.</param>
+/// <summary>The result of <see cref="IPeerPolicy.Judge"/>.</summary>
+/// <param name="Peer">The peer's identity, which is then exposed as <see cref="SocketConnection.Peer"/>.</param>
+/// <param name="Refusal">
+/// The reason for rejecting the connection, as a sentence fragment; <see langword="null"/> to accept it.
+/// </param>
+/// <param name="Remark">
+/// A warning to log for an accepted connection, as a sentence fragment; <see langword="null"/> for none.
+/// </param>
 public readonly record struct PeerVerdict(object? Peer, string? Refusal = null, string? Remark = null);

@@ -6,16 +6,15 @@ using Akka.Event;
 namespace Raft.Actors.Remoting.Sockets.Tls;
 
 /// <summary>
-/// The certificate that this process shows. If it comes from a file, the file is checked at intervals, and a new certificate
-/// counts from the next connection on, without a restart. One that is not valid now waits until it is, as long as the one
-/// before is valid.
+/// The certificate that this process presents. A certificate file is polled, and a new certificate applies to new connections
+/// without a restart. A new certificate that is not currently valid is not used while the previous one still is.
 /// </summary>
 internal sealed class OwnCertificate : IDisposable
 {
-    /// <summary>How often the file is looked at.</summary>
+    /// <summary>The polling interval for the file.</summary>
     public static readonly TimeSpan Interval = TimeSpan.FromSeconds(5);
 
-    /// <summary>From so long before its end on a certificate is warned of.</summary>
+    /// <summary>How long before expiry warnings start.</summary>
     public static readonly TimeSpan Foresight = TimeSpan.FromDays(14);
 
     private static readonly TimeSpan WarningInterval = TimeSpan.FromDays(1);
@@ -31,14 +30,16 @@ internal sealed class OwnCertificate : IDisposable
     private byte[] _notValid = [];
     private DateTimeOffset _nextWarning = DateTimeOffset.MinValue;
 
-    /// <summary>A certificate out of a file.</summary>
-    /// <exception cref="ConfigurationException">It cannot be read; the message says why.</exception>
+    /// <summary>Loads a certificate from a file.</summary>
+    /// <exception cref="ConfigurationException">The file cannot be loaded; the message gives the reason.</exception>
     public OwnCertificate(CertificateFile file, ILoggingAdapter log, TimeProvider time)
         : this(file, file.Read(), log, time)
     {
     }
 
-    /// <summary>A certificate that stays as it is: out of the machine's store, or made by the program.</summary>
+    /// <summary>
+    /// Wraps a certificate that is never reloaded: one from the machine's store, or supplied by the application.
+    /// </summary>
     public OwnCertificate(X509Certificate2 certificate, ILoggingAdapter log, TimeProvider time)
         : this(
             null, (SslStreamCertificateContext.Create(certificate, additionalCertificates: null, offline: true), []), log, time)
@@ -55,18 +56,18 @@ internal sealed class OwnCertificate : IDisposable
         CertificateMeter.Add(this);
     }
 
-    /// <summary>
-    /// The certificate that the next connection shows, with the certificates between it and its authority that stood beside it.
-    /// </summary>
+    /// <summary>The certificate for new connections, with the intermediate certificates from the same file.</summary>
     public SslStreamCertificateContext Current => _current;
 
-    /// <summary>How long it is still valid; negative: it has ended.</summary>
+    /// <summary>The time until the certificate expires; negative if it has expired.</summary>
     public TimeSpan Left => _current.TargetCertificate.NotAfter.ToUniversalTime() - _time.GetUtcNow();
 
-    /// <summary>Looks at the file. One that cannot be used is warned of once, and the one before stays.</summary>
+    /// <summary>
+    /// Reloads the file if it has changed. An invalid file is logged once, and the previous certificate stays in use.
+    /// </summary>
     public void Refresh()
     {
-        // A look that takes long (a file system that hangs) is not joined by others.
+        // Skip this poll if the previous one is still running, for example on a hung file system.
         if (!_lock.TryEnter())
         {
             return;
@@ -108,7 +109,7 @@ internal sealed class OwnCertificate : IDisposable
             var next = file.Parse(bytes);
             if (WhyInvalid(next) is { } reason && WhyInvalid(_current) is null)
             {
-                // Asked again at the next look, because it may only have come early.
+                // The file is checked again at the next poll, because the certificate may simply not be valid yet.
                 if (!bytes.AsSpan().SequenceEqual(_notValid))
                 {
                     _log.Warning(
@@ -130,7 +131,8 @@ internal sealed class OwnCertificate : IDisposable
         }
         catch (ConfigurationException unusable)
         {
-            // A missing file has no bytes to know it by: it counts as seen until there is one again.
+            // A missing file has no content to compare, so a placeholder suppresses repeated warnings until the file
+            // reappears.
             byte[] seen = bytes.Length == 0 ? [0] : bytes;
             if (!seen.AsSpan().SequenceEqual(_unreadable))
             {
@@ -143,7 +145,10 @@ internal sealed class OwnCertificate : IDisposable
         }
     }
 
-    /// <summary>Why the others would refuse it at this moment, as the end of a sentence; null: its dates are no reason.</summary>
+    /// <summary>
+    /// Returns a sentence fragment that explains why the certificate is outside its validity period, or null if it is within
+    /// it.
+    /// </summary>
     private string? WhyInvalid(SslStreamCertificateContext context)
     {
         var (now, certificate) = (_time.GetUtcNow(), context.TargetCertificate);

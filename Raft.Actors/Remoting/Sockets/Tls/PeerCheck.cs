@@ -4,27 +4,27 @@ using Akka.Event;
 
 namespace Raft.Actors.Remoting.Sockets.Tls;
 
-/// <summary>Whether one peer's certificate is accepted, and why not.</summary>
-/// <param name="settings">The demands on it.</param>
-/// <param name="policy">And what the application asks besides; null: nothing.</param>
-/// <param name="target">The address that was connected to; null if the peer has connected.</param>
-/// <param name="peer">The peer's name, for the application's own check.</param>
-/// <param name="log">For the application's own check.</param>
+/// <summary>Validates one peer's certificate and records the result.</summary>
+/// <param name="settings">The TLS settings.</param>
+/// <param name="policy">The application's additional requirements; null if there are none.</param>
+/// <param name="target">The address that this side connected to; null for an inbound connection.</param>
+/// <param name="peer">The peer's name, passed to the application's custom validator.</param>
+/// <param name="log">The logger passed to the application's custom validator.</param>
 internal sealed class PeerCheck(TlsSettings settings, IPeerPolicy? policy, Address? target, string peer, ILoggingAdapter log)
 {
-    /// <summary>Why it was refused; null: it was not, or not yet.</summary>
+    /// <summary>The reason why the certificate was rejected; null if it was accepted or has not been checked yet.</summary>
     public string? Refusal { get; private set; }
 
-    /// <summary>The policy's verdict on it.</summary>
+    /// <summary>The policy's verdict on the certificate.</summary>
     public PeerVerdict Verdict { get; private set; }
 
-    /// <summary>Called by <see cref="SslStream"/> in the handshake.</summary>
+    /// <summary>Validates the certificate. Called by <see cref="SslStream"/> during the handshake.</summary>
     public bool Accepts(object sender, X509Certificate? certificate, X509Chain? chain, SslPolicyErrors errors)
     {
         var shown = certificate as X509Certificate2;
         var pinnedBy = policy is { AuthorityFiles.IsEmpty: false } ? policy.AuthoritySetting : null;
 
-        // The application's own check takes the place of ours, and not that of the authority.
+        // A custom validator replaces the built-in checks, except that the configured CAs are still enforced.
         if (settings.Validator is null || pinnedBy is not null)
         {
             var forgiven = settings.Validator is null ? settings.Forgiven : SslPolicyErrors.RemoteCertificateNameMismatch;

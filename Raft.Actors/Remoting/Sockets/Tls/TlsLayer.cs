@@ -5,7 +5,9 @@ using Akka.Event;
 
 namespace Raft.Actors.Remoting.Sockets.Tls;
 
-/// <summary>TLS on a transport's connections: this system's certificate, and what is asked of those of its peers.</summary>
+/// <summary>
+/// Performs TLS handshakes for a transport, using this system's certificate and its requirements for peer certificates.
+/// </summary>
 internal sealed class TlsLayer : IDisposable
 {
     private readonly OwnCertificate _certificate;
@@ -13,8 +15,8 @@ internal sealed class TlsLayer : IDisposable
     private readonly IPeerPolicy? _policy;
     private readonly ILoggingAdapter _log;
 
-    /// <summary>Reads the settings and the files that they name.</summary>
-    /// <exception cref="ConfigurationException">Something does not fit; the message names it.</exception>
+    /// <summary>Reads the settings and loads the certificate files.</summary>
+    /// <exception cref="ConfigurationException">A setting or file is invalid; the message names it.</exception>
     public TlsLayer(ActorSystem system, Config config, IPeerPolicy? policy, ILoggingAdapter log)
     {
         (_policy, _log) = (policy, log);
@@ -35,13 +37,13 @@ internal sealed class TlsLayer : IDisposable
 
     public TlsSettings Settings { get; }
 
-    /// <summary>Makes the check of one peer.</summary>
-    /// <param name="target">The address that is connected to; null: the peer has connected.</param>
-    /// <param name="peer">The peer's name, for the application's own check.</param>
+    /// <summary>Creates the certificate check for one peer.</summary>
+    /// <param name="target">The address that this side connects to; null for an inbound connection.</param>
+    /// <param name="peer">The peer's name, passed to the application's custom validator.</param>
     public PeerCheck Check(Address? target, string peer) => new(Settings, _policy, target, peer, _log);
 
-    /// <summary>The handshake of the side that has connected.</summary>
-    /// <exception cref="System.Security.Authentication.AuthenticationException">It failed.</exception>
+    /// <summary>Performs the client side of the handshake.</summary>
+    /// <exception cref="System.Security.Authentication.AuthenticationException">The handshake failed.</exception>
     public async Task<SslStream> AsClientAsync(Stream inner, string host, PeerCheck check, CancellationToken patience)
     {
         var stream = new SslStream(inner);
@@ -60,8 +62,8 @@ internal sealed class TlsLayer : IDisposable
         return stream;
     }
 
-    /// <summary>The handshake of the side that was connected to.</summary>
-    /// <exception cref="System.Security.Authentication.AuthenticationException">It failed.</exception>
+    /// <summary>Performs the server side of the handshake.</summary>
+    /// <exception cref="System.Security.Authentication.AuthenticationException">The handshake failed.</exception>
     public async Task<SslStream> AsServerAsync(Stream inner, PeerCheck check, CancellationToken patience)
     {
         var stream = new SslStream(inner);

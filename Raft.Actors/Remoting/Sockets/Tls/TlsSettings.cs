@@ -7,31 +7,31 @@ using Akka.Remote.Transport.DotNetty;
 namespace Raft.Actors.Remoting.Sockets.Tls;
 
 /// <summary>
-/// The section <c>akka.remote.dot-netty.tcp.ssl</c>, or the application's <see cref="DotNettySslSetup"/>, which wins as with
-/// Akka's own transport.
+/// The TLS settings from <c>akka.remote.dot-netty.tcp.ssl</c>, or from the application's <see cref="DotNettySslSetup"/>,
+/// which takes precedence as it does in Akka's own transport.
 /// </summary>
 internal sealed record TlsSettings
 {
-    /// <summary>Where Akka.Remote's settings of the transport stand, for messages.</summary>
+    /// <summary>The configuration path of the transport's settings, for error messages.</summary>
     public const string Tcp = "akka.remote.dot-netty.tcp";
 
-    /// <summary>Whether who connects must show a certificate too.</summary>
+    /// <summary>Whether the connecting side must also present a certificate (mutual TLS).</summary>
     public required bool Mutual { get; init; }
 
-    /// <summary>The faults of a peer's certificate that are forgiven.</summary>
+    /// <summary>The validation errors to ignore in a peer's certificate.</summary>
     public required SslPolicyErrors Forgiven { get; init; }
 
-    /// <summary>The application's own check, in the place of ours.</summary>
+    /// <summary>The application's custom validator, which replaces the built-in checks.</summary>
     public required CertificateValidationCallback? Validator { get; init; }
 
-    /// <summary>Whether a certificate must name the host that is connected to.</summary>
+    /// <summary>Whether a peer's certificate must match the host name that this side connects to.</summary>
     public bool ChecksHosts => !Forgiven.HasFlag(SslPolicyErrors.RemoteCertificateNameMismatch);
 
     /// <summary>Reads the settings.</summary>
-    /// <param name="system">May have a <see cref="DotNettySslSetup"/>.</param>
-    /// <param name="config">The section <c>akka.remote.dot-netty.tcp</c>.</param>
-    /// <param name="policy">The demands that the settings must not take away; null: none.</param>
-    /// <exception cref="ConfigurationException">They do not make sense together; the message names them.</exception>
+    /// <param name="system">The actor system, which may have a <see cref="DotNettySslSetup"/>.</param>
+    /// <param name="config">The <c>akka.remote.dot-netty.tcp</c> section.</param>
+    /// <param name="policy">The requirements that the settings must not weaken; null if there are none.</param>
+    /// <exception cref="ConfigurationException">The settings conflict; the message names them.</exception>
     public static TlsSettings Create(ActorSystem system, Config config, IPeerPolicy? policy)
     {
         var setup = SetupOf(system);
@@ -59,8 +59,8 @@ internal sealed record TlsSettings
         };
     }
 
-    /// <summary>The certificate that they name.</summary>
-    /// <exception cref="ConfigurationException">There is none; the message says why.</exception>
+    /// <summary>Loads the configured certificate.</summary>
+    /// <exception cref="ConfigurationException">The certificate cannot be loaded; the message gives the reason.</exception>
     public static OwnCertificate Certificate(ActorSystem system, Config config, ILoggingAdapter log)
     {
         if (SetupOf(system)?.Certificate is { } made)
@@ -74,8 +74,8 @@ internal sealed record TlsSettings
             : new OwnCertificate(FileOf(section), log, TimeProvider.System);
     }
 
-    /// <summary>The file that the section <c>ssl.certificate</c> names.</summary>
-    /// <exception cref="ConfigurationException">A flag is unknown.</exception>
+    /// <summary>Returns the certificate file configured in the <c>ssl.certificate</c> section.</summary>
+    /// <exception cref="ConfigurationException">A key storage flag is unknown.</exception>
     public static CertificateFile FileOf(Config section)
     {
         var flags = X509KeyStorageFlags.DefaultKeySet;

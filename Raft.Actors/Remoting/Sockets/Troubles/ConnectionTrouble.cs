@@ -3,18 +3,18 @@ using System.Security.Authentication;
 
 namespace Raft.Actors.Remoting.Sockets.Troubles;
 
-/// <summary>The meaning of a connection's exception, in words.</summary>
+/// <summary>Classifies connection exceptions and describes them for log messages.</summary>
 internal static class ConnectionTrouble
 {
-    /// <summary>Whether an exception is one of the connection or of its peer, and none of ours.</summary>
+    /// <summary>Returns whether an exception was caused by the network or the peer, rather than by a local bug.</summary>
     public static bool IsOfConnection(Exception failure) =>
         failure is SocketException or IOException or AuthenticationException
             or OperationCanceledException or ObjectDisposedException or InvalidDataException;
 
-    /// <summary>Why a handshake failed.</summary>
+    /// <summary>Describes why a TLS handshake failed.</summary>
     /// <param name="failure">The exception.</param>
-    /// <param name="refusal">Why the peer's certificate was refused; null: it was not.</param>
-    /// <param name="patience">How long it was waited.</param>
+    /// <param name="refusal">The reason why the peer's certificate was rejected; null if it was not.</param>
+    /// <param name="patience">The handshake timeout.</param>
     public static string OfHandshake(Exception failure, string? refusal, TimeSpan patience) => refusal ?? failure switch
     {
         OperationCanceledException => $"it did not answer the TLS handshake within {patience.TotalSeconds:0.#} s",
@@ -29,17 +29,18 @@ internal static class ConnectionTrouble
     };
 
     /// <summary>
-    /// Whether the peer has answered with an alert, as it does when it refuses a certificate; with TLS 1.3 after the handshake.
+    /// Returns whether the peer sent a TLS alert, as it does when it rejects a certificate. With TLS 1.3, the alert arrives
+    /// after the handshake.
     /// </summary>
     public static bool IsAlert(Exception failure) =>
         Chain(failure).Any(static inner => inner.Message.Contains(" alert ", StringComparison.OrdinalIgnoreCase));
 
-    /// <summary>Whether the peer (or its system) has cut the connection off.</summary>
+    /// <summary>Returns whether the peer or its operating system reset the connection.</summary>
     public static bool IsReset(Exception failure) =>
         Chain(failure).Any(static inner =>
             inner is SocketException { SocketErrorCode: SocketError.ConnectionReset or SocketError.Shutdown });
 
-    /// <summary>The text of the innermost exception, which says most.</summary>
+    /// <summary>Returns the message of the innermost exception, which is the most specific.</summary>
     public static string Innermost(Exception failure) => Chain(failure).Last().Message.Trim().TrimEnd('.');
 
     private static IEnumerable<Exception> Chain(Exception failure)

@@ -2,7 +2,7 @@ using Raft.Tests.Architecture.Fixtures.Right;
 
 namespace Raft.Tests.Architecture.Fixtures.Left;
 
-/// <summary>Uses the other folder in the body of a method only.</summary>
+/// <summary>References the other folder only in a method body.</summary>
 internal static class LeftEnd
 {
     public static string Name() => RightEnd.Describe(null);

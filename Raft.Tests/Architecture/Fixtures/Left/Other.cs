@@ -1,4 +1,4 @@
 namespace Raft.Tests.Architecture.Fixtures.Left;
 
-/// <summary>What <see cref="Right.RightEnd"/> uses.</summary>
+/// <summary>The type that <see cref="Right.RightEnd"/> references.</summary>
 internal sealed class Other;

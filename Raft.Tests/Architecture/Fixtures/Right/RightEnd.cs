@@ -2,7 +2,7 @@ using Raft.Tests.Architecture.Fixtures.Left;
 
 namespace Raft.Tests.Architecture.Fixtures.Right;
 
-/// <summary>Uses the other folder as an argument of a generic method only, in a lambda.</summary>
+/// <summary>References the other folder only as the type argument of a generic method, inside a lambda.</summary>
 internal sealed class RightEnd
 {
     public static string Describe(object? end) => new Func<string>(() => end is null ? "nothing" : Of<Other>(end))();

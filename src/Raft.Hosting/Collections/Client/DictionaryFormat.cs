@@ -7,14 +7,15 @@ using Raft.Actors.Json;
 namespace Raft.Collections.Client;
 
 /// <summary>
-/// A dictionary's keys and values as the store has them, for years. A key is <c>name/key</c> in UTF-8. Texts and bytes stay as
-/// they are, so that curl and raftctl read and write them; all other values are JSON.
+/// The storage format of a dictionary's keys and values, which must stay stable across releases. A key is <c>name/key</c> in
+/// UTF-8. String and byte array values are stored verbatim, so that curl and raftctl can read and write them; all other
+/// values are JSON.
 /// </summary>
 internal sealed class DictionaryFormat<TKey, TValue>
     where TKey : notnull
     where TValue : notnull
 {
-    // The usual encoding gives all halves of surrogate pairs the same bytes: two keys would become one.
+    // The default UTF-8 encoding maps all unpaired surrogates to the same bytes, so two different keys would collide.
     private static readonly UTF8Encoding Utf8 = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
 
     private readonly string _name;
@@ -31,7 +32,8 @@ internal sealed class DictionaryFormat<TKey, TValue>
         _name = name;
         Prefix = Utf8.GetBytes($"{name}/");
 
-        // Equal keys must have equal bytes, in every release. JSON does not promise that of records, decimals or times.
+        // Equal keys must serialize to equal bytes in every release. JSON does not guarantee that for records, decimals or
+        // dates.
         _parseKey = default(TKey) switch
         {
             null when typeof(TKey) == typeof(string) => static text => text,
@@ -59,7 +61,8 @@ internal sealed class DictionaryFormat<TKey, TValue>
             : value as byte[] ?? Utf8.GetBytes((string)(object)value);
     }
 
-    /// <exception cref="InvalidDataException">Somebody has written it with another type.</exception>
+    /// <summary>Deserializes a key.</summary>
+    /// <exception cref="InvalidDataException">The key was written with a different type.</exception>
     public TKey ReadKey(ReadOnlyMemory<byte> key)
     {
         try
@@ -72,7 +75,8 @@ internal sealed class DictionaryFormat<TKey, TValue>
         }
     }
 
-    /// <exception cref="InvalidDataException">Somebody has written it with another type.</exception>
+    /// <summary>Deserializes a value.</summary>
+    /// <exception cref="InvalidDataException">The value was written with a different type.</exception>
     public TValue ReadValue(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value)
     {
         try

@@ -6,7 +6,10 @@ using Raft.Partitions;
 
 namespace Raft.Collections.Client;
 
-/// <summary>The store's client, in bytes. A step is a list of changes that leads from one whole state to another.</summary>
+/// <summary>
+/// A byte-level client of the key-value store. Watches yield batches of changes, each of which leads from one consistent
+/// state to the next.
+/// </summary>
 internal sealed class KeyValueClient(RaftClient client)
 {
     private const int CopyAttempts = 3;
@@ -33,7 +36,7 @@ internal sealed class KeyValueClient(RaftClient client)
         return (KeyValueAnswer.Decode(BytesOf(result)) as T ?? throw Foreign(result, Outcome.NotDone), index);
     }
 
-    /// <summary>Reads the keys with a prefix as of one index. The servers hold no state for the reader.</summary>
+    /// <summary>Reads all keys with a prefix as of a single log index. The servers keep no state for the reader.</summary>
     public async Task<KeyValueCopy> CopyAsync(ReadOnlyMemory<byte> prefix, CancellationToken cancellation)
     {
         for (var attempt = 0; attempt < CopyAttempts; attempt++)
@@ -48,7 +51,7 @@ internal sealed class KeyValueClient(RaftClient client)
             Outcome.NotDone, CopyAttempts, "no server told what changed while the keys were read; raise raft.watch.max-bytes"));
     }
 
-    /// <summary>A step for each command after an index that changed keys with a prefix.</summary>
+    /// <summary>Yields one batch for each command after an index that changed keys with a prefix.</summary>
     public async IAsyncEnumerable<ImmutableArray<KeyChange>> WatchAsync(
         ReadOnlyMemory<byte> prefix, long after, [EnumeratorCancellation] CancellationToken cancellation)
     {
@@ -62,7 +65,10 @@ internal sealed class KeyValueClient(RaftClient client)
         }
     }
 
-    /// <summary>Keeps a copy up to date, and tells each step after it is made. The first one comes even if it is empty.</summary>
+    /// <summary>
+    /// Keeps a local copy up to date, and yields each batch after applying it. The first batch is yielded even if it is
+    /// empty.
+    /// </summary>
     public async IAsyncEnumerable<ImmutableArray<KeyChange>> FollowAsync(
         ReadOnlyMemory<byte> prefix, KeyValueCopy copy, [EnumeratorCancellation] CancellationToken cancellation)
     {
@@ -120,8 +126,9 @@ internal sealed class KeyValueClient(RaftClient client)
     }
 
     /// <summary>
-    /// Each page is of a later index than the one before, so the changes in between are replayed over the copy. That is done
-    /// after every page: a busy server does not remember its changes for as long as a large copy takes.
+    /// Reads the keys page by page. Each page is read at a later index than the previous one, so the changes in between are
+    /// replayed onto the copy. This happens after every page, because a busy server does not retain changes for as long as a
+    /// large copy takes.
     /// </summary>
     private async Task<KeyValueCopy?> TryCopyAsync(ReadOnlyMemory<byte> prefix, CancellationToken cancellation)
     {
@@ -147,7 +154,7 @@ internal sealed class KeyValueClient(RaftClient client)
         var read = new Read(KeyValueQuery.Page(prefix, after).Encode());
         var (page, index) = await ReadAsync<KeyValueAnswer.Page>(read, cancellation).ConfigureAwait(false);
 
-        // A slot counts its commands by its own indexes, and the answer has the partition's.
+        // A slot numbers its commands with its own indexes, whereas the response carries the partition's index.
         copy.Index = PartitionClient.IsSlotClient(client) ? page.LastCommand : index;
         foreach (var entry in page.Entries)
         {
@@ -157,7 +164,9 @@ internal sealed class KeyValueClient(RaftClient client)
         return page;
     }
 
-    /// <summary>Plays the changes between two indexes over a copy; false if no server tells them in time.</summary>
+    /// <summary>
+    /// Replays the changes between two indexes onto a copy. Returns false if no server supplies them in time.
+    /// </summary>
     private async Task<bool> TryCatchUpAsync(
         KeyValueCopy copy, ReadOnlyMemory<byte> prefix, long after, long last, CancellationToken cancellation)
     {
@@ -165,7 +174,7 @@ internal sealed class KeyValueClient(RaftClient client)
         timeout.CancelAfter(CatchUpTimeout);
         try
         {
-            // These changes are committed, so another server has them if this one is behind: do not wait for it.
+            // Do not long-poll: these changes are committed, so another server has them if this one lags.
             var reads = client.ReadChangesAsync(after + 1, prefix, TimeSpan.Zero, timeout.Token);
             await foreach (var read in reads.ConfigureAwait(false))
             {

@@ -2,15 +2,15 @@ using Raft.Collections.KeyValue;
 
 namespace Raft.Collections.Client;
 
-/// <summary>A client's copy of some of the store's keys.</summary>
+/// <summary>A client-side copy of a subset of the store's keys.</summary>
 internal sealed class KeyValueCopy
 {
     private SortedSet<KeyValueEntry> _entries = new(KeyOrder.Instance);
 
-    /// <summary>In the order of the keys' bytes.</summary>
+    /// <summary>The entries, ordered by key bytes.</summary>
     public IReadOnlyCollection<KeyValueEntry> Entries => _entries;
 
-    /// <summary>The place in the log at which it was read.</summary>
+    /// <summary>The log index at which the copy was read.</summary>
     public long Index { get; set; }
 
     public void Apply(KeyChange change)
@@ -18,15 +18,15 @@ internal sealed class KeyValueCopy
         _entries.Remove(KeyValueEntry.Probe(change.Key));
         if (change.Value is { } value)
         {
-            // Copies, because a slice would keep its whole message in memory.
+            // Copy the bytes, because a slice would keep its whole message in memory.
             _entries.Add(new KeyValueEntry(change.Key.ToArray(), value.ToArray(), change.Index));
         }
     }
 
-    /// <summary>Takes over another copy's entries, and returns the changes that lead to them, in the order of versions.</summary>
+    /// <summary>Replaces the entries with those of a newer copy, and returns the differences in version order.</summary>
     public ImmutableArray<KeyChange> Become(KeyValueCopy newer)
     {
-        // An imported state has the versions of another log, so a version alone does not tell.
+        // Compare the values too, because an imported state has versions from another log.
         ImmutableArray<KeyChange> changes =
         [
             .. newer._entries

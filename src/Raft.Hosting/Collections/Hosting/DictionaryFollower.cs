@@ -5,12 +5,14 @@ using Raft.Collections.Client;
 
 namespace Raft.Collections.Hosting;
 
-/// <summary>Shows a dictionary to a part of the host, at first and after each change, for as long as the host runs.</summary>
-/// <param name="client">The client of its group.</param>
-/// <param name="name">Its name.</param>
-/// <param name="delaysStart">Whether hosted services start only after it was shown once.</param>
-/// <param name="changed">The part.</param>
-/// <param name="logger">The log.</param>
+/// <summary>
+/// A background service that passes a dictionary's contents to a callback, initially and after every change.
+/// </summary>
+/// <param name="client">The client of the dictionary's group.</param>
+/// <param name="name">The dictionary's name.</param>
+/// <param name="delaysStart">Whether hosted services start only after the callback has run once.</param>
+/// <param name="changed">The callback.</param>
+/// <param name="logger">The logger.</param>
 internal sealed partial class DictionaryFollower(
     RaftClient client, string name, bool delaysStart, Func<KeyValueCopy, CancellationToken, Task> changed, ILogger logger)
     : BackgroundService, IHostedLifecycleService
@@ -35,7 +37,7 @@ internal sealed partial class DictionaryFollower(
         }
     }
 
-    /// <summary>It runs already.</summary>
+    /// <summary>Does nothing, because <see cref="StartingAsync"/> has already started the service.</summary>
     public override Task StartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
     public Task StartedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
@@ -82,7 +84,8 @@ internal sealed partial class DictionaryFollower(
         }
         catch (Exception cause) when (!stopping.IsCancellationRequested)
         {
-            // A wrong value reaches all servers at once. If it ended them, nobody could correct it.
+            // An invalid value reaches all servers at once. If it crashed them, no server would remain to accept a
+            // correction.
             LogRefused(logger, name, cause);
         }
 

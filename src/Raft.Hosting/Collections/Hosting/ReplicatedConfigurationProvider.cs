@@ -5,17 +5,19 @@ using Raft.Collections.Client;
 namespace Raft.Collections.Hosting;
 
 /// <summary>
-/// Settings from a dictionary. It is empty until the host starts, because the group's server needs the configuration first.
+/// A configuration provider backed by a replicated dictionary. It is empty until the host starts, because the group's server
+/// itself needs the configuration to start.
 /// </summary>
 internal sealed class ReplicatedConfigurationProvider : ConfigurationProvider, IConfigurationSource
 {
     public IConfigurationProvider Build(IConfigurationBuilder builder) => this;
 
-    /// <summary>Takes all settings at once, and tells those who listen.</summary>
-    /// <exception cref="AggregateException">A listener has thrown; all have been told.</exception>
+    /// <summary>Replaces all settings atomically, and notifies the change listeners.</summary>
+    /// <exception cref="AggregateException">A listener threw an exception; all listeners were still notified.</exception>
     public void Replace(KeyValueCopy copy)
     {
-        // Settings ignore case and keys do not. Of two spellings the later write counts, in every process.
+        // Configuration keys are case-insensitive, but dictionary keys are not. If two differ only in case, the later write
+        // wins in every process.
         var data = new Dictionary<string, string?>(StringComparer.OrdinalIgnoreCase);
         foreach (var entry in copy.Entries.OrderBy(static entry => entry.Version))
         {

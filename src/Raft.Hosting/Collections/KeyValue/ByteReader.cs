@@ -3,15 +3,15 @@ using System.Buffers.Binary;
 namespace Raft.Collections.KeyValue;
 
 /// <summary>
-/// Reads what <see cref="ByteWriter"/> wrote. It never reads beyond the end, and checks each length against the bytes that
-/// are left. Instead of throwing, each method returns false, because committed bytes cannot be sent back.
+/// Reads data written by <see cref="ByteWriter"/>, checking every length against the remaining bytes. Methods return false
+/// instead of throwing, because a malformed command is already committed and must still produce a result.
 /// </summary>
 internal ref struct ByteReader(ReadOnlyMemory<byte> source)
 {
     private readonly ReadOnlyMemory<byte> _source = source;
     private int _position;
 
-    /// <summary>Whether every byte was read.</summary>
+    /// <summary>Whether all bytes have been read.</summary>
     public readonly bool AtEnd => _position == _source.Length;
 
     public bool TryReadByte(out byte value)
@@ -40,7 +40,10 @@ internal ref struct ByteReader(ReadOnlyMemory<byte> source)
         return read;
     }
 
-    /// <summary>Reads a byte string whose length is between two bounds. It is a part of the source, not a copy.</summary>
+    /// <summary>
+    /// Reads a length-prefixed byte string whose length is within the given bounds. The result is a slice of the source, not
+    /// a copy.
+    /// </summary>
     public bool TryReadBytes(int minimum, int maximum, out ReadOnlyMemory<byte> bytes)
     {
         bytes = default;

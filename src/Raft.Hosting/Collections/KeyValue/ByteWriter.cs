@@ -2,13 +2,15 @@ using System.Buffers.Binary;
 
 namespace Raft.Collections.KeyValue;
 
-/// <summary>Fills an array of exactly the right size. Integers are little-endian; a byte string follows its length.</summary>
+/// <summary>
+/// Writes into a buffer of exactly the required size. Integers are little-endian, and byte strings are length-prefixed.
+/// </summary>
 internal ref struct ByteWriter(Span<byte> target)
 {
     private readonly Span<byte> _target = target;
     private int _position;
 
-    /// <summary>How many bytes <see cref="WriteBytes"/> writes for a byte string.</summary>
+    /// <summary>Returns the number of bytes that <see cref="WriteBytes"/> writes for a byte string.</summary>
     public static int SizeOf(ReadOnlySpan<byte> bytes) => sizeof(int) + bytes.Length;
 
     public void WriteByte(byte value) => _target[_position++] = value;

@@ -1,6 +1,6 @@
 namespace Raft.Collections.KeyValue;
 
-/// <summary>The answer to a <see cref="KeyValueQuery"/>.</summary>
+/// <summary>The result of a <see cref="KeyValueQuery"/>.</summary>
 internal abstract record KeyValueAnswer
 {
     private const byte FormatVersion = 1;
@@ -13,29 +13,31 @@ internal abstract record KeyValueAnswer
     {
     }
 
-    /// <summary>The answer to get.</summary>
-    /// <param name="Version">The key's version; 0 if it does not exist.</param>
-    /// <param name="Bytes">Its value.</param>
+    /// <summary>The result of a get query.</summary>
+    /// <param name="Version">The key's version, or 0 if the key does not exist.</param>
+    /// <param name="Bytes">The key's value.</param>
     public sealed record Value(long Version, ReadOnlyMemory<byte> Bytes) : KeyValueAnswer
     {
         public bool Exists => Version > 0;
     }
 
-    /// <summary>The answer to count.</summary>
-    /// <param name="KeyCount">How many keys there are.</param>
-    /// <param name="Bytes">How many bytes keys and values have together.</param>
+    /// <summary>The result of a count query.</summary>
+    /// <param name="KeyCount">The number of keys.</param>
+    /// <param name="Bytes">The total size of all keys and values.</param>
     public sealed record Count(long KeyCount, long Bytes) : KeyValueAnswer;
 
-    /// <summary>The answer to list.</summary>
-    /// <param name="Entries">The keys, in the order of their bytes, and their versions.</param>
-    /// <param name="Truncated">Whether more follow.</param>
+    /// <summary>The result of a list query.</summary>
+    /// <param name="Entries">The keys and their versions, ordered by key bytes.</param>
+    /// <param name="Truncated">Whether more keys follow.</param>
     public sealed record KeyList(ImmutableArray<ListedKey> Entries, bool Truncated) : KeyValueAnswer;
 
-    /// <summary>The answer to page.</summary>
-    /// <param name="Entries">The entries, in the order of their keys' bytes.</param>
-    /// <param name="Truncated">Whether more follow.</param>
-    /// <param name="LastCommand">The index up to which this server has told its changes. A read's own index may be that of an
-    /// entry without a command, which a watcher would wait for in vain.</param>
+    /// <summary>The result of a page query.</summary>
+    /// <param name="Entries">The entries, ordered by key bytes.</param>
+    /// <param name="Truncated">Whether more entries follow.</param>
+    /// <param name="LastCommand">
+    /// The last index that this server has published to its change feed. The read's own index may belong to an entry without
+    /// a command, which a watcher would wait for forever.
+    /// </param>
     public sealed record Page(ImmutableArray<KeyValueEntry> Entries, bool Truncated, long LastCommand) : KeyValueAnswer;
 
     public byte[] Encode()
@@ -92,7 +94,7 @@ internal abstract record KeyValueAnswer
         return bytes;
     }
 
-    /// <summary>Reads an answer; null if the bytes are not one.</summary>
+    /// <summary>Decodes a query result, or returns null if the bytes are malformed.</summary>
     public static KeyValueAnswer? Decode(ReadOnlyMemory<byte> bytes)
     {
         var reader = new ByteReader(bytes);
@@ -158,7 +160,5 @@ internal abstract record KeyValueAnswer
     }
 }
 
-/// <summary>A key in a list.</summary>
-/// <param name="Key">The key.</param>
-/// <param name="Version">Its version.</param>
+/// <summary>A key and its version in the result of a list query.</summary>
 internal readonly record struct ListedKey(ReadOnlyMemory<byte> Key, long Version);

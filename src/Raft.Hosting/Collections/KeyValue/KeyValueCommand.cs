@@ -1,6 +1,6 @@
 namespace Raft.Collections.KeyValue;
 
-/// <summary>A command's operation. The numbers are part of the command format.</summary>
+/// <summary>A command's operation. The numeric values are part of the command format.</summary>
 internal enum KeyValueCommandKind : byte
 {
     /// <summary>Sets a key's value.</summary>
@@ -9,15 +9,15 @@ internal enum KeyValueCommandKind : byte
     /// <summary>Removes a key.</summary>
     Delete = 2,
 
-    /// <summary>Changes nothing: it is there for its condition, in a transaction.</summary>
+    /// <summary>Only evaluates a condition as part of a transaction, and changes nothing.</summary>
     Check = 3,
 }
 
-/// <summary>A change of one key, with or without a condition.</summary>
-/// <param name="Kind">Its kind.</param>
-/// <param name="Key">The key that it changes.</param>
+/// <summary>A change to one key, optionally conditional.</summary>
+/// <param name="Kind">The operation.</param>
+/// <param name="Key">The key to change.</param>
 /// <param name="Value">The value of a put.</param>
-/// <param name="Condition">The condition that the key must fulfil.</param>
+/// <param name="Condition">The condition that the key must satisfy.</param>
 internal readonly record struct KeyValueCommand(
     KeyValueCommandKind Kind,
     ReadOnlyMemory<byte> Key,

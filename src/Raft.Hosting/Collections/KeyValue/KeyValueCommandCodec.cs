@@ -1,13 +1,13 @@
 namespace Raft.Collections.KeyValue;
 
 /// <summary>
-/// A command as bytes: format version, kind, kind of condition, key, the condition's version or value, and the value of a
-/// put. Logs keep these bytes for years: another layout needs another version. The error texts become results that all
-/// replicas must agree on, so they belong to the version too.
+/// Encodes and decodes commands. The layout is: format version, command kind, condition kind, key, the condition's version or
+/// value, and the value of a put. Logs store these bytes indefinitely, so a new layout requires a new format version. The
+/// error messages become command results that must be identical on all replicas, so they are part of the format too.
 /// </summary>
 internal static class KeyValueCommandCodec
 {
-    /// <summary>The first byte.</summary>
+    /// <summary>The format version, stored in the first byte.</summary>
     public const byte FormatVersion = 1;
 
     public static byte[] Encode(in KeyValueCommand command)
@@ -45,10 +45,12 @@ internal static class KeyValueCommandCodec
         return bytes;
     }
 
-    /// <summary>Reads a command. Its parts are slices of the bytes, not copies.</summary>
-    /// <param name="bytes">The bytes.</param>
-    /// <param name="command">The command.</param>
-    /// <param name="error">The problem with the bytes. The same on each replica, because it depends only on them.</param>
+    /// <summary>Decodes a command. Its fields are slices of the input, not copies.</summary>
+    /// <param name="bytes">The encoded command.</param>
+    /// <param name="command">The decoded command.</param>
+    /// <param name="error">
+    /// The reason why decoding failed. It depends only on the input, so it is identical on every replica.
+    /// </param>
     public static bool TryDecode(ReadOnlyMemory<byte> bytes, out KeyValueCommand command, out string error)
     {
         command = default;

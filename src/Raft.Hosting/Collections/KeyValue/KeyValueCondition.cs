@@ -1,6 +1,6 @@
 namespace Raft.Collections.KeyValue;
 
-/// <summary>The thing that a condition compares. The numbers are part of the command format.</summary>
+/// <summary>The kind of a command's condition. The numeric values are part of the command format.</summary>
 internal enum ConditionKind : byte
 {
     /// <summary>No condition.</summary>
@@ -12,17 +12,17 @@ internal enum ConditionKind : byte
     /// <summary>The key must exist.</summary>
     Present = 2,
 
-    /// <summary>The key must exist in a given version.</summary>
+    /// <summary>The key must exist with a given version.</summary>
     Version = 3,
 
     /// <summary>The key must exist with a given value.</summary>
     Value = 4,
 }
 
-/// <summary>The condition under which a command changes a key. It makes a put or a delete a compare-and-set.</summary>
-/// <param name="Kind">The thing to compare.</param>
-/// <param name="Version">The version, with <see cref="ConditionKind.Version"/>.</param>
-/// <param name="Value">The value, with <see cref="ConditionKind.Value"/>.</param>
+/// <summary>The condition under which a command changes a key. It turns a put or delete into a compare-and-set.</summary>
+/// <param name="Kind">The kind of condition.</param>
+/// <param name="Version">The expected version, for <see cref="ConditionKind.Version"/>.</param>
+/// <param name="Value">The expected value, for <see cref="ConditionKind.Value"/>.</param>
 internal readonly record struct KeyValueCondition(ConditionKind Kind, long Version = 0, ReadOnlyMemory<byte> Value = default)
 {
     public static readonly KeyValueCondition None = new(ConditionKind.None);
@@ -33,7 +33,10 @@ internal readonly record struct KeyValueCondition(ConditionKind Kind, long Versi
 
     public static KeyValueCondition VersionIs(long version) => new(ConditionKind.Version, Version: version);
 
-    /// <summary>The condition that a dictionary's user means by a version.</summary>
+    /// <summary>
+    /// Converts a dictionary's expected version to a condition: null means no condition, and 0 means that the key must not
+    /// exist.
+    /// </summary>
     public static KeyValueCondition Of(long? version) => version switch
     {
         null => None,
@@ -43,7 +46,7 @@ internal readonly record struct KeyValueCondition(ConditionKind Kind, long Versi
 
     public static KeyValueCondition ValueIs(ReadOnlyMemory<byte> value) => new(ConditionKind.Value, Value: value);
 
-    /// <summary>Whether the condition holds for a key's present entry; null if the key does not exist.</summary>
+    /// <summary>Evaluates the condition against a key's current entry, which is null if the key does not exist.</summary>
     public bool HoldsFor(KeyValueEntry? current) => Kind switch
     {
         ConditionKind.None => true,

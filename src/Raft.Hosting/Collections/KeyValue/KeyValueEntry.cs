@@ -1,12 +1,12 @@
 namespace Raft.Collections.KeyValue;
 
-/// <summary>A key with its value. Immutable, so that a snapshot may share it with the state.</summary>
+/// <summary>A key with its value and version. It is immutable, so that snapshots can share it with the live state.</summary>
 /// <param name="Key">The key.</param>
-/// <param name="Value">Its value.</param>
-/// <param name="Version">The log index of the command that wrote it.</param>
+/// <param name="Value">The value.</param>
+/// <param name="Version">The log index of the command that wrote the value.</param>
 internal sealed record KeyValueEntry(ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte> Value, long Version)
 {
-    /// <summary>An entry to search for a key with.</summary>
+    /// <summary>Creates a placeholder entry for looking up a key.</summary>
     public static KeyValueEntry Probe(ReadOnlyMemory<byte> key) => new(key, default, 0);
 }
 

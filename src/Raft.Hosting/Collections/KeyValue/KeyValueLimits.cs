@@ -6,32 +6,33 @@ namespace Raft.Collections.KeyValue;
 /// </summary>
 internal static class KeyValueLimits
 {
-    /// <summary>A key has 1 to this many bytes.</summary>
+    /// <summary>The maximum size of a key, in bytes. Keys cannot be empty.</summary>
     public const int MaxKeyBytes = 1024 * 1024;
 
-    /// <summary>A value has 0 to this many bytes.</summary>
+    /// <summary>The maximum size of a value, in bytes. Values can be empty.</summary>
     public const int MaxValueBytes = 1024 * 1024;
 
     /// <summary>
-    /// A value to compare with has 0 to this many bytes. Smaller than a value, because a command holds it beside a key and a
-    /// value. To compare larger values, compare their versions.
+    /// The maximum size of a condition's expected value, in bytes. It is smaller than a value, because the command also
+    /// contains a key and a value. Compare versions for larger values.
     /// </summary>
     public const int MaxExpectedValueBytes = 64 * 1024;
 
-    /// <summary>The largest command: key, value, expected value, and the fields around them.</summary>
+    /// <summary>The maximum size of a command: key, value, expected value and framing.</summary>
     public const int MaxCommandBytes = MaxKeyBytes + MaxValueBytes + MaxExpectedValueBytes + 64;
 
-    /// <summary>A transaction names at most this many keys.</summary>
+    /// <summary>The maximum number of keys in a transaction.</summary>
     public const int MaxTransactionKeys = 1000;
 
     /// <summary>
-    /// One page holds at most this many bytes of keys and values, but always one key. It fits into Akka.Remote's default frame.
+    /// The maximum total size of the keys and values in a page, chosen to fit Akka.Remote's default frame size. A page
+    /// includes its first entry even if that is larger.
     /// </summary>
     public const int MaxPageBytes = 64 * 1024;
 
-    /// <summary>One list answer names at most this many keys.</summary>
+    /// <summary>The maximum number of keys in a list result.</summary>
     public const int MaxListedKeys = 1000;
 
-    /// <summary>One list answer holds at most this many bytes of keys, but always one key.</summary>
+    /// <summary>The maximum total size of the keys in a list result, which always includes its first key.</summary>
     public const int MaxListedBytes = 1024 * 1024;
 }

@@ -1,16 +1,16 @@
 namespace Raft.Collections.KeyValue;
 
-/// <summary>Lists keys with a prefix, page by page. It seeks to the first key instead of visiting all keys.</summary>
+/// <summary>Lists keys by prefix, page by page. It seeks to the first match instead of scanning all keys.</summary>
 internal static class KeyValueList
 {
-    /// <summary>Lists the keys that begin with a prefix and come after a key, as many as the limits allow.</summary>
+    /// <summary>Lists the keys that have the query's prefix and sort after its start key, up to the size limits.</summary>
     public static KeyValueAnswer.KeyList Keys(ImmutableSortedSet<KeyValueEntry> entries, KeyValueQuery query)
     {
         var (listed, truncated) = Take(entries, query, KeyValueLimits.MaxListedBytes, static entry => entry.Key.Length);
         return new([.. listed.Select(static entry => new ListedKey(entry.Key, entry.Version))], truncated);
     }
 
-    /// <summary>Does the same with their values.</summary>
+    /// <summary>Lists keys like <see cref="Keys"/>, but includes their values.</summary>
     public static KeyValueAnswer.Page Page(ImmutableSortedSet<KeyValueEntry> entries, KeyValueQuery query, long lastCommand)
     {
         var (listed, truncated) =

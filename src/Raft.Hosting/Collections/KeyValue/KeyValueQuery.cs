@@ -1,26 +1,26 @@
 namespace Raft.Collections.KeyValue;
 
-/// <summary>The kinds of queries. The numbers are part of the query format.</summary>
+/// <summary>The kind of a query. The numeric values are part of the query format.</summary>
 internal enum KeyValueQueryKind : byte
 {
-    /// <summary>One key's value.</summary>
+    /// <summary>Reads one key's value.</summary>
     Get = 1,
 
-    /// <summary>How many keys there are.</summary>
+    /// <summary>Counts the keys.</summary>
     Count = 2,
 
-    /// <summary>The keys that begin with some bytes.</summary>
+    /// <summary>Lists the keys with a prefix.</summary>
     List = 3,
 
-    /// <summary>The same with their values.</summary>
+    /// <summary>Lists the keys with a prefix, including their values.</summary>
     Page = 4,
 }
 
-/// <summary>A question to the state machine.</summary>
+/// <summary>A query of the key-value state machine.</summary>
 /// <param name="Kind">The kind of query.</param>
-/// <param name="Key">The key, or the prefix of a list (which may be empty).</param>
-/// <param name="After">A list begins after this key; empty: at the first key.</param>
-/// <param name="Limit">A list names at most this many keys.</param>
+/// <param name="Key">The key, or the prefix to list, which may be empty.</param>
+/// <param name="After">The key after which a list starts; empty to start at the first key.</param>
+/// <param name="Limit">The maximum number of keys to list.</param>
 internal readonly record struct KeyValueQuery(
     KeyValueQueryKind Kind,
     ReadOnlyMemory<byte> Key,
@@ -51,8 +51,10 @@ internal readonly record struct KeyValueQuery(
         return bytes;
     }
 
-    /// <summary>Reads a query.</summary>
-    /// <exception cref="FormatException">The bytes are not a query. The client is told; a query changes nothing.</exception>
+    /// <summary>Decodes a query.</summary>
+    /// <exception cref="FormatException">
+    /// The bytes are not a valid query. Throwing is safe: a query changes nothing, and the error is returned to the client.
+    /// </exception>
     public static KeyValueQuery Decode(ReadOnlyMemory<byte> bytes)
     {
         var reader = new ByteReader(bytes);

@@ -3,8 +3,8 @@ using Raft.Actors.StateMachine;
 
 namespace Raft.Collections.KeyValue;
 
-/// <summary>Rebuilds the entries from the blocks of a <see cref="KeyValueSnapshot"/>, and checks each one.</summary>
-/// <param name="complete">Takes the entries, and the number of bytes of their keys and values, as the new state.</param>
+/// <summary>Rebuilds and validates the entries from the blocks of a <see cref="KeyValueSnapshot"/>.</summary>
+/// <param name="complete">Installs the entries as the new state, given the total size of their keys and values.</param>
 internal sealed class KeyValueRestore(Action<ImmutableSortedSet<KeyValueEntry>.Builder, long> complete) : IStateMachineRestore
 {
     private readonly ImmutableSortedSet<KeyValueEntry>.Builder _entries = ImmutableSortedSet.CreateBuilder(KeyOrder.Instance);
@@ -43,7 +43,7 @@ internal sealed class KeyValueRestore(Action<ImmutableSortedSet<KeyValueEntry>.B
     {
         Check();
 
-        // Freezing visits each new node. Otherwise the next TakeSnapshot would visit all of them while commands wait.
+        // Freeze the tree now, which visits every new node. Otherwise the next TakeSnapshot would do so while commands wait.
         _ = _entries.ToImmutable();
         complete(_entries, _bytes);
     }
@@ -51,7 +51,7 @@ internal sealed class KeyValueRestore(Action<ImmutableSortedSet<KeyValueEntry>.B
     /// <inheritdoc />
     public void Dispose()
     {
-        // Nothing to release: the garbage collector takes the entries.
+        // There is nothing to release: the entries are garbage-collected.
     }
 
     private static long ReadHeader(ReadOnlySpan<byte> block)
@@ -68,7 +68,7 @@ internal sealed class KeyValueRestore(Action<ImmutableSortedSet<KeyValueEntry>.B
         return BinaryPrimitives.ReadInt64LittleEndian(block[4..]);
     }
 
-    /// <summary>Reads the entry at the beginning of a block, and returns its length there.</summary>
+    /// <summary>Reads the entry at the start of a block, and returns its encoded length.</summary>
     private int TakeEntry(ReadOnlySpan<byte> block)
     {
         if (block.Length < KeyValueSnapshot.EntryHeaderBytes)

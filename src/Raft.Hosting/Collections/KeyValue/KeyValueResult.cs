@@ -2,30 +2,30 @@ using System.Text;
 
 namespace Raft.Collections.KeyValue;
 
-/// <summary>The outcome of a command. The numbers are part of the result format.</summary>
+/// <summary>The outcome of a command. The numeric values are part of the result format.</summary>
 internal enum KeyValueResultKind : byte
 {
-    /// <summary>The value is set.</summary>
+    /// <summary>The value was written.</summary>
     Written = 1,
 
     /// <summary>The key was deleted, or did not exist.</summary>
     Deleted = 2,
 
-    /// <summary>The condition did not hold; nothing has changed.</summary>
+    /// <summary>The condition failed; nothing was changed.</summary>
     ConditionFailed = 3,
 
-    /// <summary>The command's bytes cannot be read; nothing has changed.</summary>
+    /// <summary>The command could not be decoded; nothing was changed.</summary>
     Malformed = 4,
 
-    /// <summary>All conditions of a transaction held, and its changes are made.</summary>
+    /// <summary>All conditions of a transaction held, and its changes were applied.</summary>
     Committed = 5,
 }
 
 /// <summary>A command's result.</summary>
 /// <param name="Kind">The outcome.</param>
-/// <param name="Existed">Whether the key existed before.</param>
-/// <param name="Version">The key's version now; 0 if it does not exist.</param>
-/// <param name="Reason">With <see cref="KeyValueResultKind.Malformed"/>: what is wrong; otherwise empty.</param>
+/// <param name="Existed">Whether the key existed before the command.</param>
+/// <param name="Version">The key's version after the command, or 0 if the key does not exist.</param>
+/// <param name="Reason">The error message for <see cref="KeyValueResultKind.Malformed"/>; otherwise empty.</param>
 internal sealed record KeyValueResult(KeyValueResultKind Kind, bool Existed, long Version, string Reason = "")
 {
     private const byte FormatVersion = 1;
@@ -44,7 +44,7 @@ internal sealed record KeyValueResult(KeyValueResultKind Kind, bool Existed, lon
         return bytes;
     }
 
-    /// <summary>Reads a result; null if the bytes are not one.</summary>
+    /// <summary>Decodes a result, or returns null if the bytes are malformed.</summary>
     public static KeyValueResult? Decode(ReadOnlyMemory<byte> bytes)
     {
         var reader = new ByteReader(bytes);

@@ -5,8 +5,8 @@ using Raft.Actors.StateMachine;
 namespace Raft.Collections.KeyValue;
 
 /// <summary>
-/// The entries at one point in time. The first block holds "RKV", the format version and the number of entries. The other
-/// blocks hold whole entries, each with its version, key and value, in the order of the keys.
+/// A point-in-time snapshot of the entries. The first block holds "RKV", the format version and the number of entries. The
+/// other blocks hold whole entries (version, key and value) in key order.
 /// </summary>
 internal sealed class KeyValueSnapshot(ImmutableSortedSet<KeyValueEntry> entries) : ICanonicalSnapshot
 {
@@ -47,7 +47,7 @@ internal sealed class KeyValueSnapshot(ImmutableSortedSet<KeyValueEntry> entries
     /// <inheritdoc />
     public void Dispose()
     {
-        // Nothing to release: the garbage collector takes the set.
+        // There is nothing to release: the set is garbage-collected.
     }
 
     private static void Write(ArrayBufferWriter<byte> block, KeyValueEntry entry)

@@ -3,10 +3,14 @@ using Raft.Actors.Watching;
 
 namespace Raft.Collections.KeyValue;
 
-/// <summary>The state of a group's dictionaries, and of Raft.Host: keys and values that are bytes, in memory.</summary>
+/// <summary>
+/// An in-memory key-value state machine whose keys and values are bytes. It stores the replicated dictionaries and the data
+/// of Raft.Host.
+/// </summary>
 /// <remarks>
-/// It builds a sorted immutable set of entries: a change costs as much as in a tree, and iteration has the same order on all
-/// replicas. A snapshot is the builder's present set; later changes copy parts of it instead of writing to it.
+/// The entries form an immutable sorted set, so a change takes O(log n) time and all replicas iterate in the same order. A
+/// snapshot shares the current set; later changes copy the affected nodes instead of modifying them.
+/// <para>Instances are not thread-safe. The server never calls a state machine concurrently.</para>
 /// </remarks>
 public sealed class KeyValueStateMachine : IStateMachine, IRestoreObserver
 {
@@ -14,11 +18,13 @@ public sealed class KeyValueStateMachine : IStateMachine, IRestoreObserver
     private ImmutableSortedSet<KeyValueEntry>.Builder _entries = ImmutableSortedSet.CreateBuilder(KeyOrder.Instance);
     private long _bytes;
 
-    /// <summary>Makes an empty one.</summary>
-    /// <param name="feed">Is told of every change. Start the server with the same feed.</param>
+    /// <summary>Initializes an empty store.</summary>
+    /// <param name="feed">The feed to which every change is published. Start the server with the same feed.</param>
     public KeyValueStateMachine(ChangeFeed feed) => _feed = feed ?? throw new ArgumentNullException(nameof(feed));
 
-    /// <summary>Makes one that nobody watches, and whose pages nobody joins.</summary>
+    /// <summary>
+    /// Initializes a store without a change feed, which supports neither watches nor consistent multi-page reads.
+    /// </summary>
     internal KeyValueStateMachine()
     {
     }
@@ -81,8 +87,8 @@ public sealed class KeyValueStateMachine : IStateMachine, IRestoreObserver
         new(KeyValueResultKind.Malformed, Existed: false, Version: 0, reason);
 
     /// <summary>
-    /// The change that watchers are told. It uses the state's own bytes, because the command's bytes are part of a log
-    /// entry's buffer.
+    /// Returns the change to publish to watchers, if any. It references the stored bytes, because the command's bytes are
+    /// part of a log entry's buffer.
     /// </summary>
     private KeyChange? ChangeOf(KeyValueResult result, in KeyValueCommand command, long index) => result switch
     {
@@ -141,7 +147,7 @@ public sealed class KeyValueStateMachine : IStateMachine, IRestoreObserver
             return new KeyValueResult(KeyValueResultKind.Deleted, existed, 0);
         }
 
-        // Copies, because the decoded bytes are part of a log entry's buffer and would keep all of it in memory.
+        // Copy the bytes, because the decoded slices would keep the log entry's whole buffer in memory.
         var entry = new KeyValueEntry(current?.Key ?? command.Key.ToArray(), command.Value.ToArray(), index);
         _entries.Add(entry);
         _bytes += Size(entry);

@@ -1,12 +1,13 @@
 namespace Raft.Collections.KeyValue;
 
 /// <summary>
-/// Several commands that are carried out together or not at all, as bytes: format version, <see cref="Kind"/>, their number,
-/// and each as <see cref="KeyValueCommandCodec"/> writes it. Each key occurs once, so their order means nothing.
+/// Encodes and decodes a list of commands that is applied atomically. The layout is: format version, <see cref="Kind"/>, the
+/// number of commands, and each command as encoded by <see cref="KeyValueCommandCodec"/>. Each key occurs only once, so the
+/// order is irrelevant.
 /// </summary>
 internal static class KeyValueTransaction
 {
-    // In the place of a KeyValueCommandKind.
+    // Stored in the byte where a single command has its KeyValueCommandKind.
     private const byte Kind = 128;
 
     public static bool Is(ReadOnlySpan<byte> bytes) => bytes is [KeyValueCommandCodec.FormatVersion, Kind, ..];
@@ -27,7 +28,9 @@ internal static class KeyValueTransaction
         return bytes;
     }
 
-    /// <summary>Reads bytes for which <see cref="Is"/> holds. The error is the same on each replica.</summary>
+    /// <summary>
+    /// Decodes bytes for which <see cref="Is"/> returns true. The error message is identical on every replica.
+    /// </summary>
     public static bool TryDecode(ReadOnlyMemory<byte> bytes, out ImmutableArray<KeyValueCommand> commands, out string error)
     {
         commands = [];

@@ -7,20 +7,25 @@ using Raft.Coordination.Messages;
 namespace Raft.Coordination.Client;
 
 /// <summary>
-/// This process's locks, leases, elections, semaphores and counters in a group whose state machine is a
-/// <see cref="Coordinator"/>. Have one per process: it renews all that it holds with one command.
+/// A client for distributed locks, leases, leader elections, semaphores and counters in a group whose state machine is a
+/// <see cref="Coordinator"/>.
 /// </summary>
-/// <example><code>
+/// <remarks>
+/// Use one instance per process, because it renews everything that it holds with a single command. Instances are thread-safe.
+/// </remarks>
+/// <example>
+/// <code>
 /// await using var coordination = new CoordinationClient(client);
 /// await using var held = await coordination.AcquireAsync("invoices", waitUpTo: TimeSpan.FromSeconds(10));
 /// if (held is not null)
 /// {
 ///     await WriteAsync(held.Token, held.Lost);
 /// }
-/// </code></example>
+/// </code>
+/// </example>
 public sealed class CoordinationClient : IAsyncDisposable
 {
-    // Never change it or the hash: two releases would then look for one lock in two places.
+    // Never change this number or the hash function: two releases would then map the same lock to different slots.
     private const int PartitionedLanes = 32;
 
     private readonly Lane[] _lanes;
@@ -32,22 +37,23 @@ public sealed class CoordinationClient : IAsyncDisposable
     private long _lastTicket;
     private int _isStopped;
 
-    /// <summary>Makes a client; nothing is sent yet.</summary>
-    /// <param name="client">The group's client.</param>
-    /// <param name="settings">How long this process may be away and keep what it holds; null: the defaults.</param>
-    /// <exception cref="Actors.Settings.RaftConfigurationException">A setting is wrong.</exception>
+    /// <summary>Initializes a client without contacting the group.</summary>
+    /// <param name="client">The client of the coordinator's group.</param>
+    /// <param name="settings">The time to live and timeouts; <see langword="null"/> for the defaults.</param>
+    /// <exception cref="Actors.Settings.RaftConfigurationException">A setting is invalid.</exception>
     public CoordinationClient(RaftClient client, CoordinationSettings? settings = null)
         : this(new CoordinationGroup(client), settings ?? new(), TimeProvider.System, NewName)
     {
     }
 
-    /// <summary>
-    /// Makes a client of a partitioned state whose state machine is a <see cref="Coordinator"/>. Names spread over 32 slots, and
-    /// this process renews itself in each that it has used. Tokens rise for each name, and say nothing across names.
-    /// </summary>
-    /// <param name="clientFor">The method <c>PartitionClient.For</c>.</param>
-    /// <param name="settings">How long this process may be away and keep what it holds; null: the defaults.</param>
-    /// <exception cref="Actors.Settings.RaftConfigurationException">A setting is wrong.</exception>
+    /// <summary>Initializes a client of a partitioned group whose state machine is a <see cref="Coordinator"/>.</summary>
+    /// <param name="clientFor">Returns the client for a partition key; pass <c>PartitionClient.For</c>.</param>
+    /// <param name="settings">The time to live and timeouts; <see langword="null"/> for the defaults.</param>
+    /// <exception cref="Actors.Settings.RaftConfigurationException">A setting is invalid.</exception>
+    /// <remarks>
+    /// Names are hashed to 32 slots, and this process renews its registration in each slot that it has used. Fencing tokens
+    /// increase per name, and cannot be compared across names.
+    /// </remarks>
     public CoordinationClient(Func<string, RaftClient> clientFor, CoordinationSettings? settings = null)
         : this(
             Enumerable.Range(0, PartitionedLanes).Select(lane => new CoordinationGroup(clientFor(KeyOfLane(lane)))),
@@ -69,18 +75,28 @@ public sealed class CoordinationClient : IAsyncDisposable
 
     internal TimeProvider Time => _time;
 
-    /// <summary>Whether disposal does nothing: a container would release the locks while services still run under them.</summary>
+    /// <summary>
+    /// Whether disposal is a no-op. A DI container would otherwise release the locks while services still rely on them.
+    /// </summary>
     internal bool IsStoppedByOwner { get; set; }
 
-    /// <summary>Takes a permit of a resource: a lock, a lease or an election has one, a semaphore several.</summary>
+    /// <summary>
+    /// Acquires one permit of a resource. A lock, lease or election has one permit; a semaphore has several.
+    /// </summary>
     /// <param name="name">The resource's name.</param>
-    /// <param name="waitUpTo">How long to stand in line, also while the group is away; null: not at all.
-    /// <see cref="Timeout.InfiniteTimeSpan"/>: until it is this one's turn.</param>
-    /// <param name="permits">How many may hold it at a time; the same for all.</param>
-    /// <param name="cancellation">Leaves the line.</param>
-    /// <returns>The permit; null if others had it all the time.</returns>
-    /// <exception cref="RaftRequestException">The group did not answer in time. Nothing is held.</exception>
-    /// <exception cref="CoordinationException">The coordinator refused.</exception>
+    /// <param name="waitUpTo">
+    /// How long to wait in the queue, including time in which the group is unavailable. The default, <see langword="null"/>,
+    /// does not wait; <see cref="Timeout.InfiniteTimeSpan"/> waits indefinitely.
+    /// </param>
+    /// <param name="permits">
+    /// The maximum number of concurrent holders, 1 by default. All callers must pass the same number.
+    /// </param>
+    /// <param name="cancellation">Cancels the wait and leaves the queue.</param>
+    /// <returns>
+    /// The permit, which is released by disposing it; or <see langword="null"/> if none became available in time.
+    /// </returns>
+    /// <exception cref="RaftRequestException">The group did not respond in time. Nothing is held.</exception>
+    /// <exception cref="CoordinationException">The coordinator rejected the request.</exception>
     /// <exception cref="ObjectDisposedException">This client was disposed. Nothing is held.</exception>
     public async Task<HeldResource?> AcquireAsync(
         string name, TimeSpan? waitUpTo = null, int permits = 1, CancellationToken cancellation = default)
@@ -116,12 +132,13 @@ public sealed class CoordinationClient : IAsyncDisposable
                             isOpen = false;
                             return answer is Held ? null : throw CoordinationException.Of(answer);
                         case Expired:
-                            // The group was out of reach for too long. A new life begins at the end of the line.
+                            // The owner expired while the group was unreachable. A new incarnation joins the end of the
+                            // queue.
                             life.End();
                             life = null;
                             break;
                         case Outdated:
-                            // Another task's claim was faster.
+                            // A concurrent claim with a higher ticket was applied first.
                             claim = NextClaim(life);
                             break;
                         case Waiting when left <= TimeSpan.Zero:
@@ -135,7 +152,8 @@ public sealed class CoordinationClient : IAsyncDisposable
                 }
                 catch (RaftRequestException silence) when (!silence.IsPermanent && left > TimeSpan.Zero)
                 {
-                    // A caller that waits for others also waits for the group, and keeps its place if that is back in time.
+                    // A caller that waits for the resource also waits out an outage, and keeps its queue position if the
+                    // group recovers in time.
                     await Task.Delay(_settings.PollInterval, _time, cancellation).ConfigureAwait(false);
                 }
             }
@@ -144,22 +162,30 @@ public sealed class CoordinationClient : IAsyncDisposable
         {
             if (isOpen && life is not null)
             {
-                // The claim may stand in line, or even have the permit: an answer may have been lost. The caller need not wait.
+                // The claim may be queued, or even granted if a response was lost. Release it in the background.
                 _releases.Add(name, ReleaseAsync(life, name, claim));
             }
         }
     }
 
-    /// <summary>A resource's holders, and the values that they have proclaimed.</summary>
-    /// <exception cref="RaftRequestException">The group did not answer.</exception>
+    /// <summary>Reads a resource's holders, the values that they have published, and its waiters.</summary>
+    /// <param name="name">The resource's name.</param>
+    /// <param name="cancellation">Cancels the read.</param>
+    /// <returns>The resource's current state.</returns>
+    /// <exception cref="RaftRequestException">The group did not respond in time.</exception>
     public Task<ResourceInfo> InspectAsync(string name, CancellationToken cancellation = default) =>
         LaneOf(name).Group.InspectAsync(name, cancellation);
 
     /// <summary>
-    /// Tells who has a resource, at once and after each change, such as who leads. It looks every
-    /// <see cref="CoordinationSettings.PollInterval"/>, so it may miss a holder of a moment. While the group does not answer, it
-    /// tells nothing.
+    /// Streams a resource's holders, initially and after every change, for example to follow the leader of an election.
     /// </summary>
+    /// <param name="name">The resource's name.</param>
+    /// <param name="cancellation">Ends the stream.</param>
+    /// <returns>An endless sequence of the resource's states.</returns>
+    /// <remarks>
+    /// It polls every <see cref="CoordinationSettings.PollInterval"/>, so it can miss a short-lived holder. It yields nothing
+    /// while the group is unavailable.
+    /// </remarks>
     public async IAsyncEnumerable<ResourceInfo> ObserveAsync(
         string name, [EnumeratorCancellation] CancellationToken cancellation = default)
     {
@@ -177,18 +203,26 @@ public sealed class CoordinationClient : IAsyncDisposable
         }
     }
 
-    /// <summary>Adds to a counter, and returns its new value. It begins with 0.</summary>
-    /// <exception cref="RaftRequestException">It was not added, or that is not known.</exception>
+    /// <summary>Atomically adds to a counter. Counters start at 0.</summary>
+    /// <param name="name">The counter's name.</param>
+    /// <param name="delta">The amount to add, which may be negative.</param>
+    /// <param name="cancellation">Stops waiting; the addition may still be applied.</param>
+    /// <returns>The counter's new value.</returns>
+    /// <exception cref="RaftRequestException">The addition was not applied, or its outcome is unknown.</exception>
+    /// <exception cref="CoordinationException">The coordinator rejected the request.</exception>
     public async Task<long> AddAsync(string name, long delta, CancellationToken cancellation = default) =>
         await ApplyAsync(name, new Add(name, delta), cancellation).ConfigureAwait(false) is var answer
             && answer is Counted counted
             ? counted.Value
             : throw CoordinationException.Of(answer);
 
-    /// <summary>Gives back all that this process holds.</summary>
+    /// <summary>Releases all permits that this client holds, and stops it.</summary>
     public ValueTask DisposeAsync() => IsStoppedByOwner ? ValueTask.CompletedTask : StopAsync(isLeaving: true);
 
-    /// <summary>Ends what this process holds, for others at once or when its time is over.</summary>
+    /// <summary>
+    /// Stops the client. Its permits are released immediately if <paramref name="isLeaving"/> is true, and otherwise left to
+    /// expire.
+    /// </summary>
     internal async ValueTask StopAsync(bool isLeaving)
     {
         if (Interlocked.Exchange(ref _isStopped, 1) == 1)
@@ -196,7 +230,7 @@ public sealed class CoordinationClient : IAsyncDisposable
             return;
         }
 
-        // A call that begins a life gives up, and nobody begins another one.
+        // Cancel any registration in progress, and prevent new ones.
         await _stopping.CancelAsync().ConfigureAwait(false);
         await Task.WhenAll(_lanes.Select(async lane =>
         {
@@ -212,11 +246,11 @@ public sealed class CoordinationClient : IAsyncDisposable
     }
 
     /// <summary>
-    /// Has the group keep what this process holds for some more time, and no longer, whatever becomes of the process. Another
-    /// life at the same address takes the place of this one, and is never renewed.
+    /// Makes a held resource expire after a fixed time, regardless of what happens to this process. A new incarnation with
+    /// the same address takes it over and is never renewed.
     /// </summary>
     /// <param name="name">The resource's name.</param>
-    /// <param name="time">How long; a second at least.</param>
+    /// <param name="time">The remaining time to live; at least one second is used.</param>
     internal async Task LeaveBehindAsync(string name, TimeSpan time)
     {
         var least = TimeSpan.FromSeconds(1);
@@ -226,7 +260,7 @@ public sealed class CoordinationClient : IAsyncDisposable
         await last.StopAsync(isLeaving: false).ConfigureAwait(false);
     }
 
-    /// <summary>Makes this process's next acquisition of a resource wait for a release that nobody awaits.</summary>
+    /// <summary>Tracks a background release, so that this process's next acquisition of the resource waits for it.</summary>
     internal void TrackRelease(string name, Task release) => _releases.Add(name, release);
 
     internal async Task SendAsync(Proclaim command, CancellationToken cancellation)
@@ -238,8 +272,9 @@ public sealed class CoordinationClient : IAsyncDisposable
         }
     }
 
-    /// <summary>Ends a claim. It tries until the group has answered, or has ended the owner's life, which ends the claim
-    /// too.</summary>
+    /// <summary>
+    /// Releases a claim. Retries until the group responds or the owner's incarnation expires, which also ends the claim.
+    /// </summary>
     internal async Task ReleaseAsync(OwnerLife life, string name, Claim claim)
     {
         while (!life.IsOver)
@@ -269,12 +304,14 @@ public sealed class CoordinationClient : IAsyncDisposable
         }
     }
 
-    /// <summary>A name that no other owner has.</summary>
+    /// <summary>Generates a unique owner name.</summary>
     internal static string NewName() =>
         string.Create(CultureInfo.InvariantCulture, $"{Environment.MachineName}-{Environment.ProcessId}-{Guid.NewGuid():N}");
 
-    /// <summary>A name's lane: FNV-1a (64 bits) of its UTF-8 bytes, modulo the lanes.</summary>
-    /// <summary>Returns the key whose slot holds a name, where the locks are partitioned.</summary>
+    /// <summary>
+    /// Returns the partition key for a name when locks are partitioned. The name's bucket is the 64-bit FNV-1a hash of its
+    /// UTF-8 bytes, modulo the number of buckets.
+    /// </summary>
     internal static string PartitionKeyOf(string name) => KeyOfLane(LaneOf(name, PartitionedLanes));
 
     private static string KeyOfLane(int lane) => $"lane-{lane}";

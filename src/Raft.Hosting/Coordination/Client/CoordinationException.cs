@@ -3,7 +3,9 @@ using Raft.Coordination.Messages;
 
 namespace Raft.Coordination.Client;
 
-/// <summary>The coordinator refused a command. The message says why, and what to do.</summary>
+/// <summary>
+/// Thrown when the coordinator rejects a command, which then has no effect. The message gives the reason and the remedy.
+/// </summary>
 public sealed class CoordinationException : Exception
 {
     internal CoordinationException(string message)
@@ -11,7 +13,8 @@ public sealed class CoordinationException : Exception
     {
     }
 
-    // A refusal has only a text. Servers of every release word these two alike, which RaftLockProviderTests checks.
+    // A rejection carries only a string, so these two properties parse it. Every release must use the same wording, which
+    // RaftLockProviderTests checks.
     internal bool IsNameRefused => Message.StartsWith("a name has ", StringComparison.Ordinal);
 
     /// <summary>The group's limit of permits per resource, if more were requested; otherwise null.</summary>

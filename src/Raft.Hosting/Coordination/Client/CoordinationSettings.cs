@@ -2,43 +2,50 @@ using Raft.Actors.Settings;
 
 namespace Raft.Coordination.Client;
 
-/// <summary>How a process holds what it acquires.</summary>
+/// <summary>The time to live, renewal interval and timeouts of a process's locks and permits. Immutable.</summary>
 public sealed record CoordinationSettings
 {
     /// <summary>
-    /// After a process has died, others get what it held when this time is over. It is also how long the process may be without
-    /// the group and keep what it holds. At least a second; more than the group needs for an election.
+    /// The time after its last renewal at which a process loses its locks. It is both how long a crashed process blocks
+    /// others, and how long a live process can be cut off from the group and keep its locks. At least 1 second, and longer
+    /// than a leader election takes; 15 seconds by default.
     /// </summary>
     public TimeSpan TimeToLive { get; init; } = TimeSpan.FromSeconds(15);
 
     /// <summary>
-    /// By how much the clocks of two machines may differ in speed, as a part of the time: 0.02 is 2 %. A holder gives up that
-    /// much earlier than the group. At least 0, below 0.5.
+    /// The maximum difference between the clock rates of two machines, as a fraction. A holder considers its lock lost this
+    /// much earlier than the group does. At least 0 and below 0.5; 0.02 (2 %) by default.
     /// </summary>
     public double MaxClockDrift { get; init; } = 0.02;
 
-    /// <summary>How often this process renews what it holds. More than 0, and at most half of <see cref="TimeToLive"/>; null:
-    /// a third of it.</summary>
+    /// <summary>
+    /// The interval at which this process renews its locks. Greater than 0 and at most half of <see cref="TimeToLive"/>; null
+    /// (the default) means a third of it.
+    /// </summary>
     public TimeSpan? RenewalInterval { get; init; }
 
-    /// <summary>How long the group may take to answer, with the election of a leader if it has none. More than 0.</summary>
+    /// <summary>
+    /// The timeout of a request to the group, including any leader election. Greater than 0; 10 seconds by default.
+    /// </summary>
     public TimeSpan RequestTimeout { get; init; } = TimeSpan.FromSeconds(10);
 
     /// <summary>
-    /// Where this process is, such as its address in Akka; null: unknown. A process that comes back at its address can have at
-    /// once what it held before, and others when its time is over. No two processes that live at one time may have the same.
+    /// The address of this process, such as its Akka address; null (the default) if unknown. A process that restarts at the
+    /// same address can reacquire its locks immediately, whereas other processes must wait for them to expire. Two running
+    /// processes must never have the same address.
     /// </summary>
     public string? Address { get; init; }
 
-    /// <summary>How often somebody who waits looks whether it is its turn. More than 0.</summary>
+    /// <summary>
+    /// The interval at which a waiting caller checks whether it has been granted the lock. Greater than 0; 100 ms by default.
+    /// </summary>
     public TimeSpan PollInterval { get; init; } = TimeSpan.FromMilliseconds(100);
 
     internal TimeSpan RenewEvery => RenewalInterval ?? (TimeToLive / 3);
 
     /// <summary>
-    /// How long a holder may count on what it holds, from when it sent the renewal that was confirmed last. It is two
-    /// milliseconds less than the drift demands: the group counts whole ones, of the time to live and of the time that has
-    /// passed.
+    /// How long a holder may rely on its locks, measured from when it sent the last acknowledged renewal. Besides the clock
+    /// drift, 2 ms are subtracted because the group rounds both the time to live and the elapsed time to whole milliseconds.
     /// </summary>
     internal TimeSpan Usable => (TimeToLive * (1 - MaxClockDrift)) - TimeSpan.FromMilliseconds(2);
 

@@ -2,7 +2,7 @@ using Raft.Coordination.Messages;
 
 namespace Raft.Coordination.Client;
 
-/// <summary>A permit of a resource, until it is disposed or lost.</summary>
+/// <summary>An acquired lock or semaphore permit. It is held until it is disposed or lost. Thread-safe.</summary>
 public sealed class HeldResource : IAsyncDisposable
 {
     private readonly CoordinationClient _client;
@@ -17,29 +17,43 @@ public sealed class HeldResource : IAsyncDisposable
     public string Name { get; }
 
     /// <summary>
-    /// The fencing token, higher than that of every holder before. Send it along to what the resource protects, and have that
-    /// refuse a lower one than it has seen. It is the only protection that also holds when this process stands still at the wrong
-    /// moment.
+    /// The fencing token, which is higher than that of every previous holder. Include it in requests to the protected
+    /// resource, which must reject any token lower than the highest it has seen. This is the only protection that still works
+    /// if this process is paused, for example by garbage collection.
     /// </summary>
     public long Token { get; }
 
     /// <summary>
-    /// Whether this process still has it, by its own clock. True says so for this moment, not for the next: see
-    /// <see cref="Token"/>.
+    /// Whether this process still holds the permit, according to its own clock. The value can be stale as soon as it is
+    /// returned; use <see cref="Token"/> for fencing.
     /// </summary>
     public bool IsHeld => Volatile.Read(ref _isReleased) == 0 && !_life.IsOver;
 
-    /// <summary>Fires when it is lost: the group was out of reach for too long, or this process stood still.</summary>
+    /// <summary>
+    /// A token that is canceled when the permit is lost, because the group was unreachable or this process was paused for too
+    /// long.
+    /// </summary>
     public CancellationToken Lost => _life.Over;
 
-    /// <summary>Tells everybody who asks a text, such as this process's address.</summary>
-    /// <exception cref="CoordinationException">It is lost, or the text is too long.</exception>
-    /// <exception cref="Raft.Actors.Client.RaftRequestException">The group did not answer.</exception>
+    /// <summary>
+    /// Publishes a value with this permit, such as the address of the elected leader. Any client that inspects the resource
+    /// can read it.
+    /// </summary>
+    /// <param name="value">The value to publish.</param>
+    /// <param name="cancellation">Cancels the wait. The value may still be published.</param>
+    /// <exception cref="CoordinationException">
+    /// The permit was lost, or the value is too long. Nothing was published.
+    /// </exception>
+    /// <exception cref="Raft.Actors.Client.RaftRequestException">
+    /// The group did not respond. The value may have been published.
+    /// </exception>
     public Task ProclaimAsync(string value, CancellationToken cancellation = default) =>
         _client.SendAsync(new Proclaim(Name, Token, value), cancellation);
 
-    /// <summary>Gives it to the next in line. If the group is out of reach, it gets it when this process's time is
-    /// over.</summary>
+    /// <summary>
+    /// Releases the permit to the next waiter. If the group is unreachable, the permit is freed when this process's time to
+    /// live expires.
+    /// </summary>
     public async ValueTask DisposeAsync()
     {
         if (Interlocked.Exchange(ref _isReleased, 1) == 0)

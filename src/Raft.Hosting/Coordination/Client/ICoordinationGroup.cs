@@ -3,24 +3,25 @@ using Raft.Coordination.Messages;
 
 namespace Raft.Coordination.Client;
 
-/// <summary>The group, as an owner sees it.</summary>
+/// <summary>The operations that a lock owner performs on a coordination group.</summary>
 internal interface ICoordinationGroup
 {
-    /// <exception cref="RaftRequestException">The command was not applied, or that is not known.</exception>
+    /// <exception cref="RaftRequestException">The command was not applied, or its outcome is unknown.</exception>
     Task<CoordinationAnswer> ApplyAsync(CoordinationCommand command, TimeSpan timeout, CancellationToken cancellation);
 
-    /// <exception cref="RaftRequestException">There was no answer.</exception>
+    /// <exception cref="RaftRequestException">The group did not respond.</exception>
     Task<ResourceInfo> InspectAsync(string name, CancellationToken cancellation);
 }
 
-/// <summary>A group that is reached by a <see cref="RaftClient"/>.</summary>
+/// <summary>An <see cref="ICoordinationGroup"/> that sends its requests through a <see cref="RaftClient"/>.</summary>
 internal sealed class CoordinationGroup(RaftClient client) : ICoordinationGroup
 {
     /// <inheritdoc />
     public async Task<CoordinationAnswer> ApplyAsync(
         CoordinationCommand command, TimeSpan timeout, CancellationToken cancellation)
     {
-        // This process's holds must not depend on how many commands its users have under way.
+        // Renewals bypass the client's session, so that the application's pending commands cannot delay them and make locks
+        // expire.
         var bytes = CoordinationJson.Write(command);
         var applied = await (command is KeepAlive
             ? client.ApplyIdempotentAsync(bytes, timeout, cancellation)

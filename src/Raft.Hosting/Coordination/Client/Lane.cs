@@ -1,11 +1,11 @@
 namespace Raft.Coordination.Client;
 
-/// <summary>One coordinator, and this process's present life as an owner there.</summary>
+/// <summary>A coordination group, together with this process's current owner incarnation in it.</summary>
 internal sealed class Lane(ICoordinationGroup group) : IDisposable
 {
     public ICoordinationGroup Group => group;
 
-    /// <summary>One caller at a time begins a life.</summary>
+    /// <summary>Ensures that only one caller at a time starts a new incarnation.</summary>
     public SemaphoreSlim Beginning { get; } = new(1);
 
     public OwnerLife? Life { get; set; }

@@ -3,26 +3,26 @@ using System.Collections.Concurrent;
 namespace Raft.Coordination.Client;
 
 /// <summary>
-/// Claims that this process has given up, and that the group may still know. A caller that wants the same resource again waits
-/// for them, or it would find the lock held by its own process.
+/// Tracks releases that the group may not have applied yet. A caller that acquires the same resource again waits for them
+/// first; otherwise it would find the lock still held by its own process.
 /// </summary>
 internal sealed class OpenReleases
 {
     private readonly ConcurrentDictionary<string, Task> _byName = new(StringComparer.Ordinal);
 
-    /// <summary>Adds a release that is under way.</summary>
+    /// <summary>Tracks a release that is in flight.</summary>
     public void Add(string name, Task release)
     {
         var all = _byName.AddOrUpdate(name, release, (_, earlier) => Task.WhenAll(earlier, release));
         _ = ForgetAsync(name, all);
     }
 
-    /// <summary>Ends when none is under way.</summary>
+    /// <summary>Returns a task that completes when the resource's pending releases have finished.</summary>
     public Task EndAsync(string name) => _byName.GetValueOrDefault(name, Task.CompletedTask);
 
     private async Task ForgetAsync(string name, Task all)
     {
-        // A failure is thrown where the end is waited for.
+        // Failures are reported to the callers that await the release.
         await all.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         _byName.TryRemove(KeyValuePair.Create(name, all));
     }

@@ -4,8 +4,8 @@ using Raft.Coordination.Messages;
 namespace Raft.Coordination.Client;
 
 /// <summary>
-/// One life of this process as an owner. It renews itself, and ends when the group says so or when no renewal was confirmed in
-/// time. It never begins again: whatever was held is lost then.
+/// One incarnation of this process as a lock owner. It renews itself periodically, and expires when the group reports it as
+/// expired or when no renewal is acknowledged in time. Expiry is final: all its locks are lost.
 /// </summary>
 internal sealed class OwnerLife : IAsyncDisposable
 {
@@ -22,35 +22,36 @@ internal sealed class OwnerLife : IAsyncDisposable
     {
         (_group, _settings, _time, Name, Number, _confirmedFrom) = (group, settings, time, name, number, sent);
 
-        // The timer tells those who wait for the end. A caller that wants to be sure asks IsOver, which needs no timer.
+        // The timer only notifies waiters. IsExpired reads the clock, so it is correct even if the timer fires late.
         _over = new CancellationTokenSource(Left, time);
         Over = _over.Token;
         _renewing = RenewAsync();
     }
 
-    /// <summary>The owner's name, which no other life has.</summary>
+    /// <summary>The owner's name, which is unique to this incarnation.</summary>
     public string Name { get; }
 
-    /// <summary>The group's name for this life: see <see cref="Acquire.Life"/>.</summary>
+    /// <summary>The incarnation number that the group assigned; see <see cref="Acquire.Life"/>.</summary>
     public long Number { get; }
 
-    /// <summary>Fires at the end.</summary>
+    /// <summary>A token that is canceled when this incarnation ends.</summary>
     public CancellationToken Over { get; }
 
     /// <summary>
-    /// Whether the group may have given away what was held. Computed from the clock: a process that stood still knows it at once,
-    /// before any timer has fired.
+    /// Whether the group may have granted this owner's locks to others. It is computed from the clock, so a process that
+    /// resumes after a pause sees the expiry before any timer has fired.
     /// </summary>
     public bool IsOver => Over.IsCancellationRequested || Left <= TimeSpan.Zero;
 
-    // Counted from when the renewal was sent: the group has applied it later than that.
+    // Measured from when the renewal was sent, which is safe because the group applied it later.
     private TimeSpan Left => LeftOf(_settings.Usable);
 
-    // After a slow answer it is soon, or even at once.
+    // After a slow response, the next renewal is due soon or immediately.
     private TimeSpan UntilRenewal => LeftOf(_settings.RenewEvery);
 
-    /// <exception cref="RaftRequestException">The group did not answer.</exception>
-    /// <exception cref="CoordinationException">The group refused.</exception>
+    /// <summary>Registers a new owner with the group and starts renewing it.</summary>
+    /// <exception cref="RaftRequestException">The group did not respond.</exception>
+    /// <exception cref="CoordinationException">The group rejected the command.</exception>
     public static async Task<OwnerLife> BeginAsync(
         ICoordinationGroup group,
         CoordinationSettings settings,
@@ -63,7 +64,8 @@ internal sealed class OwnerLife : IAsyncDisposable
         var answer = await group.ApplyAsync(enter, settings.RequestTimeout, cancellation).ConfigureAwait(false);
         if (time.GetElapsedTime(sent) > settings.RenewEvery)
         {
-            // The group has elected a leader first, and the life might be over by now. To enter again renews it.
+            // The request was slow, for example because of an election, so the owner may have expired already. Entering again
+            // renews it.
             sent = time.GetTimestamp();
             answer = await group.ApplyAsync(enter, settings.RequestTimeout, cancellation).ConfigureAwait(false);
         }
@@ -74,15 +76,18 @@ internal sealed class OwnerLife : IAsyncDisposable
     }
 
     /// <summary>
-    /// The group has said that it is over. A holder that is told of that may want the same lock again at once, and needs this
-    /// client for it. So nobody here waits for what is done then.
+    /// Marks this incarnation as expired. Does not wait for the cancellation callbacks, because a holder's callback may use
+    /// this client to reacquire the lock immediately.
     /// </summary>
     public void End() => _ = _over.CancelAsync();
 
-    /// <summary>Leaves, so that others need not wait for the time to live.</summary>
+    /// <summary>Deregisters the owner, so that other processes need not wait for its time to live.</summary>
     public ValueTask DisposeAsync() => StopAsync(isLeaving: true);
 
-    /// <summary>Ends this life here, and in the group at once or when the time to live is over.</summary>
+    /// <summary>
+    /// Ends this incarnation locally. The group ends it immediately if the owner leaves, and otherwise when its time to live
+    /// expires.
+    /// </summary>
     public async ValueTask StopAsync(bool isLeaving)
     {
         StopRenewing();
@@ -95,11 +100,11 @@ internal sealed class OwnerLife : IAsyncDisposable
             }
             catch (RaftRequestException)
             {
-                // The group is out of reach, and ends this life itself when its time is over.
+                // The group is unreachable. It will expire the owner when the time to live has elapsed.
             }
         }
 
-        // It is not disposed: somebody who acquires may still hear from the group that this life is over, and say so.
+        // Cancel the token source without disposing it: a concurrent acquire may still receive Expired and call Expire.
         End();
         _stopped.Dispose();
     }
@@ -131,7 +136,7 @@ internal sealed class OwnerLife : IAsyncDisposable
             }
             catch (RaftRequestException)
             {
-                // Again soon: the life goes on while there is time left.
+                // Retry soon. The incarnation stays valid until its time runs out.
                 pause = _settings.RenewEvery / 5;
             }
             catch (OperationCanceledException)
@@ -141,10 +146,10 @@ internal sealed class OwnerLife : IAsyncDisposable
         }
     }
 
-    /// <returns>Whether there is anything left to renew.</returns>
+    /// <returns>Whether the incarnation is still active and should be renewed.</returns>
     private async Task<bool> DelayAsync(TimeSpan pause) =>
         await _time.PauseAsync(pause, _stopped.Token).ConfigureAwait(false) && !IsOver;
 
-    // No code of others waits for it.
+    // Canceling synchronously is safe, because no application callback is registered on this token.
     private void StopRenewing() => _stopped.Cancel();
 }

@@ -1,13 +1,13 @@
 namespace Raft.Coordination.Client;
 
-/// <summary>Waits for a while.</summary>
+/// <summary>A cancelable delay that also works in the single-threaded simulation.</summary>
 internal static class Pause
 {
     /// <summary>
-    /// As <see cref="Task.Delay(TimeSpan, TimeProvider, CancellationToken)"/>, which goes on in another thread when it is
-    /// cancelled. This goes on in the one that cancels: the simulation has no other.
+    /// Like <see cref="Task.Delay(TimeSpan, TimeProvider, CancellationToken)"/>, but on cancellation it continues on the
+    /// canceling thread instead of another one, because the simulation has only one thread.
     /// </summary>
-    /// <returns>Whether the time has passed; false if it was cancelled.</returns>
+    /// <returns>True if the delay elapsed; false if it was canceled.</returns>
     public static async Task<bool> PauseAsync(this TimeProvider time, TimeSpan pause, CancellationToken cancellation)
     {
         var end = new TaskCompletionSource<bool>();

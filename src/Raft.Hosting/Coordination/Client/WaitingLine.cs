@@ -2,21 +2,19 @@ using Raft.Coordination.Messages;
 
 namespace Raft.Coordination.Client;
 
-/// <summary>Watches the lines of those who wait.</summary>
-/// <param name="group">The group.</param>
-/// <param name="time">The time.</param>
-/// <param name="pollInterval">How often to look.</param>
+/// <summary>Polls a resource's wait queue on behalf of a queued claim.</summary>
 internal sealed class WaitingLine(ICoordinationGroup group, TimeProvider time, TimeSpan pollInterval)
 {
     /// <summary>
-    /// Waits until it may be a claim's turn. Looking costs the group a read and no entry. When a holder's time is over, only
-    /// another entry makes the coordinator see it; so then the caller asks again.
+    /// Waits until a claim has left the queue, a holder may have expired, or the timeout has elapsed. Polling costs a read
+    /// but no log entry. The coordinator detects an expired holder only when it applies an entry, so the caller must then
+    /// send its command again.
     /// </summary>
     /// <param name="name">The resource's name.</param>
-    /// <param name="claim">The claim that stands in line.</param>
-    /// <param name="waiting">The answer that it got.</param>
-    /// <param name="left">How long it waits at most.</param>
-    /// <param name="cancellation">Ends the wait.</param>
+    /// <param name="claim">The queued claim.</param>
+    /// <param name="waiting">The result of the claim's last acquire command.</param>
+    /// <param name="left">The maximum time to wait.</param>
+    /// <param name="cancellation">Cancels the wait.</param>
     public async Task TurnAsync(string name, Claim claim, Waiting waiting, TimeSpan left, CancellationToken cancellation)
     {
         var begun = time.GetTimestamp();

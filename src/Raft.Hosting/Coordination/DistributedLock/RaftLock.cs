@@ -7,9 +7,10 @@ using Raft.Coordination.Client;
 namespace Raft.Coordination.DistributedLock;
 
 /// <summary>
-/// A semaphore of DistributedLock; a lock has one permit. It first requests its name and permits as they are, and adapts them
-/// only after the group's refusal. All servers have the same <see cref="CoordinationLimits"/>, so all processes adapt alike, and
-/// whatever an older release could hold keeps its resource.
+/// Implements DistributedLock's lock and semaphore; a lock is a semaphore with one permit. It first requests the name and the
+/// permit count unchanged, and hashes the name or shards the permits only if the group rejects them. All servers have the
+/// same <see cref="CoordinationLimits"/>, so all processes adapt in the same way, and locks that an older release could
+/// acquire keep their resource names.
 /// </summary>
 internal sealed class RaftLock(CoordinationClient client, string name, int permits) : IDistributedLock, IDistributedSemaphore
 {
@@ -28,7 +29,7 @@ internal sealed class RaftLock(CoordinationClient client, string name, int permi
         TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
         new(AcquireCoreAsync(Validate(timeout), cancellationToken));
 
-    // On the pool: a caller's synchronization context may be the one that is blocked here.
+    // Run on the thread pool, because blocking on the caller's synchronization context could deadlock.
     public IDistributedSynchronizationHandle? TryAcquire(
         TimeSpan timeout = default, CancellationToken cancellationToken = default) =>
         Task.Run(() => TryAcquireAsync(timeout, cancellationToken).AsTask(), CancellationToken.None).GetAwaiter().GetResult();
@@ -75,7 +76,9 @@ internal sealed class RaftLock(CoordinationClient client, string name, int permi
             : TimeSpan.FromTicks(Math.Max(0, (timeout - client.Time.GetElapsedTime(started)).Ticks));
     }
 
-    /// <summary>Takes a permit from the first of several resources that has one. Together they have all permits.</summary>
+    /// <summary>
+    /// Acquires a permit of a semaphore that is sharded over several resources, from the first shard that has one free.
+    /// </summary>
     private async Task<HeldResource?> AcquireShardedAsync(int shardSize, Func<TimeSpan> remaining, CancellationToken cancellation)
     {
         var (prefix, wait) = (HashedName(), TimeSpan.Zero);
@@ -95,7 +98,7 @@ internal sealed class RaftLock(CoordinationClient client, string name, int permi
             }
             catch (RaftRequestException failure) when (!failure.IsPermanent && remaining() > TimeSpan.Zero)
             {
-                // A caller that waits for a permit also waits for the group, as in CoordinationClient.AcquireAsync.
+                // Retry transient failures until the timeout, as CoordinationClient.AcquireAsync does.
             }
 
             wait = TimeSpan.FromTicks(Math.Min(remaining().Ticks, ShardRetryInterval.Ticks));

@@ -37,8 +37,8 @@ public sealed class RaftLockHandle : IDistributedSynchronizationHandle
     public long Token => _held.Token;
 
     /// <summary>
-    /// Is canceled when the lock is lost (<see cref="HeldResource.Lost"/>), or when the handle is garbage collected without
-    /// having been disposed. Disposing the handle does not cancel it.
+    /// A token that is canceled when the lock is lost (<see cref="HeldResource.Lost"/>), or when the handle is garbage
+    /// collected without having been disposed. Disposing the handle does not cancel it.
     /// </summary>
     /// <exception cref="ObjectDisposedException">The handle was disposed.</exception>
     public CancellationToken HandleLostToken
@@ -50,12 +50,14 @@ public sealed class RaftLockHandle : IDistributedSynchronizationHandle
         }
     }
 
-    /// <summary>Releases the lock, and blocks until the group has confirmed that or the lock has expired.</summary>
+    /// <summary>Releases the lock, and blocks until the group has acknowledged the release or the lock has expired.</summary>
     [SuppressMessage("Usage", "CA1816", Justification = "DisposeAsync suppresses the finalizer.")]
     [SuppressMessage("Design", "CA1063", Justification = "The finalizer shares no code with the disposal.")]
     public void Dispose() => Task.Run(() => DisposeAsync().AsTask()).GetAwaiter().GetResult();
 
-    /// <summary>Releases the lock, and completes when the group has confirmed that or the lock has expired.</summary>
+    /// <summary>
+    /// Releases the lock, and completes when the group has acknowledged the release or the lock has expired.
+    /// </summary>
     public ValueTask DisposeAsync()
     {
         _isDisposed = true;

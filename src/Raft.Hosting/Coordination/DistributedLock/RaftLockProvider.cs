@@ -4,10 +4,10 @@ using Raft.Coordination.Client;
 namespace Raft.Coordination.DistributedLock;
 
 /// <summary>
-/// The locks and semaphores of a group for applications that use the package DistributedLock: they need not know where their
-/// locks are kept.
+/// Implements the lock and semaphore providers of the DistributedLock package on a Raft group, so that code written against
+/// those interfaces runs unchanged. Thread-safe.
 /// </summary>
-/// <param name="client">Holds what is acquired.</param>
+/// <param name="client">The client that acquires and renews the locks.</param>
 public sealed class RaftLockProvider(CoordinationClient client) : IDistributedLockProvider, IDistributedSemaphoreProvider
 {
     /// <summary>Creates a lock. Nothing is sent until it is acquired.</summary>
@@ -17,10 +17,12 @@ public sealed class RaftLockProvider(CoordinationClient client) : IDistributedLo
     public IDistributedLock CreateLock(string name) => Create(name, 1);
 
     /// <summary>Creates a semaphore. Nothing is sent until it is acquired.</summary>
-    /// <param name="name">As for <see cref="CreateLock"/>.</param>
-    /// <param name="maxCount">The number of permits, from 1 on; the same in all processes. Above the group's
-    /// <see cref="CoordinationLimits.PermitsPerResource"/> they are spread over several resources, and waiters are not served in
-    /// the order of their arrival.</param>
+    /// <param name="name">The semaphore's name, with the same rules as for <see cref="CreateLock"/>.</param>
+    /// <param name="maxCount">
+    /// The number of permits: at least 1, and the same in all processes. Above the group's
+    /// <see cref="CoordinationLimits.PermitsPerResource"/>, the permits are sharded over several resources and waiters are no
+    /// longer served in FIFO order.
+    /// </param>
     /// <exception cref="ArgumentNullException">The name is null.</exception>
     /// <exception cref="ArgumentOutOfRangeException">The count is below 1.</exception>
     public IDistributedSemaphore CreateSemaphore(string name, int maxCount) => Create(name, maxCount);

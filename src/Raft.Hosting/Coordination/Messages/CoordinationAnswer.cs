@@ -2,7 +2,7 @@ using System.Text.Json.Serialization;
 
 namespace Raft.Coordination.Messages;
 
-/// <summary>An answer of a <see cref="Coordinator"/>.</summary>
+/// <summary>The result of a <see cref="Coordinator"/> command.</summary>
 [JsonDerivedType(typeof(Entered), "entered")]
 [JsonDerivedType(typeof(KeptAlive), "keptAlive")]
 [JsonDerivedType(typeof(Done), "done")]
@@ -15,38 +15,38 @@ namespace Raft.Coordination.Messages;
 [JsonDerivedType(typeof(Expired), "expired")]
 internal abstract record CoordinationAnswer;
 
-/// <summary>The owner lives.</summary>
-/// <param name="TimeToLive">For at least this long, counted from when it sent the command. Milliseconds.</param>
-/// <param name="Life">Tells this life from others under the same name; more than 0.</param>
+/// <summary>The owner is registered.</summary>
+/// <param name="TimeToLive">How long the owner stays valid at least, in milliseconds from when it sent the command.</param>
+/// <param name="Life">The incarnation number, which distinguishes owners of the same name; greater than 0.</param>
 internal sealed record Entered(long TimeToLive, long Life) : CoordinationAnswer;
 
-/// <summary>The owner lives on.</summary>
-/// <param name="TimeToLive">For at least this long, counted from when it sent the command. Milliseconds.</param>
+/// <summary>The owner was renewed.</summary>
+/// <param name="TimeToLive">How long the owner stays valid at least, in milliseconds from when it sent the command.</param>
 internal sealed record KeptAlive(long TimeToLive) : CoordinationAnswer;
 
-/// <summary>It is as was asked for.</summary>
+/// <summary>The command succeeded.</summary>
 internal sealed record Done : CoordinationAnswer;
 
-/// <summary>The claim has a permit.</summary>
+/// <summary>The claim was granted a permit.</summary>
 /// <param name="Token">
-/// A number that is higher than that of every grant before, of whatever resource. Send it along to what the permit protects, and
-/// have that refuse whoever comes with a lower one than it has seen. Then an owner that stood still, and does not know that its
-/// time is over, does no harm.
+/// The fencing token, which is higher than that of every earlier grant of any resource. If the protected resource rejects
+/// tokens lower than the highest it has seen, a paused owner that has expired without noticing cannot corrupt it.
 /// </param>
 internal sealed record Granted(long Token) : CoordinationAnswer;
 
-/// <summary>The claim stands in line.</summary>
-/// <param name="Ahead">How many are ahead of it.</param>
-/// <param name="NextExpiry">In how many milliseconds of log time the first of the holders expires, if it is not renewed.</param>
+/// <summary>The claim is in the wait queue.</summary>
+/// <param name="Ahead">The number of claims ahead of it.</param>
+/// <param name="NextExpiry">The milliseconds of log time until the first holder expires, unless it is renewed.</param>
 internal sealed record Waiting(int Ahead, long NextExpiry) : CoordinationAnswer;
 
-/// <summary>Others have all permits, and the claim was not to wait.</summary>
-/// <param name="Owner">One of them.</param>
+/// <summary>Other claims hold all permits, and this claim did not ask to wait.</summary>
+/// <param name="Owner">One of the holders.</param>
 internal sealed record Held(string Owner) : CoordinationAnswer;
 
 /// <summary>
-/// The owner has used a higher ticket already, and this one neither holds nor waits. It may be a claim that has ended, in a
-/// message that comes late: to grant it would give a lock to nobody. An owner that still wants it takes a new ticket.
+/// The claim's ticket is stale: the owner has already used a higher one, and this claim is neither holding nor queued. It may
+/// be a delayed message of a claim that has ended, so granting it would leak the lock. The owner must retry with a new
+/// ticket.
 /// </summary>
 internal sealed record Outdated : CoordinationAnswer;
 
@@ -54,12 +54,12 @@ internal sealed record Outdated : CoordinationAnswer;
 /// <param name="Value">The value after the command.</param>
 internal sealed record Counted(long Value) : CoordinationAnswer;
 
-/// <summary>Nothing has changed, and the same command would be refused again.</summary>
+/// <summary>The command was rejected and changed nothing. Retrying it would not help.</summary>
 /// <param name="Reason">The problem and its remedy.</param>
 internal sealed record Refused(string Reason) : CoordinationAnswer;
 
 /// <summary>
-/// The owner or the grant is over, or never was. An owner that has expired has lost all that it held, and begins anew under
-/// another name.
+/// The owner or the grant has expired, or never existed. An expired owner has lost all its permits and must register again
+/// under a new name.
 /// </summary>
 internal sealed record Expired : CoordinationAnswer;

@@ -3,7 +3,7 @@ using System.Text.Json.Serialization;
 namespace Raft.Coordination.Messages;
 
 /// <summary>
-/// A command of a <see cref="Coordinator"/>. An owner is a process, or a life of one: its holds and its places in lines end with
+/// A command of a <see cref="Coordinator"/>. An owner is one incarnation of a process; its permits and queued claims end with
 /// it.
 /// </summary>
 [JsonDerivedType(typeof(Enter), "enter")]
@@ -15,46 +15,55 @@ namespace Raft.Coordination.Messages;
 [JsonDerivedType(typeof(Add), "add")]
 internal abstract record CoordinationCommand;
 
-/// <summary>Begins an owner's life, or renews it. Answered by <see cref="Entered"/>.</summary>
-/// <param name="Owner">The owner. A process that restarts, or that has expired, takes another name.</param>
-/// <param name="TimeToLive">After this much log time without a <see cref="KeepAlive"/>, the owner has expired. Milliseconds,
-/// more than 0.</param>
-/// <param name="Address">Where the owner is; null if it does not say. Two processes cannot have one address. So the owner that
-/// was there before is dead, and what it holds goes to this one when it asks for it, ahead of the line.</param>
+/// <summary>Registers an owner, or renews it. The result is <see cref="Entered"/>.</summary>
+/// <param name="Owner">The owner's name. A process uses a new name after it has restarted or expired.</param>
+/// <param name="TimeToLive">
+/// The milliseconds of log time without a <see cref="KeepAlive"/> after which the owner expires; greater than 0.
+/// </param>
+/// <param name="Address">
+/// The owner's address, or null. Two processes cannot share an address, so an earlier owner at this address must be dead, and
+/// the new owner may take over its permits ahead of the queue.
+/// </param>
 internal sealed record Enter(string Owner, long TimeToLive, string? Address = null) : CoordinationCommand;
 
 /// <summary>
-/// Renews an owner with all that it holds. Answered by <see cref="KeptAlive"/> or <see cref="Expired"/>. One command serves all
-/// of a process's locks, so that the group's work goes by processes and not by locks.
+/// Renews an owner and all its permits. The result is <see cref="KeptAlive"/> or <see cref="Expired"/>. One command covers
+/// all locks of a process, so the group's load grows with the number of processes, not of locks.
 /// </summary>
-/// <param name="Owner">The owner.</param>
-/// <param name="Life">Which of its lives: what <see cref="Entered"/> said; 0: the one that it has.</param>
-/// <param name="Token">A grant that it must still have; 0: none.</param>
+/// <param name="Owner">The owner's name.</param>
+/// <param name="Life">The incarnation number from <see cref="Entered"/>; 0 for the current incarnation.</param>
+/// <param name="Token">The token of a grant that the owner must still hold; 0 for none.</param>
 internal sealed record KeepAlive(string Owner, long Life = 0, long Token = 0) : CoordinationCommand;
 
-/// <summary>Ends an owner's life: all that it holds goes to the next in line. Answered by <see cref="Done"/>.</summary>
-/// <param name="Owner">The owner. One that is unknown has left already.</param>
-/// <param name="Life">Which of its lives: what <see cref="Entered"/> said; 0: the one that it has.</param>
+/// <summary>Deregisters an owner and passes its permits to the next waiters. The result is <see cref="Done"/>.</summary>
+/// <param name="Owner">The owner's name. An unknown owner is treated as having left already.</param>
+/// <param name="Life">The incarnation number from <see cref="Entered"/>; 0 for the current incarnation.</param>
 internal sealed record Leave(string Owner, long Life = 0) : CoordinationCommand;
 
 /// <summary>
-/// Takes a permit of a resource. A lock, a lease and an election are resources with one permit. Answered by
-/// <see cref="Granted"/>, <see cref="Waiting"/> or <see cref="Held"/>. The same claim again gets the same permit, or the same
-/// place in line; <see cref="Outdated"/> if it is over, or if it comes late.
+/// Acquires a permit of a resource. Locks, Akka leases and elections are resources with one permit. The result is
+/// <see cref="Granted"/>, <see cref="Waiting"/> or <see cref="Held"/>. Repeating a claim returns the same permit or queue
+/// position, or <see cref="Outdated"/> if the claim has ended or arrives late.
 /// </summary>
 /// <param name="Name">The resource's name.</param>
-/// <param name="Owner">The owner that wants it, and is alive.</param>
-/// <param name="Ticket">Tells this claim from all others of the owner, of whatever resource: each has a higher one than those
-/// before. Two tasks of a process that want the same lock have two tickets, so that one waits for the other. 0: the only claim
-/// of an owner that does not count, as one behind HTTP. It gets a new token each time that it asks, so that a release that comes
-/// late does not end what was asked for after it.</param>
-/// <param name="IsWaiting">Whether to stand in line if no permit is free.</param>
-/// <param name="Permits">How many claims may hold it at a time; the same for all, as long as anybody holds it.</param>
-/// <param name="Life">The number from <see cref="Entered"/>. When the <see cref="Enter"/> of a dead owner comes once more, late,
-/// the owner lives again; but none of its claims do, as they name its first life. 0: any life, which then takes nothing from
-/// whoever was at its address before.</param>
-/// <param name="TimeToLive">With a grant the owner's time to live becomes this, if it was less. Milliseconds; 0: it
-/// stays.</param>
+/// <param name="Owner">The requesting owner, which must be registered.</param>
+/// <param name="Ticket">
+/// Identifies the claim among the owner's claims on all resources; tickets increase. Two tasks of one process use different
+/// tickets, so they exclude each other. 0 is the single claim of an owner that does not number its claims, such as an HTTP
+/// client. That claim gets a new token with each request, so that a delayed release cannot end a later grant.
+/// </param>
+/// <param name="IsWaiting">Whether to join the wait queue if no permit is free.</param>
+/// <param name="Permits">
+/// The maximum number of concurrent holders. All claims must agree on it while the resource is held.
+/// </param>
+/// <param name="Life">
+/// The incarnation number from <see cref="Entered"/>. A delayed duplicate of a dead owner's <see cref="Enter"/> revives the
+/// owner but not its claims, because they name the earlier incarnation. 0 matches any incarnation, but does not take over
+/// permits from an earlier owner at the same address.
+/// </param>
+/// <param name="TimeToLive">
+/// On a grant, the owner's time to live is raised to at least this many milliseconds; 0 leaves it unchanged.
+/// </param>
 internal sealed record Acquire(
     string Name,
     string Owner,
@@ -65,23 +74,27 @@ internal sealed record Acquire(
     long TimeToLive = 0) : CoordinationCommand;
 
 /// <summary>
-/// Ends a claim, whether it holds a permit or stands in line. Answered by <see cref="Done"/>. Claims with other tickets are not
-/// touched: the command may be late, and the owner may have the resource again.
+/// Ends a claim, whether it holds a permit or is queued. The result is <see cref="Done"/>. Claims with other tickets are
+/// unaffected, because the command may be delayed and the owner may have reacquired the resource.
 /// </summary>
 /// <param name="Name">The resource's name.</param>
-/// <param name="Owner">Whose claim it is.</param>
+/// <param name="Owner">The claim's owner.</param>
 /// <param name="Ticket">The claim's ticket.</param>
-/// <param name="Token">The grant that is given back, if the ticket is 0. 0: a place in line, or the grant of an owner that has
-/// asked only once; for another grant the command is <see cref="Refused"/>, as it may be late.</param>
+/// <param name="Token">
+/// The token of the grant to release, if the ticket is 0. Token 0 releases a queued claim, or the grant of an owner that has
+/// made only one request. For any other grant the result is <see cref="Refused"/>, because the command may be a delayed one.
+/// </param>
 internal sealed record Release(string Name, string Owner, long Ticket, long Token = 0) : CoordinationCommand;
 
-/// <summary>Sets the text beside a grant, such as the address of an elected leader. Answered by <see cref="Done"/>.</summary>
+/// <summary>
+/// Attaches a value to a grant, such as the address of an elected leader. The result is <see cref="Done"/>.
+/// </summary>
 /// <param name="Name">The resource's name.</param>
-/// <param name="Token">The token of the grant.</param>
-/// <param name="Value">The text.</param>
+/// <param name="Token">The grant's fencing token.</param>
+/// <param name="Value">The value to publish.</param>
 internal sealed record Proclaim(string Name, long Token, string Value) : CoordinationCommand;
 
-/// <summary>Adds to a counter, which begins with 0. Answered by <see cref="Counted"/>.</summary>
+/// <summary>Adds to a counter, which starts at 0. The result is <see cref="Counted"/>.</summary>
 /// <param name="Name">The counter's name.</param>
-/// <param name="Delta">The amount to add; 0 reads it.</param>
+/// <param name="Delta">The amount to add; 0 only reads the counter.</param>
 internal sealed record Add(string Name, long Delta) : CoordinationCommand;

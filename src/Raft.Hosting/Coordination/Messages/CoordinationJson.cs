@@ -4,8 +4,8 @@ using System.Text.Json.Serialization;
 namespace Raft.Coordination.Messages;
 
 /// <summary>
-/// Commands, queries and answers as bytes: JSON, with a closed list of types, so that a journal can be read by people and by
-/// later versions.
+/// Serializes commands, queries and results as JSON with a closed set of types, so that both operators and later versions can
+/// read a journal.
 /// </summary>
 [JsonSourceGenerationOptions(
     PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase,
@@ -27,7 +27,7 @@ internal sealed partial class CoordinationJson : JsonSerializerContext
     public static byte[] Write(CoordinationAnswer answer) =>
         JsonSerializer.SerializeToUtf8Bytes(answer, Default.CoordinationAnswer);
 
-    /// <summary>Reads a command; null if the bytes are none.</summary>
+    /// <summary>Deserializes a command; returns null if the bytes are not a valid command.</summary>
     public static CoordinationCommand? ReadCommand(ReadOnlySpan<byte> bytes)
     {
         try
@@ -36,27 +36,27 @@ internal sealed partial class CoordinationJson : JsonSerializerContext
         }
         catch (Exception unreadable) when (unreadable is JsonException or NotSupportedException)
         {
-            // The second one is for JSON that names no type.
+            // NotSupportedException is thrown for JSON without a type discriminator.
             return null;
         }
     }
 
-    /// <summary>Answers a query.</summary>
-    /// <param name="query">The query's bytes.</param>
-    /// <param name="inspect">Finds a resource.</param>
-    /// <exception cref="ArgumentException">They are no query.</exception>
+    /// <summary>Executes a serialized query and returns the serialized result.</summary>
+    /// <param name="query">The serialized query.</param>
+    /// <param name="inspect">Looks up a resource by name.</param>
+    /// <exception cref="ArgumentException">The bytes are not a known query.</exception>
     public static byte[] Answer(ReadOnlySpan<byte> query, Func<string, ResourceInfo> inspect) =>
         JsonSerializer.Deserialize(query, Default.CoordinationQuery) is Inspect asked
             ? JsonSerializer.SerializeToUtf8Bytes(inspect(asked.Name), Default.ResourceInfo)
             : throw new ArgumentException("These bytes are no query of this version", nameof(query));
 
-    /// <summary>Reads an answer.</summary>
-    /// <exception cref="JsonException">A later version has written it.</exception>
+    /// <summary>Deserializes the result of a command.</summary>
+    /// <exception cref="JsonException">The result was written by a later version.</exception>
     public static CoordinationAnswer ReadAnswer(ReadOnlySpan<byte> bytes) =>
         JsonSerializer.Deserialize(bytes, Default.CoordinationAnswer) ?? throw new JsonException("the answer is null");
 
-    /// <summary>Reads what a query was answered.</summary>
-    /// <exception cref="JsonException">A later version has written it.</exception>
+    /// <summary>Deserializes the result of a query.</summary>
+    /// <exception cref="JsonException">The result was written by a later version.</exception>
     public static ResourceInfo ReadResource(ReadOnlySpan<byte> bytes) =>
         JsonSerializer.Deserialize(bytes, Default.ResourceInfo) ?? throw new JsonException("the answer is null");
 }

@@ -2,8 +2,8 @@ using Raft.Actors.StateMachine;
 
 namespace Raft.Coordination.State;
 
-/// <summary>Puts a state together from a snapshot's blocks.</summary>
-/// <param name="complete">Takes the state when it is whole.</param>
+/// <summary>Rebuilds the coordinator's state from the blocks of a snapshot.</summary>
+/// <param name="complete">Receives the state after the last block.</param>
 internal sealed class CoordinationRestore(Action<CoordinationState> complete) : IStateMachineRestore
 {
     private CoordinationState _state = CoordinationState.Empty;
@@ -47,6 +47,6 @@ internal sealed class CoordinationRestore(Action<CoordinationState> complete) : 
     /// <inheritdoc />
     public void Dispose()
     {
-        // Nothing to release: an incomplete state belongs to the garbage collector.
+        // An incomplete state holds only managed memory, so there is nothing to release.
     }
 }

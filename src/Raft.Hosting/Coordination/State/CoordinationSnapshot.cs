@@ -2,7 +2,9 @@ using Raft.Actors.StateMachine;
 
 namespace Raft.Coordination.State;
 
-/// <summary>Writes a state in blocks of some hundred names each.</summary>
+/// <summary>
+/// Serializes the coordinator's state in blocks of up to <see cref="NamesPerBlock"/> owners, resources or counters.
+/// </summary>
 internal sealed class CoordinationSnapshot(CoordinationState state) : ICanonicalSnapshot
 {
     private const int NamesPerBlock = 256;
@@ -51,6 +53,6 @@ internal sealed class CoordinationSnapshot(CoordinationState state) : ICanonical
     /// <inheritdoc />
     public void Dispose()
     {
-        // Nothing to release: the state belongs to the garbage collector.
+        // The state holds only managed memory, so there is nothing to release.
     }
 }

@@ -1,13 +1,14 @@
 namespace Raft.Coordination.State;
 
-/// <summary>All that a coordinator knows at one moment. It never changes, so that a snapshot can be written while commands go
-/// on.</summary>
-/// <param name="Now">Its time, in milliseconds.</param>
-/// <param name="LogTime">The group's time when it was that.</param>
-/// <param name="LastToken">The token of the last grant.</param>
-/// <param name="Owners">The living owners.</param>
+/// <summary>
+/// The complete state of a coordinator. It is immutable, so a snapshot can be written while further commands are applied.
+/// </summary>
+/// <param name="Now">The coordinator's clock, in milliseconds.</param>
+/// <param name="LogTime">The group's log time that corresponds to that clock value.</param>
+/// <param name="LastToken">The fencing token of the last grant.</param>
+/// <param name="Owners">The registered owners.</param>
 /// <param name="Resources">The held resources.</param>
-/// <param name="Counters">The counters that are not 0.</param>
+/// <param name="Counters">The nonzero counters.</param>
 internal sealed record CoordinationState(
     long Now,
     long LogTime,

@@ -1,14 +1,16 @@
 namespace Raft.Coordination.State;
 
-/// <summary>An owner that lives.</summary>
-/// <param name="ExpiresAt">When its life ends, in log time.</param>
-/// <param name="TimeToLive">By how much a renewal extends it.</param>
-/// <param name="BegunAt">The log index at which its life began.</param>
-/// <param name="Address">Where it is; null if it has not said.</param>
-/// <param name="LastTicket">The highest ticket that it has used.</param>
-/// <param name="Resources">The names of what it holds or waits for, in ordinal order.</param>
-/// <param name="Tokens">How many tokens it was given for a claim without a ticket.</param>
-/// <param name="RememberedUntil">When a late request to give something back cannot come any more; 0: there was none.</param>
+/// <summary>The replicated state of a registered lock owner.</summary>
+/// <param name="ExpiresAt">The log time at which the owner expires.</param>
+/// <param name="TimeToLive">The milliseconds from a renewal until expiry.</param>
+/// <param name="BegunAt">The log index at which this incarnation started.</param>
+/// <param name="Address">The owner's address; null if it gave none.</param>
+/// <param name="LastTicket">The highest ticket that the owner has used.</param>
+/// <param name="Resources">The names of the resources that it holds or waits for, in ordinal order.</param>
+/// <param name="Tokens">The number of tokens granted to its claim without a ticket.</param>
+/// <param name="RememberedUntil">
+/// The time until which the record is retained because a delayed release may still arrive; 0 if none can.
+/// </param>
 internal sealed record Owner(
     long ExpiresAt,
     long TimeToLive,
@@ -19,7 +21,7 @@ internal sealed record Owner(
     int Tokens,
     long RememberedUntil)
 {
-    /// <summary>How long an owner is remembered after a request, in milliseconds.</summary>
+    /// <summary>How long an owner's record is retained after a request, in milliseconds.</summary>
     private const long Remembered = 60_000;
 
     public static Owner Begin(long now, long timeToLive, long index, string? address) => new(
@@ -32,12 +34,14 @@ internal sealed record Owner(
         Tokens: 0,
         RememberedUntil: 0);
 
-    /// <summary>Whether this one took another's place at its address, so that the other is dead.</summary>
+    /// <summary>
+    /// Whether this owner replaced another one at the same address, which implies that the other one is dead.
+    /// </summary>
     public bool Succeeds(Owner other) => Address is not null && Address == other.Address && BegunAt > other.BegunAt;
 
     /// <summary>
-    /// It asks again. While it has anything, its time becomes no shorter; else it begins with the new one. Its earlier request
-    /// counts as a token: a departure that meant that request may still be under way.
+    /// Handles a repeated registration. An owner with permits or queued claims keeps its time to live; otherwise the new one
+    /// applies. The earlier registration counts as a token, because a leave command that refers to it may still be in flight.
     /// </summary>
     public Owner Enter(long now, long timeToLive)
     {
@@ -47,19 +51,23 @@ internal sealed record Owner(
 
     public Owner Renew(long now) => this with { ExpiresAt = Math.Max(ExpiresAt, now + TimeToLive) };
 
-    /// <summary>It was given a token, and lives for at least this much longer from each renewal on.</summary>
+    /// <summary>Records a granted token, raises the time to live to at least the given value, and renews the owner.</summary>
     public Owner Take(long now, long timeToLive) => (this with
     {
         TimeToLive = Math.Max(TimeToLive, timeToLive),
         Tokens = Tokens + 1,
     }).Renew(now);
 
-    /// <summary>It has asked for something or given it back, and a release without a token may come late.</summary>
+    /// <summary>
+    /// Extends the record's retention after an acquire or release, because a release without a token may arrive late.
+    /// </summary>
     public Owner Remember(long now) => this with { RememberedUntil = now + Remembered };
 
-    /// <summary>Its life is over; null: so is the time for which it is remembered.</summary>
-    /// <param name="now">The time.</param>
-    /// <param name="index">Where the next life begins: no claim of this one begins any more.</param>
+    /// <summary>Ends this incarnation. Returns the record to retain, or null if its retention has elapsed too.</summary>
+    /// <param name="now">The coordinator's clock.</param>
+    /// <param name="index">
+    /// The log index at which the next incarnation starts. New claims of the ended incarnation are rejected.
+    /// </param>
     public Owner? End(long now, long index) => RememberedUntil <= now ? null : this with
     {
         ExpiresAt = RememberedUntil,
@@ -67,6 +75,6 @@ internal sealed record Owner(
         Resources = Resources.Clear(),
     };
 
-    /// <summary>A claim has come, or has ended: none with this ticket or a lower one begins any more.</summary>
+    /// <summary>Records a ticket as used, so that no new claim can start with this ticket or a lower one.</summary>
     public Owner Use(long ticket) => this with { LastTicket = Math.Max(LastTicket, ticket) };
 }

@@ -1,12 +1,12 @@
 namespace Raft.Coordination.State;
 
-/// <summary>The owners that live, and which of them expires next.</summary>
+/// <summary>The registered owners, indexed by name and by expiry time.</summary>
 internal sealed class OwnerTable
 {
     private readonly SortedSet<(long ExpiresAt, string Name)> _byExpiry;
     private ImmutableSortedDictionary<string, Owner> _owners;
 
-    /// <summary>Makes a table of owners that a snapshot held, or of none.</summary>
+    /// <summary>Creates a table with the owners from a snapshot, or an empty one.</summary>
     public OwnerTable(ImmutableSortedDictionary<string, Owner>? owners = null)
     {
         _owners = owners ?? ImmutableSortedDictionary.Create<string, Owner>(StringComparer.Ordinal);
@@ -17,14 +17,14 @@ internal sealed class OwnerTable
                 : string.CompareOrdinal(one.Name, other.Name)));
     }
 
-    /// <summary>All of them, as they are now.</summary>
+    /// <summary>An immutable view of the current owners.</summary>
     public ImmutableSortedDictionary<string, Owner> All => _owners;
 
     public int Count => _owners.Count;
 
     public Owner? Find(string name) => _owners.GetValueOrDefault(name);
 
-    /// <summary>Adds an owner, or replaces what is known of it.</summary>
+    /// <summary>Adds or replaces an owner.</summary>
     public void Set(string name, Owner owner)
     {
         if (_owners.TryGetValue(name, out var known))
@@ -45,7 +45,7 @@ internal sealed class OwnerTable
         }
     }
 
-    /// <summary>Forgets the older half of the owners that have nothing and are only remembered.</summary>
+    /// <summary>Evicts the older half of the retained owners that have no permits or queued claims.</summary>
     public void MakeRoom()
     {
         var remembered = _owners
@@ -58,9 +58,9 @@ internal sealed class OwnerTable
         }
     }
 
-    /// <summary>When the next owner's time is over; null if there is none.</summary>
+    /// <summary>The earliest expiry time; null if there are no owners.</summary>
     public long? NextExpiry => _byExpiry.Count > 0 ? _byExpiry.Min.ExpiresAt : null;
 
-    /// <summary>An owner whose time is over; null if there is none.</summary>
+    /// <summary>Returns the name of an expired owner; null if there is none.</summary>
     public string? NextExpired(long now) => _byExpiry.Count > 0 && _byExpiry.Min.ExpiresAt <= now ? _byExpiry.Min.Name : null;
 }

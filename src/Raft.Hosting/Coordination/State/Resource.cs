@@ -2,10 +2,10 @@ using Raft.Coordination.Messages;
 
 namespace Raft.Coordination.State;
 
-/// <summary>A resource that somebody holds.</summary>
-/// <param name="Permits">How many may hold it at a time.</param>
-/// <param name="Holders">Its holders, in the order of their tokens.</param>
-/// <param name="Line">The waiting owners, the next one first. Nobody waits while a permit is free.</param>
+/// <summary>The replicated state of a held lock, semaphore or election.</summary>
+/// <param name="Permits">The maximum number of concurrent holders.</param>
+/// <param name="Holders">The holders, ordered by fencing token.</param>
+/// <param name="Line">The queued claims in FIFO order. It is empty while a permit is free.</param>
 internal sealed record Resource(int Permits, ImmutableArray<Holder> Holders, ImmutableArray<Claim> Line)
 {
     public bool IsFree => Holders.IsEmpty;
@@ -21,7 +21,7 @@ internal sealed record Resource(int Permits, ImmutableArray<Holder> Holders, Imm
 
     public Resource Grant(Claim claim, long token) => this with { Holders = Holders.Add(new Holder(claim, token)) };
 
-    /// <summary>Gives a holder another token.</summary>
+    /// <summary>Replaces a holder's fencing token with a new one.</summary>
     public Resource GrantAgain(Claim claim, long token) => this with
     {
         Holders = [.. Holders.RemoveAll(holder => holder.Claim == claim), HeldBy(claim)! with { Token = token }],
@@ -29,7 +29,9 @@ internal sealed record Resource(int Permits, ImmutableArray<Holder> Holders, Imm
 
     public Resource Queue(Claim claim) => this with { Line = Line.Add(claim) };
 
-    /// <summary>A claim gives its permit to nobody, so that another one can be granted ahead of the line.</summary>
+    /// <summary>
+    /// Removes a holder without promoting a waiter, so that another claim can be granted ahead of the queue.
+    /// </summary>
     public Resource Vacate(Claim ended) => this with { Holders = Holders.RemoveAll(holder => holder.Claim == ended) };
 
     public Resource Proclaim(long token, string value) => this with
@@ -37,9 +39,9 @@ internal sealed record Resource(int Permits, ImmutableArray<Holder> Holders, Imm
         Holders = [.. Holders.Select(holder => holder.Token == token ? holder with { Value = value } : holder)],
     };
 
-    /// <summary>Some claims end, and the next in line move up.</summary>
-    /// <param name="isOver">Which ones.</param>
-    /// <param name="nextToken">Makes a token for each grant.</param>
+    /// <summary>Removes the matching claims, and grants the freed permits to the next waiters.</summary>
+    /// <param name="isOver">Selects the claims to remove.</param>
+    /// <param name="nextToken">Returns a new fencing token for each grant.</param>
     public Resource Without(Predicate<Claim> isOver, Func<long> nextToken)
     {
         var holders = Holders.RemoveAll(holder => isOver(holder.Claim)).ToBuilder();

@@ -2,7 +2,7 @@ using Raft.Coordination.Messages;
 
 namespace Raft.Coordination.State;
 
-/// <summary>A part of the state in a snapshot. The first one has the clock and the last token.</summary>
+/// <summary>One block of a coordinator snapshot. The first block holds the clock and the last fencing token.</summary>
 internal sealed record SavedBlock
 {
     public long Now { get; init; }
@@ -18,7 +18,7 @@ internal sealed record SavedBlock
     public IReadOnlyList<SavedCounter> Counters { get; init; } = [];
 }
 
-/// <summary>An owner; its holds and its places in lines follow from the resources.</summary>
+/// <summary>An owner in a snapshot. Its permits and queued claims are derived from the resources on restore.</summary>
 internal sealed record SavedOwner(
     string Name,
     long ExpiresAt,
@@ -29,8 +29,8 @@ internal sealed record SavedOwner(
     int Tokens = 0,
     long RememberedUntil = 0);
 
-/// <summary>A resource that somebody holds.</summary>
+/// <summary>A held resource in a snapshot.</summary>
 internal sealed record SavedResource(string Name, int Permits, IReadOnlyList<Holder> Holders, IReadOnlyList<Claim> Line);
 
-/// <summary>A counter that is not 0.</summary>
+/// <summary>A nonzero counter in a snapshot.</summary>
 internal sealed record SavedCounter(string Name, long Value);

@@ -3,7 +3,7 @@ using System.Text.Json.Serialization;
 
 namespace Raft.Coordination.State;
 
-/// <summary>The blocks of a snapshot as JSON, in the form that commands have too.</summary>
+/// <summary>Serializes snapshot blocks as JSON, with the same options as commands.</summary>
 [JsonSourceGenerationOptions(
     PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase,
     DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,
@@ -14,8 +14,8 @@ internal sealed partial class SnapshotJson : JsonSerializerContext
 {
     public static byte[] Write(SavedBlock block) => JsonSerializer.SerializeToUtf8Bytes(block, Default.SavedBlock);
 
-    /// <exception cref="JsonException">It is no block, or a later version has written it.</exception>
-    /// <exception cref="InvalidDataException">It is null.</exception>
+    /// <exception cref="JsonException">The block is malformed, or was written by a later version.</exception>
+    /// <exception cref="InvalidDataException">The block is the JSON value null.</exception>
     public static SavedBlock Read(ReadOnlySpan<byte> block) => JsonSerializer.Deserialize(block, Default.SavedBlock)
         ?? throw new InvalidDataException("a block of the snapshot is empty");
 }

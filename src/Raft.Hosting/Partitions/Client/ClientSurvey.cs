@@ -4,7 +4,10 @@ using Raft.Partitions.Planning;
 
 namespace Raft.Partitions.Client;
 
-/// <summary>A client's own survey. It has two rounds, because load and lag are differences.</summary>
+/// <summary>
+/// Polls the status of all replicas from a client. It polls twice, because load and lag are computed from the difference
+/// between two reports.
+/// </summary>
 internal static class ClientSurvey
 {
     private static readonly TimeSpan Round = TimeSpan.FromSeconds(1);

@@ -7,8 +7,8 @@ using Raft.Partitions.Model;
 namespace Raft.Partitions.Client;
 
 /// <summary>
-/// An actor that caches the map and sends requests to its groups. Each request carries a step: an immutable value that says what
-/// the actor was doing. The step comes back exactly once, through <see cref="OnResult"/> or <see cref="OnFailure"/>.
+/// The base class of actors that cache the partition map and send requests to its groups. Each request carries a step: an
+/// immutable continuation value. The step is passed back exactly once, to <see cref="OnResult"/> or <see cref="OnFailure"/>.
 /// </summary>
 internal abstract class MapActor(GroupAccess groups) : UntypedActor, IWithTimers
 {
@@ -16,7 +16,7 @@ internal abstract class MapActor(GroupAccess groups) : UntypedActor, IWithTimers
     private readonly Dictionary<DirectRequest, AnswerRef> _direct = [];
     private readonly Random _random = new(groups.Seed);
 
-    // The clients read their contacts from it.
+    // Volatile, because the child client actors read their contacts from it.
     private volatile PartitionMap _map = new();
     private int _lastClient;
     private long _lastDirect;
@@ -35,7 +35,7 @@ internal abstract class MapActor(GroupAccess groups) : UntypedActor, IWithTimers
     /// <summary>The newest map that this actor has seen.</summary>
     protected PartitionMap Map => _map;
 
-    /// <summary>The identity of that map; null before the first one.</summary>
+    /// <summary>The identity of the cached map; null until a map has been read.</summary>
     protected string? Identity => Map.Identity.Length > 0 ? Map.Identity : null;
 
     protected GroupAccess Groups => groups;
@@ -44,7 +44,7 @@ internal abstract class MapActor(GroupAccess groups) : UntypedActor, IWithTimers
 
     protected ILoggingAdapter Log { get; } = Context.GetLogger();
 
-    /// <summary>This actor's name in the addresses of its questions.</summary>
+    /// <summary>This actor's name in the reply addresses of its requests.</summary>
     protected ActorPath Asker { get; } = AnswerRef.NameClient(Context.Self, "partitions");
 
     protected static TimeSpan Now => Context.System.Scheduler.HighResMonotonicClock;
@@ -90,7 +90,7 @@ internal abstract class MapActor(GroupAccess groups) : UntypedActor, IWithTimers
         groups.Resolve(partition, address).Tell(request, responses);
     }
 
-    /// <summary>Applies a command. The result is a <see cref="StepAnswer"/>.</summary>
+    /// <summary>Applies a command to a partition. The result is a <see cref="StepAnswer"/>.</summary>
     protected void Command(int partition, PartitionCommand command, object step) =>
         SendIdempotent(partition, new Apply(PartitionJson.Write(command)), step, ResultKind.Step);
 
@@ -98,11 +98,16 @@ internal abstract class MapActor(GroupAccess groups) : UntypedActor, IWithTimers
     protected void Query(int partition, PartitionQuery query, object step) => SendIdempotent(
         partition, new Read(PartitionJson.Write(query)), step, query is ReadPiece ? ResultKind.Piece : ResultKind.Members);
 
-    /// <summary>Changes the map. When the step continues, <see cref="Map"/> has the change, or what has outdated it.</summary>
+    /// <summary>
+    /// Applies a command to the map. When the step continues, <see cref="Map"/> contains the change, or the newer state that
+    /// made it obsolete.
+    /// </summary>
     protected void Change(MapCommand command, object step) =>
         SendIdempotent(Partition.OfMap, new Apply(PartitionJson.Write(command)), step, ResultKind.Map);
 
-    /// <summary>Reads the map. When the step continues, <see cref="Map"/> has all changes that were completed before.</summary>
+    /// <summary>
+    /// Reads the map. When the step continues, <see cref="Map"/> reflects all changes that completed before this call.
+    /// </summary>
     protected void Refresh(object step) =>
         SendIdempotent(Partition.OfMap, new Read(PartitionJson.Write(Known)), step, ResultKind.Map, Known);
 
@@ -150,7 +155,8 @@ internal abstract class MapActor(GroupAccess groups) : UntypedActor, IWithTimers
 
         if (result is MapAnswer map)
         {
-            // A read is linearizable, so its result replaces whatever was known before it began, even a higher generation.
+            // A read is linearizable, so its result replaces any map cached before it began, even one with a higher
+            // generation.
             Learn(map, isLatest: request.Known == Known);
         }
 
@@ -172,7 +178,8 @@ internal abstract class MapActor(GroupAccess groups) : UntypedActor, IWithTimers
             _map = map;
             foreach (var client in _clients.Values.Where(static client => client.Partition != Partition.OfMap).ToList())
             {
-                // The new state reuses the ids, and a partition of the old state may still have a leader.
+                // A re-bootstrapped map reuses partition IDs, and a partition of the old map may still have a leader, so drop
+                // the old clients.
                 client.IsRetired = isOtherState || IsRetired(client.Partition);
                 if (isOtherState)
                 {
@@ -218,7 +225,7 @@ internal abstract class MapActor(GroupAccess groups) : UntypedActor, IWithTimers
         public bool IsRetired { get; set; }
     }
 
-    // Both name their asker: after a restart, the steps of the previous instance must not continue.
+    // Both requests record the actor instance that sent them, so that a restarted actor ignores the steps of its predecessor.
     private sealed record GroupRequest(MapActor Asker, GroupClient Client, object Step, ResultKind Kind, ReadMap? Known);
 
     private sealed record DirectRequest(MapActor Asker, long Number, string Address, object Step)

@@ -5,15 +5,19 @@ using Raft.Partitions.Model;
 
 namespace Raft.Partitions.Client;
 
-/// <summary>A request for a slot. A <see cref="ClientRequest"/> without one goes to the map's group.</summary>
+/// <summary>A request for a slot. A bare <see cref="ClientRequest"/> goes to the map's group instead.</summary>
 internal sealed record SlotRequest(int Slot, ClientRequest Request) : INoSerializationVerificationNeeded;
 
-/// <summary>A question for one replica of a slot's partition, by its place in the map. Nobody answers if there is none.</summary>
+/// <summary>
+/// A request for one replica of a slot's partition, selected by its position in the map. It is dropped if there is no such
+/// replica.
+/// </summary>
 internal sealed record ReplicaQuestion(int Slot, int Place, object Question) : INoSerializationVerificationNeeded;
 
 /// <summary>
-/// Sends each request to its slot's partition. A command stays with that partition, in a session of it, until it has an answer
-/// from the log. Only a refusal there lets it go to another one. So sessions need not move, and no command is applied twice.
+/// Routes each request to its slot's partition. A command is retried at that partition, within a session there, until its log
+/// entry yields a result. It is rerouted only if that result is a refusal of the slot. Sessions therefore never move between
+/// partitions, and no command is applied twice.
 /// </summary>
 internal sealed class RouterActor(GroupAccess groups, PayloadCodec codec) : MapActor(groups)
 {
@@ -88,7 +92,7 @@ internal sealed class RouterActor(GroupAccess groups, PayloadCodec codec) : MapA
         }
     }
 
-    // Only a refresh can fail: the other requests pass their failure on as their result.
+    // Only a refresh ends up here. Other requests deliver their failure as their result.
     protected override void OnFailure(object step, string reason) => OnRefreshed(reason);
 
     private Partition? FoundedPartitionOf(int slot) =>
@@ -118,7 +122,7 @@ internal sealed class RouterActor(GroupAccess groups, PayloadCodec codec) : MapA
             _open++;
             var deadline = Now + (request.Timeout ?? Groups.Client.Timeout);
 
-            // A watch belongs to the map's identity and not to a partition's, because its slot may move.
+            // A watch is bound to the map's identity instead of a partition's, because its slot may move.
             Send(new Call(slot, request with { Request = wrapped, Poll = null }, Sender, Now, deadline)
             {
                 Watch = request.Request as ReadChanges,
@@ -171,7 +175,10 @@ internal sealed class RouterActor(GroupAccess groups, PayloadCodec codec) : MapA
         });
     }
 
-    /// <summary>An answer without news waits until the slot gets a command. The watcher then asks again.</summary>
+    /// <summary>
+    /// Handles the result of a watch poll. An empty result is held back until the slot receives a command; the watcher then
+    /// polls again.
+    /// </summary>
     private void OnChanges(Call call, int partition, ReadChanges watch, ReadResult result)
     {
         var answer = SlotChanges.Read(SlotEnvelope.BytesOf(SlotEnvelope.ResultOf(result.Result))!.Value, codec);
@@ -184,7 +191,7 @@ internal sealed class RouterActor(GroupAccess groups, PayloadCodec codec) : MapA
 
         var signal = new ReadChanges(result.Index + 1, SlotEnvelope.Wrap(call.Slot, [])) { Wait = watch.Wait };
 
-        // The signal only saves polling. If it fails, the next read finds the changes, or the reason.
+        // The signal only avoids busy polling. If it fails, the next read returns the changes or the error.
         var timeout = left < 2 * watch.Wait ? left : 2 * watch.Wait;
         Ask(partition, new ClientRequest(signal, timeout), new SignalWait(call, read));
     }
@@ -194,7 +201,7 @@ internal sealed class RouterActor(GroupAccess groups, PayloadCodec codec) : MapA
         _open--;
         answer = call.IsPoll ? WatchPoll.Stamp(answer, Identity) : answer;
 
-        // Outside of a session, a refusal speaks only of its own copy.
+        // Without a session, a refusal proves only that this attempt was not applied. A duplicate may have been.
         var mayBeDone = call is { Refusals: > 0, Request.IsIdempotent: true };
         call.User.Tell(
             mayBeDone && answer is RaftFailure { Outcome: Outcome.NotDone } failure
@@ -203,7 +210,7 @@ internal sealed class RouterActor(GroupAccess groups, PayloadCodec codec) : MapA
             Self);
     }
 
-    // Each refused command costs an entry, so the pause grows with the time that the slot has been away.
+    // Each refused command costs a log entry, so the backoff grows with the time that the request has waited.
     private void Wait(Call call)
     {
         _waiting.Add(call);
@@ -241,7 +248,7 @@ internal sealed class RouterActor(GroupAccess groups, PayloadCodec codec) : MapA
     {
         public int Refusals { get; init; }
 
-        /// <summary>The user's request, if it is one for changes.</summary>
+        /// <summary>The caller's request, if it is a watch poll.</summary>
         public ReadChanges? Watch { get; init; }
 
         /// <summary>Whether the response must carry the map's identity.</summary>

@@ -16,7 +16,7 @@ namespace Raft.Partitions.Hosting;
 /// <summary>Starts a server of a partitioned group: the map's node, and the actors that manage the partitions.</summary>
 internal sealed class PartitionedServer
 {
-    // A group's name has 64 characters, and a partition adds its id.
+    // A group name has at most 64 characters, and a partition appends its ID.
     private const int MaxNameLength = 52;
     private const int MaxPieceBytes = 256 * 1024;
 
@@ -26,8 +26,10 @@ internal sealed class PartitionedServer
     private readonly ReplicaFactory _newReplica;
     private readonly ReplicaDirectories _directories;
 
-    /// <summary>Checks all that can be checked before the actor system starts.</summary>
-    /// <exception cref="RaftConfigurationException">A setting, the storage or the state machine does not fit.</exception>
+    /// <summary>Validates everything that can be checked before the actor system starts.</summary>
+    /// <exception cref="RaftConfigurationException">
+    /// A setting is invalid, or the storage or the state machine does not support partitioning.
+    /// </exception>
     public PartitionedServer(
         Config config, string name, int partitions, Func<ChangeFeed, IStateMachine> stateMachine, bool isWatched)
         : this(config, name, partitions, GroupKind.Map, (settings, codec) => InSlots(stateMachine, isWatched, settings, codec))
@@ -53,8 +55,12 @@ internal sealed class PartitionedServer
     private delegate (Func<IStateMachine> StateMachine, ChangeFeed? Changes) ReplicaFactory(
         RaftSettings settings, PayloadCodec codec);
 
-    /// <summary>A server of fixed partitions: each has one state on disk, and one feed.</summary>
-    /// <exception cref="RaftConfigurationException">A setting or the storage does not fit.</exception>
+    /// <summary>
+    /// Creates a server with fixed partitions. Each partition has one durable state machine and one change feed.
+    /// </summary>
+    /// <exception cref="RaftConfigurationException">
+    /// A setting is invalid, or the storage does not support partitioning.
+    /// </exception>
     public static PartitionedServer Fixed(
         Config config, string name, int partitions, Func<ChangeFeed, IDurableStateMachine> stateMachine) =>
         new(config, name, partitions, GroupKind.FixedMap, (settings, codec) =>

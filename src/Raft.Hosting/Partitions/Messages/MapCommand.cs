@@ -4,8 +4,8 @@ using Raft.Partitions.Model;
 namespace Raft.Partitions.Messages;
 
 /// <summary>
-/// A change of the map, answered by <see cref="MapAnswer"/>. The servers' own commands name what they rest on, so that a late
-/// copy, or one of a deposed planner, changes nothing.
+/// A command that changes the partition map. The result is a <see cref="MapAnswer"/>. Commands sent by servers name the state
+/// that they are based on, so a delayed duplicate or a command from a deposed planner has no effect.
 /// </summary>
 [JsonDerivedType(typeof(BeginState), "begin")]
 [JsonDerivedType(typeof(SplitPartition), "split")]
@@ -44,17 +44,20 @@ internal sealed record SetZone(string Server, string Zone) : ServerChange(Server
 
 internal sealed record ConfirmDiscards(string Server, long Ordered) : ServerChange(Server);
 
-/// <summary>Counts only while the partition is as it was in generation <c>Changed</c>.</summary>
+/// <summary>A change that applies only if the partition's last change was in generation <c>Changed</c>.</summary>
 internal abstract record PartitionChange(int Id, long Changed) : MapCommand;
 
 internal sealed record WantReplicas(int Id, long Changed, ImmutableArray<string> Servers) : PartitionChange(Id, Changed);
 
-/// <summary>The wanted servers are the group's committed configuration, so the others may delete their replicas.</summary>
+/// <summary>
+/// Records that the wanted servers are the partition's committed configuration, so that the other servers may delete their
+/// replicas.
+/// </summary>
 internal sealed record ConfirmReplicas(int Id, long Changed) : PartitionChange(Id, Changed);
 
 internal sealed record ConfirmFounding(int Id, long Changed) : PartitionChange(Id, Changed);
 
-/// <summary>The group does not begin. A partition with a new id takes its place.</summary>
+/// <summary>Replaces a partition that failed to bootstrap with one that has a new ID.</summary>
 internal sealed record RestartFounding(int Id, long Changed) : PartitionChange(Id, Changed);
 
 internal sealed record RetirePartition(int Id, long Changed) : PartitionChange(Id, Changed);
@@ -65,18 +68,22 @@ internal sealed record DecideMove(long Move, bool Commits) : MapCommand;
 
 internal sealed record EndMove(long Move) : MapCommand;
 
-/// <summary>The only query of the map's group. The response has the map if it differs from the known one.</summary>
-/// <param name="Known">The generation of the known map.</param>
+/// <summary>
+/// The only query of the map's group. The result contains the map only if it differs from the caller's cached one.
+/// </summary>
+/// <param name="Known">The generation of the cached map.</param>
 internal sealed record ReadMap(long Known)
 {
-    /// <summary>The identity of the known map. Generations start again when a lost map is bootstrapped anew.</summary>
+    /// <summary>The identity of the cached map. Generations restart when a lost map is bootstrapped again.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? Identity { get; init; }
 
-    /// <summary>Whether a map is not the known one. Its generation is lower if its group was recovered from older data.</summary>
+    /// <summary>
+    /// Whether a map differs from the cached one. Its generation can be lower, if its group was recovered from older data.
+    /// </summary>
     public bool Differs(PartitionMap map) => map.Generation != Known || IsOtherState(map);
 
-    /// <summary>Whether a map belongs to another incarnation of the state.</summary>
+    /// <summary>Whether a map belongs to another incarnation of the partitioned group.</summary>
     public bool IsOtherState(PartitionMap map) => Identity is not null && map.Identity.Length > 0 && map.Identity != Identity;
 }
 

@@ -2,7 +2,10 @@ using System.Text.Json.Serialization;
 
 namespace Raft.Partitions.Messages;
 
-/// <summary>A command to a partition itself, answered by <see cref="StepAnswer"/>. A late copy changes nothing.</summary>
+/// <summary>
+/// A control command for a partition, as opposed to an application command. The result is a <see cref="StepAnswer"/>. A
+/// delayed duplicate has no effect.
+/// </summary>
 [JsonDerivedType(typeof(OpenPartition), "open")]
 [JsonDerivedType(typeof(FreezeSlots), "freeze")]
 [JsonDerivedType(typeof(TakePiece), "take")]
@@ -10,27 +13,33 @@ namespace Raft.Partitions.Messages;
 [JsonDerivedType(typeof(RunTimedCommand), "timed")]
 internal abstract record PartitionCommand;
 
-/// <summary>Gives a new partition its first slots, without any state.</summary>
+/// <summary>Assigns a new partition its initial, empty slots.</summary>
 internal sealed record OpenPartition(ImmutableArray<int> Slots) : PartitionCommand
 {
-    /// <summary>For a fixed partition: the map's identity, which tells its backups from those of another state.</summary>
+    /// <summary>
+    /// The map's identity, for a fixed partition. It distinguishes this group's backups from those of another partitioned
+    /// group.
+    /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public string? Map { get; init; }
 }
 
-/// <summary>The source serves these slots no more, until the move is concluded.</summary>
+/// <summary>Stops the source partition from serving these slots until the move is concluded.</summary>
 internal sealed record FreezeSlots(long Move, ImmutableArray<int> Slots) : PartitionCommand;
 
-/// <summary>Done once the target has the whole copy.</summary>
+/// <summary>
+/// Delivers one chunk of the moving slots to the target partition. The step is done when the target has the complete copy.
+/// </summary>
 internal sealed record TakePiece(Piece Piece) : PartitionCommand;
 
-/// <summary>The map's decision, for source and target.</summary>
+/// <summary>Delivers the map's commit or abort decision to the source or the target.</summary>
 internal sealed record ConcludeMove(long Move, bool IsCommitted) : PartitionCommand;
 
 internal sealed record RunTimedCommand(int Slot, ReadOnlyMemory<byte> Bytes) : PartitionCommand;
 
-/// <param name="IsDone">Whether the partition is where the command wanted it.</param>
-/// <param name="Taken">After a piece: the bytes that the target has of that copy.</param>
+/// <summary>The result of a <see cref="PartitionCommand"/>.</summary>
+/// <param name="IsDone">Whether the partition has reached the state that the command asked for.</param>
+/// <param name="Taken">After a chunk, the number of bytes of that copy that the target has received.</param>
 internal sealed record StepAnswer(bool IsDone, int Taken = 0);
 
 [JsonDerivedType(typeof(ReadPiece), "piece")]
@@ -38,20 +47,26 @@ internal sealed record StepAnswer(bool IsDone, int Taken = 0);
 [JsonDerivedType(typeof(ReadSlotChanges), "changes")]
 internal abstract record PartitionQuery;
 
-/// <summary><see cref="ReadChanges"/> for a slot, by the slot's own indexes. See <see cref="SlotChanges"/>.</summary>
+/// <summary>
+/// Reads the changes of one slot, like <see cref="ReadChanges"/> but with the slot's own indexes. See
+/// <see cref="SlotChanges"/>.
+/// </summary>
 internal sealed record ReadSlotChanges(int Slot, long From, ReadOnlyMemory<byte> Prefix) : PartitionQuery;
 
-/// <summary>Answered by <see cref="Piece"/>.</summary>
+/// <summary>Reads a chunk of the frozen slots from the source partition. The result is a <see cref="Piece"/>.</summary>
 internal sealed record ReadPiece(long Move, int Offset, int MaxBytes) : PartitionQuery;
 
-/// <summary>Answered by <see cref="Members"/>. Unlike a server's status, this read is linearizable.</summary>
+/// <summary>Reads a partition's <see cref="Members"/>. Unlike a server's status, this read is linearizable.</summary>
 internal sealed record ReadMembers : PartitionQuery;
 
-/// <summary>Names a copy of frozen slots. Two replicas may write the same state as different bytes.</summary>
-/// <param name="Move">The move.</param>
-/// <param name="Length">Its bytes.</param>
-/// <param name="Hash">Their SHA-256.</param>
-/// <param name="Version">The version of the state machine that its reader needs.</param>
+/// <summary>
+/// Identifies a serialized copy of frozen slots. The hash is needed because two replicas may serialize the same state
+/// differently.
+/// </summary>
+/// <param name="Move">The ID of the move.</param>
+/// <param name="Length">The length in bytes.</param>
+/// <param name="Hash">The SHA-256 hash of the bytes.</param>
+/// <param name="Version">The state machine version that is required to read the copy.</param>
 internal sealed record CopyName(long Move, int Length, string Hash, int Version);
 
 internal sealed record Piece(CopyName Copy, int Offset, ReadOnlyMemory<byte> Bytes);

@@ -2,7 +2,10 @@ using System.Text.Json;
 
 namespace Raft.Partitions.Messages;
 
-/// <summary>The bytes of this package's own commands, queries, answers and snapshots. They need no line in raft.types.</summary>
+/// <summary>
+/// Serializes the commands, queries, results and snapshots of partitioned groups as JSON. They need no entry in
+/// <c>raft.types</c>.
+/// </summary>
 internal static class PartitionJson
 {
     private static readonly JsonSerializerOptions Options = new()
@@ -13,12 +16,15 @@ internal static class PartitionJson
 
     public static byte[] Write<T>(T value) => JsonSerializer.SerializeToUtf8Bytes(value, Options);
 
-    /// <exception cref="InvalidDataException">The bytes are something else.</exception>
+    /// <exception cref="InvalidDataException">The payload is not a valid value of this type.</exception>
     public static T Read<T>(object? payload)
         where T : class =>
         TryRead<T>(payload) ?? throw new InvalidDataException($"the bytes are no {typeof(T).Name} of a partitioned state");
 
-    /// <summary>Null if the bytes are something else. Anybody may send a command, and that must not stop a group.</summary>
+    /// <summary>
+    /// Deserializes a payload, or returns null if it is malformed. Any client can send a command, and a malformed one must
+    /// not stop the group.
+    /// </summary>
     public static T? TryRead<T>(object? payload)
         where T : class
     {

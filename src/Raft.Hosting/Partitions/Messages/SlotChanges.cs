@@ -3,8 +3,8 @@ using Raft.Actors.Serialization;
 namespace Raft.Partitions.Messages;
 
 /// <summary>
-/// The answer to <see cref="ReadSlotChanges"/> as the result of a query: the manifest and the bytes that it has as a message. In
-/// JSON the largest command's changes would not fit a frame.
+/// Encodes the result of <see cref="ReadSlotChanges"/> as a manifest followed by the message's wire format. JSON is not used,
+/// because the changes of the largest command would not fit in a frame.
 /// </summary>
 internal static class SlotChanges
 {

@@ -4,23 +4,23 @@ using Raft.Actors.Serialization;
 namespace Raft.Partitions.Messages;
 
 /// <summary>
-/// How the application's requests name their slot, and how its results differ from a refusal. A command stays as it is, so the
-/// leader still checks its type; its extensions begin with the slot.
+/// Tags application requests with their slot, and application results so that they differ from a refusal. A command's slot is
+/// prepended to its extensions instead of its payload, so that the leader can still check the payload's type.
 /// </summary>
 internal static class SlotEnvelope
 {
     public const int Length = 3;
 
-    // No JSON begins with either.
+    // Neither byte can start a JSON document.
     private const byte OfApplication = 0xF5;
     private const byte OfRefusal = 0xF6;
 
-    /// <summary>The result for a slot that the partition does not serve. Nothing was done.</summary>
+    /// <summary>The result of a request for a slot that the partition does not serve. The request was not applied.</summary>
     public static object Refusal { get; } = new[] { OfRefusal };
 
     public static byte[] Wrap(int slot, ReadOnlySpan<byte> rest) => [OfApplication, (byte)slot, (byte)(slot >> 8), .. rest];
 
-    /// <summary>Null if the bytes name none.</summary>
+    /// <summary>Returns the slot in an envelope; null if the bytes are not an envelope.</summary>
     public static int? SlotOf(ReadOnlySpan<byte> bytes) =>
         bytes is [OfApplication, _, _, ..] ? BinaryPrimitives.ReadUInt16LittleEndian(bytes[1..]) : null;
 

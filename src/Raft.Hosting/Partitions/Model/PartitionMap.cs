@@ -2,123 +2,143 @@ using System.Text.Json.Serialization;
 
 namespace Raft.Partitions.Model;
 
-/// <summary>The place of each slot and of each partition. A group of its own replicates it.</summary>
+/// <summary>
+/// The assignment of slots to partitions, and of partitions to servers. A dedicated Raft group replicates it. Immutable.
+/// </summary>
 public sealed record PartitionMap
 {
-    /// <summary>The most partitions of one state.</summary>
+    /// <summary>The maximum number of partitions in a partitioned group.</summary>
     public const int MaxPartitions = 256;
 
     /// <summary>The identity of the map's group.</summary>
     public string Identity { get; init; } = string.Empty;
 
-    /// <summary>Rises with each change.</summary>
+    /// <summary>The map's version, which increases with each change.</summary>
     public long Generation { get; init; }
 
-    /// <summary>The last id that a partition got. No id is used twice.</summary>
+    /// <summary>The highest partition ID assigned so far. IDs are never reused.</summary>
     public int LastId { get; init; }
 
     /// <summary>The members of the map's group, and former members that still have replicas.</summary>
     public ImmutableArray<PartitionServer> Servers { get; init; } = [];
 
-    /// <summary>The partitions, by rising id.</summary>
+    /// <summary>The partitions, ordered by ID.</summary>
     public ImmutableArray<Partition> Partitions { get; init; } = [];
 
-    /// <summary>The id of each slot's partition; empty until the state has begun.</summary>
+    /// <summary>
+    /// The ID of the partition that owns each slot, indexed by slot number; empty until the map is initialized.
+    /// </summary>
     public ImmutableArray<int> Owners { get; init; } = [];
 
-    /// <summary>Whether the slots never move, because each partition keeps one state on disk. Its replicas still move.</summary>
+    /// <summary>
+    /// Whether slots can never move between partitions, because each partition keeps a single state on disk. Replicas can
+    /// still move between servers.
+    /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool IsFixed { get; init; }
 
-    /// <summary>The rest of a split or a merge; null if none is under way.</summary>
+    /// <summary>The remaining work of a split or merge; null if none is in progress.</summary>
     public Reshaping? Reshaping { get; init; }
 
-    /// <summary>The slots that are moving just now; null if none are.</summary>
+    /// <summary>The batch of slots that is currently moving; null if there is none.</summary>
     public SlotMove? Move { get; init; }
 
-    /// <summary>The partition with an id, or null.</summary>
+    /// <summary>Returns the partition with the given ID, or null if there is none.</summary>
     public Partition? Find(int id) => Partitions.FirstOrDefault(partition => partition.Id == id);
 
-    /// <summary>The server with an id, or null.</summary>
+    /// <summary>Returns the server with the given ID, or null if there is none.</summary>
     public PartitionServer? FindServer(string id) => Servers.FirstOrDefault(server => server.Id == id);
 
-    /// <summary>A partition's slots, in their order.</summary>
+    /// <summary>Returns the slots of the partition with the given ID, in ascending order.</summary>
     public ImmutableArray<int> SlotsOf(int id) => [.. Enumerable.Range(0, Owners.Length).Where(slot => Owners[slot] == id)];
 
-    /// <summary>Whether a partition has no slot, and neither gets one nor gives one up.</summary>
+    /// <summary>Whether a partition owns no slots, and is not receiving or giving up any.</summary>
     internal bool IsUnused(int id) => !Owners.Contains(id) && Reshaping?.To != id && Move?.From != id && Move?.To != id;
 
     internal ImmutableArray<string> AddressesOf(IEnumerable<string> servers) =>
         [.. servers.Select(id => FindServer(id)!.Address)];
 }
 
-/// <summary>A Raft group that serves some slots.</summary>
-/// <param name="Id">From 1 on.</param>
+/// <summary>A Raft group that serves a subset of the slots.</summary>
+/// <param name="Id">The partition's ID, starting at 1.</param>
 public sealed record Partition(int Id)
 {
-    /// <summary>Stands for the map's own group among the ids.</summary>
+    /// <summary>The pseudo partition ID of the map's own group.</summary>
     internal const int OfMap = 0;
 
-    /// <summary>The servers that run a replica; none until it is placed.</summary>
+    /// <summary>The IDs of the servers that run a replica; empty until the partition is placed.</summary>
     public ImmutableArray<string> Replicas { get; init; } = [];
 
-    /// <summary>Those of them that are to stay. The others go once all of these vote.</summary>
+    /// <summary>
+    /// The target set of servers, a subset of <see cref="Replicas"/>. The other replicas are removed once all of these are
+    /// voters.
+    /// </summary>
     public ImmutableArray<string> Wanted { get; init; } = [];
 
-    /// <summary>Whether its group has begun. Before that it serves nobody; afterwards no empty server begins it anew.</summary>
+    /// <summary>
+    /// Whether the partition's group has been bootstrapped. Until then it serves no requests; afterwards, a server with an
+    /// empty disk never bootstraps it again.
+    /// </summary>
     public bool IsFounded { get; init; }
 
-    /// <summary>The generation of its last change.</summary>
+    /// <summary>The map generation in which the partition last changed.</summary>
     public long Changed { get; init; }
 
     /// <summary>The name of a partition's group, such as <c>stock.p7</c>.</summary>
     internal static string GroupOf(string state, int id) => id == OfMap ? state : $"{state}.p{id}";
 }
 
-/// <summary>A server that may hold replicas.</summary>
-/// <param name="Id">Its id, the same in all groups.</param>
+/// <summary>A server that can host replicas.</summary>
+/// <param name="Id">The server's ID, which is the same in all groups.</param>
 /// <param name="Address">The address of its actor system.</param>
 public sealed record PartitionServer(string Id, string Address)
 {
-    /// <summary>Whether it is a member of the map's group. Replicas leave all others.</summary>
+    /// <summary>Whether the server is a member of the map's group. Replicas are moved off servers that are not.</summary>
     public bool IsMember { get; init; } = true;
 
-    /// <summary>Its rack or zone; null until it has said so, empty if it has none.</summary>
+    /// <summary>The server's rack or zone; null until the server has reported it, and empty if it has none.</summary>
     public string? Zone { get; init; }
 
-    /// <summary>The work that an operator allows it.</summary>
+    /// <summary>The roles that an operator allows the server to have.</summary>
     public ServerUse Use { get; init; }
 
-    /// <summary>The partitions whose replicas it has yet to delete. A server deletes nothing without this order.</summary>
+    /// <summary>
+    /// The IDs of the partitions whose replicas the server must still delete. A server deletes only replicas that are listed
+    /// here.
+    /// </summary>
     public ImmutableArray<int> Discards { get; init; } = [];
 
-    /// <summary>The generation of the last such order.</summary>
+    /// <summary>The map generation in which a partition was last added to <see cref="Discards"/>.</summary>
     public long Ordered { get; init; }
 }
 
-/// <summary>The work that a server may have.</summary>
+/// <summary>The roles that a server may have in a partitioned group.</summary>
 public enum ServerUse
 {
-    /// <summary>Replicas and leaders.</summary>
+    /// <summary>The server hosts replicas and may lead partitions.</summary>
     Full,
 
-    /// <summary>Replicas, but no leaders: before a restart.</summary>
+    /// <summary>The server hosts replicas, but leadership is transferred away from it. Use this before a restart.</summary>
     NoLeaders,
 
-    /// <summary>Nothing: before its removal.</summary>
+    /// <summary>All replicas are moved off the server. Use this before removing it.</summary>
     None,
 }
 
-/// <summary>A split or a merge.</summary>
-/// <param name="From">The partition that gives.</param>
-/// <param name="To">The partition that takes.</param>
+/// <summary>A split or merge in progress.</summary>
+/// <param name="From">The ID of the source partition.</param>
+/// <param name="To">The ID of the target partition.</param>
 /// <param name="Slots">The slots that have not moved yet.</param>
 public sealed record Reshaping(int From, int To, ImmutableArray<int> Slots);
 
-/// <summary>A few slots on their way: a two-phase commit of two partitions, which the map decides.</summary>
-/// <param name="Id">The generation in which it began.</param>
-/// <param name="From">The partition that gives.</param>
-/// <param name="To">The partition that takes.</param>
-/// <param name="Slots">The slots.</param>
-/// <param name="IsCommitted">The decision; null while they are copied.</param>
+/// <summary>
+/// The move of one batch of slots: a two-phase commit between two partitions, with the map as the coordinator.
+/// </summary>
+/// <param name="Id">The map generation in which the move started.</param>
+/// <param name="From">The ID of the source partition.</param>
+/// <param name="To">The ID of the target partition.</param>
+/// <param name="Slots">The slots that are moving.</param>
+/// <param name="IsCommitted">
+/// True if the move was committed, false if it was aborted; null while the slots are being copied.
+/// </param>
 public sealed record SlotMove(long Id, int From, int To, ImmutableArray<int> Slots, bool? IsCommitted);

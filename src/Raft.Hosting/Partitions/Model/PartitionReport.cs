@@ -1,17 +1,21 @@
 namespace Raft.Partitions.Model;
 
-/// <summary>A partitioned state as its replicas have just reported it. It is for people: it may be outdated already.</summary>
-/// <param name="Map">The map by which they were asked.</param>
-/// <param name="Partitions">The map's partitions, by rising id.</param>
-/// <param name="SilentServers">The map's servers that have not answered within a second.</param>
+/// <summary>
+/// The status of a partitioned group, as reported by its replicas. It is meant for operators, and may already be stale.
+/// </summary>
+/// <param name="Map">The map that was used to locate the replicas.</param>
+/// <param name="Partitions">The status of each partition, ordered by ID.</param>
+/// <param name="SilentServers">The IDs of the map's servers that did not respond within a second.</param>
 public sealed record PartitionReport(
     PartitionMap Map, ImmutableArray<PartitionStatus> Partitions, ImmutableArray<string> SilentServers);
 
-/// <summary>One partition of a <see cref="PartitionReport"/>.</summary>
-/// <param name="Id">Its id in the map.</param>
-/// <param name="Leader">Its leader's server; null if none has answered.</param>
-/// <param name="EntriesPerSecond">Its load during the last second; null if that is not known.</param>
-/// <param name="Behind">The servers whose replicas are silent, have no vote or are a second behind; all without a leader.</param>
-/// <param name="Plans">The changes that are under way or that the planner wants next, in words.</param>
+/// <summary>The status of one partition in a <see cref="PartitionReport"/>.</summary>
+/// <param name="Id">The partition's ID in the map.</param>
+/// <param name="Leader">The ID of the leader's server; null if no leader responded.</param>
+/// <param name="EntriesPerSecond">The commit rate during the last second; null if unknown.</param>
+/// <param name="Behind">
+/// The servers whose replicas did not respond, are nonvoters or lag by a second or more; all replicas if there is no leader.
+/// </param>
+/// <param name="Plans">Descriptions of the changes that are in progress or planned next.</param>
 public sealed record PartitionStatus(
     int Id, string? Leader, double? EntriesPerSecond, ImmutableArray<string> Behind, ImmutableArray<string> Plans);

@@ -6,32 +6,41 @@ namespace Raft.Partitions.Model;
 /// <summary>The section <c>raft.partitions</c>: how the replicas and slots of a partitioned group are placed and moved.</summary>
 internal sealed record PartitionSettings
 {
-    /// <summary>The number of replicas of each partition: 3 or 5. With fewer servers, each has one.</summary>
+    /// <summary>
+    /// The number of replicas per partition: 3 or 5. With fewer servers than that, every server hosts a replica.
+    /// </summary>
     public int Replicas { get; init; } = 3;
 
-    /// <summary>This server's rack or zone, up to 64 characters. A partition's replicas spread over the zones.</summary>
+    /// <summary>This server's rack or zone, up to 64 characters. A partition's replicas are spread across zones.</summary>
     public string Zone { get; init; } = string.Empty;
 
-    /// <summary>How often servers read the map, and the planner asks all replicas for their status.</summary>
+    /// <summary>The interval at which servers read the map and the planner polls the status of all replicas.</summary>
     public TimeSpan Interval { get; init; } = TimeSpan.FromSeconds(1);
 
-    /// <summary>The replicas of a server that is silent for so long are made anew elsewhere.</summary>
+    /// <summary>How long a server may be unreachable before its replicas are re-created on other servers.</summary>
     public TimeSpan ReplaceAfter { get; init; } = TimeSpan.FromMinutes(5);
 
-    /// <summary>A partition keeps a leader for so long, unless an operator empties its server.</summary>
+    /// <summary>
+    /// The minimum time between leadership transfers of a partition, unless an operator drains the leader's server.
+    /// </summary>
     public TimeSpan MinLeadership { get; init; } = TimeSpan.FromMinutes(1);
 
-    /// <summary>A partition without slots stays for so long, to send on clients with an old map.</summary>
+    /// <summary>How long a partition without slots is kept, so that it can redirect clients that have a stale map.</summary>
     public TimeSpan RetireAfter { get; init; } = TimeSpan.FromMinutes(1);
 
-    /// <summary>How many slots move at a time. Their requests wait meanwhile, and their state is in memory three times.</summary>
+    /// <summary>
+    /// The number of slots moved per batch. During the move their requests wait, and three copies of their state are in
+    /// memory.
+    /// </summary>
     public int SlotsPerMove { get; init; } = 8;
 
-    /// <summary>The budget for moving slots, and as much again for filling a new replica.</summary>
+    /// <summary>
+    /// The bandwidth limit for moving slots. The same limit applies separately to catching up a new replica.
+    /// </summary>
     public long MaxBytesPerSecond { get; init; } = 32 * 1024 * 1024;
 
     /// <param name="config">A group's configuration, with this package's reference.conf as a fallback.</param>
-    /// <exception cref="RaftConfigurationException">A setting is wrong.</exception>
+    /// <exception cref="RaftConfigurationException">A setting is invalid.</exception>
     public static PartitionSettings Read(Config config)
     {
         var raft = config.GetConfig("raft");

@@ -1,14 +1,14 @@
 namespace Raft.Partitions.Model;
 
-/// <summary>The slots with which a partition begins. A fixed partition keeps them for ever.</summary>
+/// <summary>The contiguous range of slots that a partition starts with. A fixed partition keeps it forever.</summary>
 internal readonly record struct SlotRange(int First, int Count)
 {
     public bool Contains(int slot) => slot >= First && slot < First + Count;
 
-    /// <summary>The place of a slot's partition among so many, from 0 on.</summary>
+    /// <summary>Returns the zero-based position of a slot's partition, for the given number of partitions.</summary>
     public static int PlaceOf(int slot, int partitions) => slot * partitions / Slots.Count;
 
-    /// <summary>The slots of the partition at a place.</summary>
+    /// <summary>Returns the slots of the partition at a zero-based position.</summary>
     public static SlotRange Of(int place, int partitions)
     {
         return new(FirstOf(place), FirstOf(place + 1) - FirstOf(place));
@@ -17,7 +17,7 @@ internal readonly record struct SlotRange(int First, int Count)
     }
 }
 
-/// <summary>What a fixed partition is.</summary>
-/// <param name="Map">The identity of its map, the same for all partitions of one state.</param>
-/// <param name="Slots">Its slots.</param>
+/// <summary>The identity of a fixed partition.</summary>
+/// <param name="Map">The identity of its map, which is the same for all partitions of the group.</param>
+/// <param name="Slots">The partition's slots.</param>
 internal sealed record FixedPartition(string Map, SlotRange Slots);

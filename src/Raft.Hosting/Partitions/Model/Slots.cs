@@ -4,13 +4,18 @@ using System.Text;
 
 namespace Raft.Partitions.Model;
 
-/// <summary>The fixed shares of all keys. A key stays in its slot forever; slots move between partitions.</summary>
+/// <summary>
+/// The fixed hash slots of the key space. A key always maps to the same slot; slots move between partitions.
+/// </summary>
 public static class Slots
 {
     /// <summary>The number of slots.</summary>
     public const int Count = 1024;
 
-    /// <summary>A key's slot, from 0 to 1,023: the first ten bits of the SHA-256 of its UTF-8 bytes.</summary>
+    /// <summary>Returns a key's slot: the first ten bits of the SHA-256 hash of its UTF-8 bytes.</summary>
+    /// <param name="key">The key.</param>
+    /// <returns>The slot number, from 0 to 1,023.</returns>
+    /// <exception cref="ArgumentNullException">The key is null.</exception>
     public static int Of(string key)
     {
         ArgumentNullException.ThrowIfNull(key);

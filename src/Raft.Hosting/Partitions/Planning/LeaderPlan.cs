@@ -2,14 +2,19 @@ using Raft.Partitions.Model;
 
 namespace Raft.Partitions.Planning;
 
-/// <summary>A suggestion. The partition's leader decides, and hands over once the other has its whole log.</summary>
+/// <summary>
+/// A proposed leadership transfer. The partition's leader decides, and transfers once the target has its entire log.
+/// </summary>
 internal sealed record HandOver(int Partition, string From, string To, string Reason);
 
-/// <summary>Spreads the leaders: off unfit servers, then by count, then by load. Each partition moves at most once.</summary>
+/// <summary>
+/// Balances leaders across servers: first off draining or slow servers, then by leader count, then by load. A plan transfers
+/// each partition at most once.
+/// </summary>
 internal sealed class LeaderPlan
 {
-    // A hand-over holds up commands for a moment. For load it must take this share off the busiest server, and so many entries
-    // per second.
+    // A transfer briefly stalls commands. To be worthwhile for load balancing, it must relieve the busiest server of at least
+    // this fraction of its load and this many entries per second.
     private const double LeastShare = 0.2;
     private const double LeastLoad = 50;
 
@@ -19,7 +24,7 @@ internal sealed class LeaderPlan
     private readonly List<Leadership> _unmoved;
     private readonly List<HandOver> _steps = [];
 
-    // Of the servers that may lead.
+    // The leader count and load of each server that is eligible to lead.
     private readonly SortedDictionary<string, (int Count, double Load)> _shares = new(StringComparer.Ordinal);
 
     private LeaderPlan(PartitionMap map, Survey survey, TimeSpan minLeadership)
@@ -79,7 +84,10 @@ internal sealed class LeaderPlan
         }
     }
 
-    /// <summary>The fewest hand-overs to a server with two leaders less. The two need not share a partition.</summary>
+    /// <summary>
+    /// Finds the shortest chain of transfers to a server with at least two fewer leaders. The two servers need not share a
+    /// partition.
+    /// </summary>
     private ImmutableList<(Leadership Leader, string To)> ChainFrom(string first)
     {
         var chains = new Dictionary<string, ImmutableList<(Leadership, string)>> { [first] = [] };
@@ -100,7 +108,10 @@ internal sealed class LeaderPlan
         return [];
     }
 
-    /// <summary>The best hand-over from the busiest server. Another one comes back where the counts need it.</summary>
+    /// <summary>
+    /// Plans the best transfer away from the busiest server, paired with a transfer back if that is needed to keep the counts
+    /// even.
+    /// </summary>
     private void EvenLoad()
     {
         var (busiest, most) = _shares.MaxBy(static share => share.Value.Load);

@@ -3,10 +3,12 @@ using Raft.Partitions.Model;
 
 namespace Raft.Partitions.Planning;
 
-/// <summary>A suggestion of the servers that a partition should have.</summary>
+/// <summary>A proposed set of servers for a partition's replicas.</summary>
 internal sealed record Placement(Partition Partition, ImmutableArray<string> Servers, string Reason);
 
-/// <summary>Places replicas: in different zones first, then on the servers with the fewest.</summary>
+/// <summary>
+/// Plans replica placement. It prefers distinct zones first, and then the servers with the fewest replicas.
+/// </summary>
 internal sealed class ReplicaPlan(PartitionMap map, Survey survey, PartitionSettings settings)
 {
     private readonly Dictionary<string, int> _counts = map.Partitions.Where(partition => !map.IsUnused(partition.Id))
@@ -14,7 +16,10 @@ internal sealed class ReplicaPlan(PartitionMap map, Survey survey, PartitionSett
 
     private int Size => Math.Min(settings.Replicas, map.Servers.Count(static server => server.IsMember));
 
-    /// <summary>The founders of a new partition; null while too few servers are up, or one has yet to say its zone.</summary>
+    /// <summary>
+    /// Chooses the initial servers of a new partition. Returns null while too few servers are up, or one of them has not
+    /// reported its zone.
+    /// </summary>
     public Placement? Place(Partition partition)
     {
         ImmutableArray<string> servers = [];
@@ -28,7 +33,10 @@ internal sealed class ReplicaPlan(PartitionMap map, Survey survey, PartitionSett
             : null;
     }
 
-    /// <summary>The next change: a repair, or with all servers up and no change under way, a better spread.</summary>
+    /// <summary>
+    /// Returns the next placement change, or null. Repairs come first; rebalancing is planned only if all servers are up and
+    /// no change is in progress.
+    /// </summary>
     public Placement? Next()
     {
         var led = map.Partitions.Where(one => one.IsFounded && !map.IsUnused(one.Id) && survey.LeaderOf(one.Id) is not null);
@@ -39,8 +47,8 @@ internal sealed class ReplicaPlan(PartitionMap map, Survey survey, PartitionSett
     }
 
     /// <summary>
-    /// The next change of members on the way to the wanted servers; null if they are reached. No voter goes before all wanted
-    /// servers vote, so a partition never has fewer copies than before.
+    /// Returns the next membership change toward the wanted servers, or null if there is none left. No voter is removed until
+    /// all wanted servers are voters, so the replication factor never drops.
     /// </summary>
     public MembershipRequest? StepOf(Partition partition, Members members)
     {

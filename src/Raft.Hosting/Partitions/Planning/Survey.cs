@@ -2,13 +2,16 @@ using Raft.Partitions.Model;
 
 namespace Raft.Partitions.Planning;
 
-/// <summary>The replicas' reports, round by round. They are hints for the planner: safety rests on none of them.</summary>
+/// <summary>
+/// Collects the replicas' status reports in polling rounds. They are only hints for the planner; safety never depends on
+/// them.
+/// </summary>
 internal sealed class Survey(TimeSpan began)
 {
     private const int RoundsUntilSlow = 3;
     private const double WeightOfNewLoad = 0.2;
 
-    // Nobody leads term 1, so the leader of term 2 has not come by a hand-over.
+    // Term 1 never has a leader, so the leader of term 2 cannot result from a leadership transfer.
     private const long FirstLedTerm = 2;
 
     private readonly Dictionary<string, TimeSpan> _heard = [];
@@ -18,10 +21,10 @@ internal sealed class Survey(TimeSpan began)
     private Dictionary<int, Leadership> _leaders = [];
     private TimeSpan? _now;
 
-    /// <summary>The end of the last round.</summary>
+    /// <summary>The time at which the last round ended.</summary>
     public TimeSpan Now => _now ?? began;
 
-    /// <summary>The replicas to ask in a round; the map's group shows which servers live.</summary>
+    /// <summary>Returns the replicas to poll in a round. Those of the map's group show which servers are up.</summary>
     public static IEnumerable<(int Partition, string Address)> ReplicasOf(PartitionMap map) =>
         map.Servers.Select(static server => (Partition.OfMap, server.Address)).Concat(
             map.Partitions.SelectMany(one => map.AddressesOf(one.Replicas), static (one, address) => (one.Id, address)));
@@ -46,22 +49,26 @@ internal sealed class Survey(TimeSpan began)
 
     public TimeSpan SilenceOf(string server) => Now - _heard.GetValueOrDefault(server, began);
 
-    /// <summary>Whether its disk or a state machine was a whole round behind, several times in a row.</summary>
+    /// <summary>
+    /// Whether a server's disk or one of its state machines lagged by a full round, several rounds in a row.
+    /// </summary>
     public bool IsSlow(string server) => _slowRounds.GetValueOrDefault(server) >= RoundsUntilSlow;
 
-    /// <summary>Null if no leader has answered in the last round.</summary>
+    /// <summary>Returns a partition's leader; null if no leader responded in the last round.</summary>
     public Leadership? LeaderOf(int partition) =>
         _leaders.TryGetValue(partition, out var leadership) && leadership.SeenAt == Now ? leadership : null;
 
     public bool Runs(int partition, string server) => _last.GetValueOrDefault((partition, server)) is not null;
 
-    /// <summary>Whether a replica votes and has applied what was committed a round ago.</summary>
+    /// <summary>Whether a replica is a voter and has applied everything that was committed one round ago.</summary>
     public bool CouldLead(int partition, string server) =>
         LeaderOf(partition) is { } leadership && leadership.Status.Configuration.IsVoter(new ServerId(server))
         && _last.GetValueOrDefault((partition, server)) is { NotServing: null } status
         && status.LastApplied >= leadership.CommittedBefore;
 
-    /// <summary>A hand-over that fails has held up commands too, so it counts like one that succeeds.</summary>
+    /// <summary>
+    /// Records a transfer attempt. A failed transfer stalls commands too, so it counts like a successful one.
+    /// </summary>
     public void NoteHandOver(int partition) => _leaders[partition] = _leaders[partition] with { Since = Now };
 
     private static bool Lags(RaftStatus status, RaftStatus before) => status.Configuration.IsVoter(status.ServerId)
@@ -98,18 +105,18 @@ internal sealed class Survey(TimeSpan began)
         && (follower.MatchIndex > earlier.MatchIndex || follower.Transfer != earlier.Transfer);
 }
 
-/// <summary>A partition's leader, as a survey has seen it.</summary>
-/// <param name="Partition">The partition.</param>
-/// <param name="Status">Its last report.</param>
-/// <param name="SeenAt">The end of that round.</param>
-/// <param name="Since">No hand-over was later; null: there was none.</param>
-/// <param name="CommittedBefore">The commit index of the report before.</param>
-/// <param name="Load">Entries per second, smoothed; null after one report.</param>
+/// <summary>A partition's leader, as observed by a <see cref="Survey"/>.</summary>
+/// <param name="Partition">The partition's ID.</param>
+/// <param name="Status">The leader's last status report.</param>
+/// <param name="SeenAt">The end of the round in which that report arrived.</param>
+/// <param name="Since">An upper bound on the time of the last leadership transfer; null if there was none.</param>
+/// <param name="CommittedBefore">The commit index in the previous report.</param>
+/// <param name="Load">The smoothed number of entries per second; null after only one report.</param>
 internal sealed record Leadership(
     int Partition, RaftStatus Status, TimeSpan SeenAt, TimeSpan? Since, long CommittedBefore, double? Load)
 {
     public string Server => Status.ServerId.Value;
 
-    /// <summary>Whether a nonvoter is behind, and has got further in the last round.</summary>
+    /// <summary>Whether a lagging nonvoter made progress in the last round.</summary>
     public bool IsFilling { get; init; }
 }

@@ -2,7 +2,7 @@ using Raft.Partitions.Model;
 
 namespace Raft.Partitions.Planning;
 
-/// <summary>Words a survey for operators, with the steps that the planner's rules draw from it.</summary>
+/// <summary>Builds the operator's report from a survey, including the steps that the planner would take next.</summary>
 internal static class SurveyReport
 {
     public static PartitionReport Of(PartitionMap map, Survey survey)
@@ -41,7 +41,8 @@ internal static class SurveyReport
             yield return (move.To, $"take {move.Slots.Length} slots from {move.From} now");
         }
 
-        // A client knows neither the servers' settings nor the age of a leadership, so it also shows steps that have to wait.
+        // A client knows neither the servers' settings nor how long a leader has been in office, so it also shows steps that
+        // the planner will delay.
         if (new ReplicaPlan(map, survey, new PartitionSettings()).Next() is { } placement)
         {
             yield return (placement.Partition.Id, $"move to {string.Join(", ", placement.Servers)}: {placement.Reason}");

@@ -6,7 +6,10 @@ using Raft.Partitions.Model;
 
 namespace Raft.Partitions.Serving;
 
-/// <summary>Runs the replicas that the map gives this server, and deletes those that it orders away.</summary>
+/// <summary>
+/// Reconciles this server's replicas with the partition map: starts those that are assigned to it, and deletes those that the
+/// map marks as discarded.
+/// </summary>
 internal sealed class KeeperActor(ServerEnvironment environment) : MapActor(environment.Groups)
 {
     private readonly LinePace _errors = new(TimeSpan.FromSeconds(30));
@@ -51,7 +54,8 @@ internal sealed class KeeperActor(ServerEnvironment environment) : MapActor(envi
 
     private void Reconcile()
     {
-        // No partition is placed until this server says its zone. So a new map begins no empty state beside a lost map's data.
+        // No partition is placed until this server reports its zone. Checking the disk first prevents a new map from
+        // bootstrapping empty partitions next to the data of a lost map.
         if (Map.FindServer(environment.Self) is not { } self
             || (self.Zone is null && !Try("use", Partition.OfMap, () => environment.Replicas.RequireOwn(Map))))
         {
@@ -83,7 +87,7 @@ internal sealed class KeeperActor(ServerEnvironment environment) : MapActor(envi
         ? Configuration.Empty
         : new([.. partition.Replicas.Select(id => new Server(new ServerId(id), Map.FindServer(id)!.Address))]);
 
-    // One damaged replica must not keep the others from running.
+    // One damaged replica must not prevent the others from running.
     private bool Try(string verb, int partition, Action work)
     {
         try

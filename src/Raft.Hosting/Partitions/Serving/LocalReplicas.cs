@@ -9,7 +9,10 @@ using Raft.Partitions.Model;
 
 namespace Raft.Partitions.Serving;
 
-/// <summary>The replicas of this process. The keeper calls it, and the end of the actor system.</summary>
+/// <summary>
+/// Starts, stops and deletes this process's partition replicas. Called by the <see cref="KeeperActor"/> and during the actor
+/// system's shutdown.
+/// </summary>
 internal sealed class LocalReplicas : IReplicas
 {
     private readonly ActorSystem _system;
@@ -20,7 +23,8 @@ internal sealed class LocalReplicas : IReplicas
     private readonly Lock _gate = new();
     private readonly Dictionary<int, GroupStorage> _running = [];
 
-    // One outlives its replica until the partition is retired. It sends clients on at once, and the replica may come back.
+    // A supervisor outlives its replica until the partition is retired, because it redirects clients immediately and the
+    // replica may return.
     private readonly Dictionary<int, IActorRef> _supervisors = [];
     private volatile PartitionMap _map = new();
     private bool _isEnding;
@@ -113,7 +117,8 @@ internal sealed class LocalReplicas : IReplicas
 
     private async Task<Akka.Done> ShutDownAsync()
     {
-        // On another thread: the keeper may hold the gate while a disk hangs, and the phase has a limit of time.
+        // Switch to another thread: the replica manager may hold the lock while a disk hangs, and the shutdown phase has a
+        // timeout.
         await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
         Task[] ends;
         lock (_gate)
@@ -137,7 +142,10 @@ internal sealed class LocalReplicas : IReplicas
         }
     }
 
-    /// <summary>The map learns of a new address first. A partition whose servers have all moved could not.</summary>
+    /// <summary>
+    /// Resolves peers by their addresses in the map, which is the first to be updated. A partition whose servers have all
+    /// changed address could not update its own configuration.
+    /// </summary>
     private sealed class PeersByMap(LocalReplicas replicas, IPeerResolver peers) : IPeerResolver
     {
         public IActorRef Resolve(Server server) => peers.Resolve(

@@ -5,27 +5,28 @@ using Raft.Partitions.Model;
 
 namespace Raft.Partitions.Serving;
 
-/// <summary>To the mover: the map has a split or a merge.</summary>
+/// <summary>Notifies the mover that the map has a split or merge in progress.</summary>
 internal sealed record ReshapingDue : INoSerializationVerificationNeeded;
 
 /// <summary>
-/// Carries out splits and merges, a few slots at a time: freeze, copy, decide, conclude. It remembers nothing that counts. So it
-/// may die at any step, and the movers of an old and a new leader may run side by side.
+/// Executes splits and merges in batches of slots: freeze, copy, decide, conclude. All progress is recorded in the Raft
+/// groups, so the actor may crash at any step, and the movers of an old and a new leader may run concurrently.
 /// </summary>
 internal sealed class MoverActor(ServerEnvironment environment) : MapActor(environment.Groups)
 {
     private bool _isBusy;
     private TimeSpan _calledAt;
 
-    // The pause after a move: the bytes' share of the budget, or a pause after a failure. Frozen slots never wait for it.
+    // The delay after a move, to honor the bandwidth limit or to back off after a failure. It never applies while slots are
+    // frozen.
     private TimeSpan _pause;
 
     private enum Step
     {
-        /// <summary>Acts on the map as it is now.</summary>
+        /// <summary>Takes the next action that the current map requires.</summary>
         Continue,
 
-        /// <summary>The target has responded: the next slots may move.</summary>
+        /// <summary>The target has responded, so the next batch of slots may move.</summary>
         BeginMove,
 
         /// <summary>The move has ended.</summary>
@@ -116,13 +117,14 @@ internal sealed class MoverActor(ServerEnvironment environment) : MapActor(envir
                 Command(move.From, new FreezeSlots(move.Id, move.Slots), new Freezing(move));
                 break;
             case { Move: { IsCommitted: { } isCommitted } move }:
-                // The partition that will serve the slots comes first: clients wait for it, and the other one drops its data.
+                // Conclude first at the partition that will serve the slots, because clients are waiting for it and the other
+                // partition drops its data.
                 var (owner, other) = isCommitted ? (move.To, move.From) : (move.From, move.To);
                 var conclude = new ConcludeMove(move.Id, isCommitted);
                 Command(owner, conclude, new Concluding(move, conclude, owner, other));
                 break;
             case { Reshaping: { } rest } when leads && Map.Find(rest.To)!.IsFounded:
-                // No slot is frozen for a target that does not respond.
+                // Probe the target first, so that no slot is frozen for a target that does not respond.
                 Query(rest.To, new ReadMembers(), Step.BeginMove);
                 break;
             default:
@@ -167,6 +169,6 @@ internal sealed class MoverActor(ServerEnvironment environment) : MapActor(envir
 
     private sealed record Writing(SlotMove Move, Piece Piece) : Undecided(Move);
 
-    /// <summary>One partition learns the decision, and then the next, if there is one.</summary>
+    /// <summary>Delivers the decision to one partition, and then to the next one, if any.</summary>
     private sealed record Concluding(SlotMove Move, ConcludeMove Command, int Partition, int? Next);
 }

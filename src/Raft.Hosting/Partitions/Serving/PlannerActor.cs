@@ -8,8 +8,8 @@ using Raft.Partitions.Planning;
 namespace Raft.Partitions.Serving;
 
 /// <summary>
-/// Works while this server leads the map's group. Each round it hears all replicas, and begins the next steps towards what the
-/// map and the plans want. A step that fails is found again in a later round.
+/// Places and balances partitions while this server leads the map's group. In each round it polls all replicas, and starts
+/// the next steps toward the state that the map and the plans require. A failed step is planned again in a later round.
 /// </summary>
 internal sealed class PlannerActor(ServerEnvironment environment) : MapActor(environment.Groups)
 {
@@ -20,7 +20,7 @@ internal sealed class PlannerActor(ServerEnvironment environment) : MapActor(env
     private readonly List<AnswerRef> _asked = [];
     private readonly HashSet<Job> _busy = [];
 
-    // Since when partitions wait to be founded or retired.
+    // The time since which each partition has been waiting to be bootstrapped or retired.
     private Dictionary<(int Id, long Changed), TimeSpan> _waiting = [];
     private Survey? _survey;
     private bool _leads;
@@ -49,7 +49,7 @@ internal sealed class PlannerActor(ServerEnvironment environment) : MapActor(env
                     && status.ServerId.Value == environment.Self;
                 break;
             case Answered { Question: int }:
-                // A replica that is starting or stopping counts as silent.
+                // A replica that is starting or stopping counts as unresponsive.
                 break;
             case Round.End:
                 EndRound();
@@ -75,7 +75,8 @@ internal sealed class PlannerActor(ServerEnvironment environment) : MapActor(env
                 Change(opening.Confirmation, new LastStep(opening.Job));
                 break;
             case (ReadingMembers reading, Members members):
-                // The map is the same before and after the members are read. So both were so at one moment.
+                // Read the map again. If the partition is unchanged, the map and the members were both current at the same
+                // moment.
                 Refresh(new RereadingMap(reading.Job, reading.Survey, reading.Partition, members));
                 break;
             case (RereadingMap rereading, _):
@@ -221,7 +222,8 @@ internal sealed class PlannerActor(ServerEnvironment environment) : MapActor(env
         }
     }
 
-    // One change of members at a time. The partitions take turns, so that one that is stuck holds up no other.
+    // Makes one membership change at a time. Partitions are served round-robin, so that a stuck one does not block the
+    // others.
     private void MoveReplica(Survey survey, Job job)
     {
         var plan = new ReplicaPlan(Map, survey, Settings);
@@ -239,7 +241,7 @@ internal sealed class PlannerActor(ServerEnvironment environment) : MapActor(env
             _busy.Remove(job);
         }
 
-        // It keeps its turn while it has the budget of bytes.
+        // A partition keeps its turn while its new replica is catching up, because that uses the bandwidth budget.
         bool IsFilling(Partition one) => survey.LeaderOf(one.Id)!.IsFilling;
 
         bool CanGoOn(Partition one) => one.IsFounded && survey.LeaderOf(one.Id) is { } leader
@@ -265,7 +267,7 @@ internal sealed class PlannerActor(ServerEnvironment environment) : MapActor(env
                 Change(new ConfirmReplicas(partition.Id, partition.Changed), new LastStep(job));
                 break;
             case RemoveServer remove when survey.LeaderOf(partition.Id)?.Server == remove.Server.Value:
-                // A leader that removes itself leaves its clients waiting for an election.
+                // Transfer leadership first. If a leader removed itself, its clients would have to wait for an election.
                 var successor = partition.Wanted.MaxBy(server => survey.CouldLead(partition.Id, server))!;
                 Request(partition.Id, new TransferLeadership(new ServerId(successor)), job);
                 break;
@@ -295,7 +297,8 @@ internal sealed class PlannerActor(ServerEnvironment environment) : MapActor(env
         }
     }
 
-    // The leader that has just answered gets it once. A client would repeat a refused request, which is outdated by then.
+    // Sends a request once, to the leader that responded last. A client would retry a refused request, which would be stale
+    // by then.
     private void Request(int partition, IRaftRequest request, Job job)
     {
         if (_survey?.LeaderOf(partition) is not { } leader || Map.FindServer(leader.Server) is not { } server)
@@ -307,7 +310,7 @@ internal sealed class PlannerActor(ServerEnvironment environment) : MapActor(env
         AskOnce(partition, server.Address, request, new Requesting(job, partition));
     }
 
-    /// <summary>Work that takes several steps. Only one with the same name and partition runs at a time.</summary>
+    /// <summary>A task with several steps. Only one job with the same name and partition runs at a time.</summary>
     private sealed record Job(string Name, int Partition);
 
     private abstract record JobStep(Job Job);

@@ -6,15 +6,23 @@ using Raft.Partitions.Model;
 
 namespace Raft.Partitions.Serving;
 
-/// <summary>The directories of one server of a partitioned state. Empty files in them say whose data they hold.</summary>
+/// <summary>
+/// Manages the data directories of one server of a partitioned group. Empty marker files record which map the data belongs
+/// to.
+/// </summary>
 internal sealed class ReplicaDirectories(RaftSettings server, RaftStorageSettings storage)
 {
     private const string OfPartition = "partition-of-";
 
     private readonly string _root = Path.GetFullPath(storage.Directory);
 
-    /// <summary>Call it before the map's node starts: that would pass over an ordinary group's log, and compact it.</summary>
-    /// <exception cref="RaftConfigurationException">The storage is of another kind, or holds another kind of group.</exception>
+    /// <summary>
+    /// Marks the group's directory as holding a partition map. Call this before the map's node starts, which would otherwise
+    /// skip over an ordinary group's log and compact it.
+    /// </summary>
+    /// <exception cref="RaftConfigurationException">
+    /// The storage provider is unsupported, or the directory holds another kind of group.
+    /// </exception>
     public void ClaimMap()
     {
         RaftSettings.Check(
@@ -53,7 +61,7 @@ internal sealed class ReplicaDirectories(RaftSettings server, RaftStorageSetting
 
     public void Delete(PartitionMap map, int partition)
     {
-        // The mark must not go before the data, or a crash would leave data that is nobody's.
+        // Rename before deleting. If the marker were deleted before the data, a crash would leave data without an owner.
         var directory = DirectoryOf(partition);
         var doomed = directory + "~deleted";
         if (Directory.Exists(directory))
@@ -69,7 +77,7 @@ internal sealed class ReplicaDirectories(RaftSettings server, RaftStorageSetting
         }
     }
 
-    // After the loss of all its replicas a new map begins, and gives out the same ids again.
+    // If all replicas of a map are lost, a new map is bootstrapped and reuses the partition IDs, so check the map's identity.
     private static void RequireOwn(PartitionMap map, string directory)
     {
         if (!File.Exists(Path.Combine(directory, OfPartition + map.Identity)) && Directory.EnumerateFiles(directory).Any())

@@ -8,12 +8,14 @@ namespace Raft.Partitions.Serving;
 /// <summary>Checks the health of this server's replicas.</summary>
 internal sealed class ReplicaHealth(ActorSystem system, RaftSettings settings)
 {
-    // Null until the map is known. Checks may overlap; at worst a replica is asked again.
+    // The partitions whose local replica has not caught up yet; null until the map is known. Checks may overlap, which at
+    // worst queries a replica twice.
     private volatile int[]? _behind;
 
     /// <summary>
-    /// Delays readiness, and so a rolling restart, until each replica has caught up once. Later problems do not count: one
-    /// partition that moves or has no leader must not take the server away from the clients of all others.
+    /// Returns why the server is not ready, or null. Readiness, and so a rolling restart, waits until each replica has caught
+    /// up once. Later problems are ignored, because one moving or leaderless partition must not take the server out of
+    /// service for all others.
     /// </summary>
     public async Task<string?> WhyNotReadyAsync(TimeSpan timeout, CancellationToken cancellation)
     {
@@ -45,15 +47,15 @@ internal sealed class ReplicaHealth(ActorSystem system, RaftSettings settings)
 
         return behind is [] ? null : $"the replicas of these partitions have not caught up yet: {string.Join(", ", behind)}";
 
-        // A replica answers such a read once it has applied all that its leader had committed.
+        // A follower read completes only after the replica has applied everything that its leader had committed.
         async Task<ReadResult?> ReadAsync(int partition, byte[] question) =>
             await AskAsync(partition, new Read(question, ReadConsistency.Follower), timeout / 2, cancellation)
                 .ConfigureAwait(false) as ReadResult;
     }
 
     /// <summary>
-    /// Reports the partitions whose majority was removed by force, and those whose replica here is down or votes without a
-    /// leader. Returns null if there are none, or if the map is not known yet, which the readiness check reports.
+    /// Reports the partitions whose majority was removed by force, and those whose local replica is down or is a voter
+    /// without a leader. Returns null if there are none, or if the map is not known yet, which the readiness check reports.
     /// </summary>
     public async Task<string?> WhyNotReplicatingAsync(TimeSpan timeout, CancellationToken cancellation)
     {
@@ -80,7 +82,10 @@ internal sealed class ReplicaHealth(ActorSystem system, RaftSettings settings)
             : null;
     }
 
-    /// <summary>Reports the first partition whose replica here knows of damage or divergence, and names the others.</summary>
+    /// <summary>
+    /// Describes the first partition whose local replica reports corruption or divergence, and lists the others. Returns null
+    /// if there are none.
+    /// </summary>
     public async Task<string?> FindIntegrityProblemAsync(TimeSpan timeout, CancellationToken cancellation)
     {
         List<int> own = await ReadOwnMapAsync(timeout / 2, cancellation).ConfigureAwait(false) is { } map

@@ -3,14 +3,19 @@ using Raft.Partitions.Model;
 
 namespace Raft.Partitions.Serving;
 
-/// <summary>The inputs of a server's three actors, so that the same ones run in production and in the simulation.</summary>
-/// <param name="Self">The server's id.</param>
-/// <param name="Address">Its address.</param>
-/// <param name="Partitions">How many partitions the state begins with.</param>
-/// <param name="Settings">The settings.</param>
-/// <param name="Groups">The way to the groups.</param>
+/// <summary>
+/// The dependencies of a partitioned server's replica manager, planner and mover, so that the same actors run in production
+/// and in the simulation.
+/// </summary>
+/// <param name="Self">The server's ID.</param>
+/// <param name="Address">The server's address.</param>
+/// <param name="Partitions">The initial number of partitions.</param>
+/// <param name="Settings">The placement settings.</param>
+/// <param name="Groups">Provides access to the map's group and the partitions.</param>
 /// <param name="Replicas">This server's replicas.</param>
-/// <param name="PieceBytes">The size of a piece of moving slots. In JSON it grows by a third, and must fit a command.</param>
+/// <param name="PieceBytes">
+/// The chunk size for moving slots. JSON encoding adds a third, and the result must fit in a command.
+/// </param>
 internal sealed record ServerEnvironment(
     string Self, string Address, int Partitions, PartitionSettings Settings, GroupAccess Groups, IReplicas Replicas,
     int PieceBytes)
@@ -19,18 +24,18 @@ internal sealed record ServerEnvironment(
     public bool IsFixed { get; init; }
 }
 
-/// <summary>The replicas of one server. Calls may wait for the disk, and are repeated after an exception.</summary>
+/// <summary>The partition replicas of one server. Calls may block on disk I/O, and are retried after an exception.</summary>
 internal interface IReplicas
 {
-    /// <summary>Throws if the disk has a replica of another map.</summary>
+    /// <summary>Throws if the disk holds a replica that belongs to another map.</summary>
     void RequireOwn(PartitionMap map);
 
-    /// <summary>Starts a replica with what its disk has, unless it runs.</summary>
-    /// <param name="map">The map that asks for it.</param>
-    /// <param name="partition">The partition.</param>
-    /// <param name="founders">The group's first configuration; empty if the group has begun.</param>
+    /// <summary>Starts a replica from its data on disk, unless it is already running.</summary>
+    /// <param name="map">The map that assigns the replica to this server.</param>
+    /// <param name="partition">The partition's ID.</param>
+    /// <param name="founders">The bootstrap configuration; empty if the group is already bootstrapped.</param>
     void Start(PartitionMap map, int partition, Configuration founders);
 
-    /// <summary>Stops a replica if it runs, and deletes its data if there is any.</summary>
+    /// <summary>Stops a replica if it is running, and deletes its data, if any.</summary>
     void Discard(PartitionMap map, int partition);
 }

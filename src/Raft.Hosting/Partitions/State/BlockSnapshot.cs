@@ -2,7 +2,7 @@ using Raft.Actors.StateMachine;
 
 namespace Raft.Partitions.State;
 
-/// <summary>Blocks that are at hand, and then those of another snapshot.</summary>
+/// <summary>A snapshot that consists of some in-memory blocks, followed by the blocks of another snapshot.</summary>
 internal sealed class BlockSnapshot(IEnumerable<ReadOnlyMemory<byte>> first, IStateMachineSnapshot? rest = null)
     : IStateMachineSnapshot
 {
@@ -13,7 +13,9 @@ internal sealed class BlockSnapshot(IEnumerable<ReadOnlyMemory<byte>> first, ISt
 
     public void Dispose() => rest?.Dispose();
 
-    /// <summary>Returns this snapshot as one that replicas compare. Both functions run on a background thread.</summary>
+    /// <summary>
+    /// Wraps this snapshot as a canonical one, which replicas can compare. Both functions run on a background thread.
+    /// </summary>
     public ICanonicalSnapshot AsCanonical(Func<string> format, Func<IEnumerable<ReadOnlyMemory<byte>>> blocks) =>
         new CanonicalView(this, format, blocks);
 

@@ -7,13 +7,14 @@ using Raft.Partitions.Model;
 namespace Raft.Partitions.State;
 
 /// <summary>
-/// The state machine of a fixed partition: one state on disk for all of its slots, which never move. A request names one of
-/// them, and may be about any. The machine's own little state goes in front of the bookmark, and of each snapshot.
+/// The state machine of a fixed partition, which wraps a single durable state machine for all its slots. The slots never
+/// move. A request is routed by one slot, but may access any slot of the partition. The wrapper's own state is stored as a
+/// header before the bookmark and before each snapshot.
 /// </summary>
 internal sealed class FixedPartitionMachine(IDurableStateMachine state, PayloadCodec codec)
     : IDurableStateMachine, IConfigurationObserver, IVersionedStateMachine, IRestoreObserver, IStateMachineWrapper
 {
-    // The library's bookmarks begin with their format, which is a small number.
+    // Cannot be confused with the library's bookmarks, which start with a small format number.
     private const byte OfPartition = 0xF7;
     private const int BeforeHead = 1 + sizeof(int);
 
@@ -23,7 +24,9 @@ internal sealed class FixedPartitionMachine(IDurableStateMachine state, PayloadC
 
     public int SupportedVersion => (state as IVersionedStateMachine)?.SupportedVersion ?? 0;
 
-    /// <summary>The partition that has stored a bookmark; null if it is of an ordinary group, or not open yet.</summary>
+    /// <summary>
+    /// Returns the partition that stored a bookmark; null for an ordinary group, or for a partition that is not open yet.
+    /// </summary>
     public static FixedPartition? PartitionOf(ReadOnlyMemory<byte> bookmark) => HeadOf(ref bookmark)?.Partition;
 
     public ReadOnlyMemory<byte> Open(string directory)
@@ -84,7 +87,7 @@ internal sealed class FixedPartitionMachine(IDurableStateMachine state, PayloadC
         var (head, view) = (_head, state.TakeSnapshot());
         var snapshot = new BlockSnapshot([PartitionJson.Write(head)], view);
 
-        // The members are not compared: they repeat the log's configuration.
+        // The members are excluded from the comparison, because they only mirror the log's configuration.
         return view is ICanonicalSnapshot canonical
             ? snapshot.AsCanonical(
                 () => $"fixed-partition/1 {canonical.Format}",
@@ -101,7 +104,7 @@ internal sealed class FixedPartitionMachine(IDurableStateMachine state, PayloadC
 
     public void Dispose() => state.Dispose();
 
-    /// <summary>Takes the head off a stored bookmark; null if it has none.</summary>
+    /// <summary>Removes the header from a stored bookmark and returns it; null if there is none.</summary>
     private static Head? HeadOf(ref ReadOnlyMemory<byte> bookmark)
     {
         if (bookmark.Length < BeforeHead || bookmark.Span[0] != OfPartition)
@@ -119,7 +122,10 @@ internal sealed class FixedPartitionMachine(IDurableStateMachine state, PayloadC
     private bool Serves(ReadOnlySpan<byte> envelope) =>
         SlotEnvelope.SlotOf(envelope) is { } slot && _head.Partition?.Slots.Contains(slot) == true;
 
-    /// <summary>The application's query; null if it is none, or one for another partition.</summary>
+    /// <summary>
+    /// Returns the application's query from an envelope; null if there is no envelope, or its slot belongs to another
+    /// partition.
+    /// </summary>
     private object? Unwrap(object query) =>
         SlotEnvelope.BytesOf(query) is { } bytes && Serves(bytes.Span) ? SlotEnvelope.QueryOf(bytes, codec) : null;
 

@@ -5,10 +5,13 @@ using Raft.Partitions.Model;
 
 namespace Raft.Partitions.State;
 
-/// <summary>The state machine of the map's group.</summary>
+/// <summary>The state machine that replicates the <see cref="PartitionMap"/>.</summary>
 internal sealed class MapMachine : IStateMachine, IConfigurationObserver, IVersionedStateMachine, ICommandFilter, IRemovalGuard
 {
-    /// <summary>Above 0, so that a release with an ordinary state machine of this name leaves the map alone.</summary>
+    /// <summary>
+    /// Greater than 0, so that a release that runs an ordinary state machine under this group name does not apply the map's
+    /// entries.
+    /// </summary>
     public int SupportedVersion => 1;
 
     public PartitionMap Map { get; private set; } = new();

@@ -3,14 +3,17 @@ using Raft.Partitions.Model;
 
 namespace Raft.Partitions.State;
 
-/// <summary>The effect of each command on the map.</summary>
+/// <summary>
+/// The deterministic state transitions of the partition map. The refusal strings are replicated results, so their wording
+/// must not change.
+/// </summary>
 internal static class MapRules
 {
     public const string NoMapCommand = "this group holds the map of a partitioned state; send commands through a PartitionClient";
 
     private static readonly MapAnswer Outdated = Refuse("the map has changed meanwhile");
 
-    /// <summary>The next map, or a refusal without one.</summary>
+    /// <summary>Applies a command. Returns the new map, or a refusal without a map.</summary>
     public static MapAnswer Apply(PartitionMap before, MapCommand? command)
     {
         var map = before with { Generation = before.Generation + 1 };
@@ -40,7 +43,10 @@ internal static class MapRules
         };
     }
 
-    /// <summary>The members of the map's group are the servers. So one change of members reaches all partitions.</summary>
+    /// <summary>
+    /// Updates the map's servers from the configuration of the map's group, so that one membership change propagates to all
+    /// partitions.
+    /// </summary>
     public static PartitionMap Follow(PartitionMap map, Configuration configuration)
     {
         var members = configuration.Servers.Select(server => map.FindServer(server.Id.Value) is { } known
@@ -57,7 +63,9 @@ internal static class MapRules
         });
     }
 
-    /// <summary>Returns the reason against removing a server that has replicas of partitions in use, or null.</summary>
+    /// <summary>
+    /// Returns why a server must not be removed while it hosts replicas of partitions in use, or null if it may be.
+    /// </summary>
     public static string? WhyNotRemovable(PartitionMap map, string server)
     {
         var held = map.Partitions.Where(partition => partition.Replicas.Contains(server) && !map.IsUnused(partition.Id)).ToList();
@@ -144,13 +152,16 @@ internal static class MapRules
         _ => Outdated,
     };
 
-    // Founders never change: two lists could begin two groups. And a server must not delete a replica that counts again.
+    // The initial servers never change before bootstrap, because two different lists could bootstrap two groups. A server
+    // with a pending discard is excluded, because it would delete a replica that is needed again.
     private static bool MayWant(PartitionMap map, Partition partition, ImmutableArray<string> servers) =>
         (partition.IsFounded || partition.Replicas.IsEmpty)
         && !servers.IsEmpty && servers.Distinct().Count() == servers.Length
         && servers.All(id => map.FindServer(id) is { } server && !server.Discards.Contains(partition.Id));
 
-    /// <summary>Changes or removes a partition. The servers that it has left get the order to delete their replicas.</summary>
+    /// <summary>
+    /// Replaces or removes a partition. Servers that no longer host it are instructed to delete their replicas.
+    /// </summary>
     private static PartitionMap Replace(PartitionMap map, Partition before, Partition? after)
     {
         var left = before.Replicas.RemoveRange(after?.Replicas ?? []);

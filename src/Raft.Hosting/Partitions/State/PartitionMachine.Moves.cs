@@ -3,17 +3,22 @@ using Raft.Partitions.Messages;
 
 namespace Raft.Partitions.State;
 
-/// <summary>A partition's side of a move. Moves come one at a time, with rising ids; steps of a concluded one are late.</summary>
+/// <summary>
+/// The partition's side of a slot move. Moves run one at a time with increasing IDs, so any step of a concluded move is a
+/// delayed duplicate.
+/// </summary>
 internal sealed partial class PartitionMachine
 {
     private long _concluded;
     private Frozen? _frozen;
     private SlotCopy? _incoming;
 
-    // No part of the state: only the replica that is asked makes it.
+    // Not replicated state: only the replica that serves the chunk reads builds this copy.
     private SlotCopy? _outgoing;
 
-    /// <summary>Rises with each change of the slots that it serves; for the simulation's rules.</summary>
+    /// <summary>
+    /// A counter that increases whenever the set of served slots changes. The simulation's invariants use it.
+    /// </summary>
     public long Epoch => (2 * _concluded) + (_isOpen ? 1 : 0) + (_frozen is null ? 0 : 1);
 
     private bool Freeze(FreezeSlots freeze, in Command command)
@@ -39,7 +44,8 @@ internal sealed partial class PartitionMachine
                 frozen.Slots.Select(number => (number, _slots[number]!.Shift(frozen.Index, frozen.LogTime))));
             var copy = SlotCopy.Of(snapshot, frozen.Move, frozen.Version);
 
-            // A snapshot that the application cannot read fails this query. Later it would stop the target's whole group.
+            // Verify that the application can restore the snapshot. A failure here only fails this query, whereas later it
+            // would stop the target's whole group.
             _ = copy.Read(_factory);
             _outgoing = copy;
         }
@@ -55,7 +61,7 @@ internal sealed partial class PartitionMachine
             return new StepAnswer(false);
         }
 
-        // A whole copy stays: the map may have counted on it already.
+        // Never replace a complete copy, because the map may already have committed the move based on it.
         if (piece.Offset == 0 && _incoming?.Name != name && !HasCopyOf(name.Move))
         {
             _incoming = new SlotCopy(name);
@@ -87,7 +93,7 @@ internal sealed partial class PartitionMachine
         }
         else if (conclude.IsCommitted)
         {
-            // Without this target's word the source keeps its data.
+            // Reject the commit if the copy is missing. The source keeps its data until the target has acknowledged.
             if (!HasCopyOf(conclude.Move))
             {
                 return false;

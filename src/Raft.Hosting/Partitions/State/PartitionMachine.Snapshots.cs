@@ -3,7 +3,9 @@ using Raft.Partitions.Messages;
 
 namespace Raft.Partitions.State;
 
-/// <summary>A partition's snapshot: a head, the bytes of a copy that is coming in, and the slots.</summary>
+/// <summary>
+/// Snapshot support. A partition's snapshot consists of a header, the received bytes of an incoming slot copy, and the slots.
+/// </summary>
 internal sealed partial class PartitionMachine
 {
     private const int BlockBytes = 64 * 1024;
@@ -20,8 +22,9 @@ internal sealed partial class PartitionMachine
         var slots = new SlotSnapshot(Numbered(_slots), _blank);
         var snapshot = new BlockSnapshot(blocks, slots);
 
-        // The members are not compared: they repeat the log's configuration. An incoming copy is, because its bytes come from
-        // the log. Frozen slots are compared like all others, and never by the outgoing copy, whose bytes are one replica's.
+        // The members are excluded from the comparison, because they only mirror the log's configuration. An incoming copy is
+        // included, because its bytes come from the log. Frozen slots are compared like all others, and not through the
+        // outgoing copy, whose bytes are specific to one replica.
         return slots.IsCanonical
             ? snapshot.AsCanonical(
                 () => $"partition/1 {slots.Format}",

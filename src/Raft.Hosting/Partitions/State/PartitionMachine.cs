@@ -7,8 +7,8 @@ using Raft.Partitions.Model;
 namespace Raft.Partitions.State;
 
 /// <summary>
-/// The state machine of a partition. Its own log says which slots it serves, and it checks that as it applies a command. A leader
-/// could not check it as it appends: a freeze may stand before the command, and not be applied yet.
+/// The state machine of a partition. Its own log determines which slots it serves, and slot ownership is checked when a
+/// command is applied. The leader cannot check it on append, because an unapplied freeze may precede the command in the log.
 /// </summary>
 internal sealed partial class PartitionMachine
     : IStateMachine, IConfigurationObserver, IVersionedStateMachine, ITimedStateMachine, IRestoreObserver, IStateMachineWrapper
@@ -16,13 +16,13 @@ internal sealed partial class PartitionMachine
     private readonly Func<IStateMachine> _factory;
     private readonly PayloadCodec _codec;
 
-    // Answers queries for slots without a state. It never gets a command.
+    // Serves queries for slots that have no state yet. It never receives a command.
     private readonly IStateMachine _blank;
     private Slot?[] _slots = new Slot?[Slots.Count];
     private Members _members = new(0, []);
     private bool _isOpen;
 
-    /// <exception cref="RaftConfigurationException">Such a state machine cannot be partitioned.</exception>
+    /// <exception cref="RaftConfigurationException">The state machine does not support partitioning.</exception>
     public PartitionMachine(Func<IStateMachine> factory, PayloadCodec codec)
     {
         (_factory, _codec, _blank) = (factory, codec, factory());
@@ -36,7 +36,9 @@ internal sealed partial class PartitionMachine
         }
     }
 
-    /// <summary>The slots' changes, if its state machines come from there; null: nobody can watch them.</summary>
+    /// <summary>
+    /// The slots' change feeds, if the slots' state machines are created with them; null if the group cannot be watched.
+    /// </summary>
     public SlotFeeds? Feeds { get; init; }
 
     public IStateMachine Inner => _blank;

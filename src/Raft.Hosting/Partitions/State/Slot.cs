@@ -3,26 +3,27 @@ using Raft.Actors.StateMachine;
 namespace Raft.Partitions.State;
 
 /// <summary>
-/// A slot's own instance of the application's state machine. So its snapshot is the slice that moves, and any state machine can
-/// be split. Its index and its time go on where they stood in the partition before: tokens and leases rest on them.
+/// A slot's own instance of the application's state machine. Its snapshot is the unit that moves, so any state machine can be
+/// partitioned. After a move, the slot's index and log time continue from their values in the previous partition, because
+/// fencing tokens and expiry times depend on them.
 /// </summary>
-/// <param name="Machine">Null until the slot's first command.</param>
-/// <param name="IndexOffset">Its index less the partition's.</param>
-/// <param name="TimeOffset">Its log time less the partition's.</param>
+/// <param name="Machine">The state machine; null until the slot's first command.</param>
+/// <param name="IndexOffset">The slot's index minus the partition's.</param>
+/// <param name="TimeOffset">The slot's log time minus the partition's.</param>
 internal sealed record Slot(IStateMachine? Machine, long IndexOffset, long TimeOffset)
 {
     public static readonly Slot Empty = new(null, 0, 0);
 
     /// <summary>
-    /// The index of its last command, by its own count; 0 if that is not known. Its state is that of this index on every replica,
-    /// so a watcher that has come so far misses nothing by a restore or a move.
+    /// The slot-local index of the last command; 0 if unknown. Every replica has the same slot state at this index, so a
+    /// watcher that has reached it misses nothing after a restore or a move.
     /// </summary>
     public long LastIndex { get; set; }
 
     public Slot Shift(long index, long time) =>
         Machine is null ? this : this with { IndexOffset = IndexOffset + index, TimeOffset = TimeOffset + time };
 
-    /// <summary>Tells its state machine that it was restored, at an index of the partition.</summary>
+    /// <summary>Notifies the slot's state machine that it was restored at the given partition index.</summary>
     public void OnRestored(long index) =>
         (Machine as IRestoreObserver)?.OnRestored(LastIndex > 0 ? LastIndex : index + IndexOffset);
 }

@@ -6,7 +6,9 @@ using Raft.Partitions.Messages;
 
 namespace Raft.Partitions.State;
 
-/// <summary>The bytes of frozen slots, or their beginning: each block of their snapshot behind its length.</summary>
+/// <summary>
+/// A complete or partial serialized copy of frozen slots: the blocks of their snapshot, each prefixed with its length.
+/// </summary>
 internal sealed class SlotCopy(CopyName name, ArrayBufferWriter<byte> bytes)
 {
     public const int MaxBytes = 256 * 1024 * 1024;
@@ -18,7 +20,9 @@ internal sealed class SlotCopy(CopyName name, ArrayBufferWriter<byte> bytes)
 
     public CopyName Name => name;
 
-    /// <summary>They only grow, so a snapshot may read them beside later commands.</summary>
+    /// <summary>
+    /// The bytes received so far. They are append-only, so a snapshot can read them while later commands are applied.
+    /// </summary>
     public ReadOnlyMemory<byte> Bytes => bytes.WrittenMemory;
 
     public bool IsWhole => Bytes.Length == name.Length && HashOf(Bytes.Span) == name.Hash;

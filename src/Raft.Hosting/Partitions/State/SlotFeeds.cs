@@ -6,11 +6,13 @@ using Raft.Partitions.Messages;
 namespace Raft.Partitions.State;
 
 /// <summary>
-/// The changes of one replica's slots. Each slot has its own feed, with its own indexes, and a query reads it. The replica's feed
-/// only says which slot got a command, so that a watcher can wait for that and need not poll.
+/// The change feeds of one replica's slots. Each slot has its own feed with its own indexes, which is read by a query. The
+/// replica's feed only signals which slot received a command, so that a watcher can wait instead of polling.
 /// </summary>
-/// <param name="factory">Makes a slot's state machine with its feed.</param>
-/// <param name="maxBytes"><c>raft.watch.max-bytes</c>. Each feed gets a sixteenth, because there may be a thousand.</param>
+/// <param name="factory">Creates a slot's state machine with its feed.</param>
+/// <param name="maxBytes">
+/// The value of <c>raft.watch.max-bytes</c>. Each feed gets a sixteenth of it, because there may be a thousand feeds.
+/// </param>
 internal sealed class SlotFeeds(Func<ChangeFeed, IStateMachine> factory, long maxBytes)
 {
     private const int Share = 16;
@@ -18,7 +20,9 @@ internal sealed class SlotFeeds(Func<ChangeFeed, IStateMachine> factory, long ma
 
     private readonly ConditionalWeakTable<IStateMachine, ChangeFeed> _feeds = [];
 
-    /// <summary>The replica's feed. Its keys are <see cref="SlotEnvelope"/>s, and its indexes the partition's.</summary>
+    /// <summary>
+    /// The replica's signal feed. Its keys are <see cref="SlotEnvelope"/>s, and its indexes are the partition's.
+    /// </summary>
     public ChangeFeed Signals { get; } = new(maxBytes / Share);
 
     public IStateMachine NewMachine()
@@ -31,13 +35,16 @@ internal sealed class SlotFeeds(Func<ChangeFeed, IStateMachine> factory, long ma
 
     public void Signal(int slot, long index) => Signals.Applied(index, new KeyChange(index, SlotEnvelope.Wrap(slot, []), null));
 
-    /// <summary>The answer of a slot's state machine: <see cref="ChangesRead"/> or <see cref="ChangesForgotten"/>.</summary>
+    /// <summary>
+    /// Reads the changes of a slot's state machine. Returns <see cref="ChangesRead"/> or <see cref="ChangesForgotten"/>.
+    /// </summary>
     public IRaftReply Read(IStateMachine machine, ReadSlotChanges read)
     {
         var feed = _feeds.TryGetValue(machine, out var own) ? own : throw new InvalidOperationException("it has no feed");
         var changes = new List<KeyChange>();
 
-        // The read is linearizable. So a watcher beyond the end knows a state that is no more, and would miss changes.
+        // The read is linearizable, so a watcher that is ahead of the feed has seen a state that no longer exists, and would
+        // miss changes.
         return read.From == 0 ? new ChangesRead(feed.Last + 1, [])
             : read.From > feed.Last + 1 ? new ChangesForgotten(feed.Last)
             : feed.Take(read.From, read.Prefix.Span, AnswerBytes, changes, out _, out var next) == FeedState.Forgotten

@@ -7,8 +7,8 @@ using Raft.Partitions.Model;
 namespace Raft.Partitions.State;
 
 /// <summary>
-/// Some slots as blocks: their list, and then pairs of a slot's number and one of its blocks. The number is a block of its own,
-/// because the application's may have the largest size already.
+/// A snapshot of several slots: the list of slots, followed by pairs of a slot number and one of that slot's blocks. The
+/// number is a separate block, because the application's block may already have the maximum size.
 /// </summary>
 internal sealed class SlotSnapshot : IStateMachineSnapshot
 {
@@ -16,8 +16,8 @@ internal sealed class SlotSnapshot : IStateMachineSnapshot
     private readonly List<(Filled Slot, IStateMachineSnapshot View)> _views = [];
     private readonly IStateMachineSnapshot? _blankView;
 
-    /// <param name="slots">The slots, by rising number.</param>
-    /// <param name="blank">A state machine without commands. If no slot has state, it determines <see cref="Format"/>.</param>
+    /// <param name="slots">The slots, in ascending order.</param>
+    /// <param name="blank">An empty state machine, which determines <see cref="Format"/> if no slot has state.</param>
     public SlotSnapshot(IEnumerable<(int Number, Slot Slot)> slots, IStateMachine? blank = null)
     {
         try
@@ -96,7 +96,7 @@ internal sealed class SlotSnapshot : IStateMachineSnapshot
         }
     }
 
-    /// <summary>Reads such blocks into new state machines.</summary>
+    /// <summary>Restores the blocks of a slot snapshot into new state machines.</summary>
     internal sealed class Reader(Func<IStateMachine> factory) : IDisposable
     {
         private readonly Dictionary<int, IStateMachineRestore> _restores = [];
@@ -120,7 +120,9 @@ internal sealed class SlotSnapshot : IStateMachineSnapshot
             }
         }
 
-        /// <summary>The slots by their numbers; null for all others.</summary>
+        /// <summary>
+        /// Completes the restore. Returns an array indexed by slot number, with null for slots that are not in the snapshot.
+        /// </summary>
         public Slot?[] Complete()
         {
             foreach (var restore in _restores.Values)

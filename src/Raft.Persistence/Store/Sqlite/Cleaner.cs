@@ -1,8 +1,9 @@
 namespace Raft.Persistence.Store.Sqlite;
 
 /// <summary>
-/// Removes the rows of deleted events and of replaced states, some with each commit. Nobody sees those rows, so each server has
-/// its own pace. An entity's oldest rows go first: the newer ones lead to them.
+/// Incrementally removes the rows of deleted events and of replaced states, a batch per commit. Queries cannot see these
+/// rows, so each server cleans at its own pace. An entity's oldest rows are removed first, because they are reachable only
+/// through the newer ones.
 /// </summary>
 internal sealed class Cleaner(SqliteRows rows)
 {
@@ -11,19 +12,20 @@ internal sealed class Cleaner(SqliteRows rows)
     private readonly Database _database = rows.Database;
     private long _entity;
 
-    /// <summary>Notes that an entity has deleted more of its events.</summary>
+    /// <summary>Schedules an entity's newly deleted events for removal.</summary>
     public void Note(EntityHead before, EntityHead head)
     {
         _database["INSERT OR REPLACE INTO garbage VALUES (?, ?)"].With(head.Id).With(head.DeletedTo).Run();
         if (head.DeletedTo > before.Highest && before.Last > 0)
         {
-            // A transfer brings no deleted event, so no newer row leads to the rows that are here.
+            // A state transfer omits deleted events, so no newer row links to the existing rows. Add a milestone to keep them
+            // reachable.
             _database["INSERT OR IGNORE INTO milestone VALUES (?, ?, ?)"]
                 .With(head.Id).With(before.Highest).With(before.Last).Run();
         }
     }
 
-    /// <summary>Goes through rows of about this weight.</summary>
+    /// <summary>Processes rows up to approximately the given total weight, in bytes.</summary>
     public void Clean(long weight)
     {
         while (weight > 0 && (CleanStretch() ?? CleanRetired()) is { } done)
@@ -34,7 +36,7 @@ internal sealed class Cleaner(SqliteRows rows)
 
     private long? CleanStretch()
     {
-        // In a circle, so that entities that delete all the time keep nobody waiting.
+        // Visit entities round-robin, so that those that delete constantly do not starve the others.
         if ((GarbageAfter(_entity) ?? GarbageAfter(0)) is not { } entity)
         {
             return null;

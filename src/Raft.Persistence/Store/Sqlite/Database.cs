@@ -5,8 +5,8 @@ using SQLitePCL;
 namespace Raft.Persistence.Store.Sqlite;
 
 /// <summary>
-/// A connection to SQLite with its prepared statements, for one thread at a time. Errors are IOExceptions; damage is a
-/// <see cref="StateDamagedException"/>.
+/// A SQLite connection with a cache of prepared statements. Not thread-safe. Errors are thrown as <see cref="IOException"/>,
+/// and corruption as <see cref="StateDamagedException"/>.
 /// </summary>
 internal sealed class Database : IDisposable
 {
@@ -41,7 +41,7 @@ internal sealed class Database : IDisposable
 
     public bool IsInTransaction => raw.sqlite3_get_autocommit(_handle) == 0;
 
-    /// <summary>How many rows the last statement has changed.</summary>
+    /// <summary>The number of rows changed by the last statement.</summary>
     public int ChangedRows => raw.sqlite3_changes(_handle);
 
     public long LastRowId => raw.sqlite3_last_insert_rowid(_handle);
@@ -58,7 +58,10 @@ internal sealed class Database : IDisposable
         }
     }
 
-    /// <summary>The statement of a text, which must be a constant: it is found again by reference.</summary>
+    /// <summary>
+    /// Gets the prepared statement for a SQL string. The string must be a constant, because the cache compares keys by
+    /// reference.
+    /// </summary>
     public Statement this[string sql]
     {
         get
@@ -73,16 +76,16 @@ internal sealed class Database : IDisposable
         }
     }
 
-    /// <summary>Whether a statement has failed because its key exists.</summary>
+    /// <summary>Returns whether a statement failed because of a duplicate key.</summary>
     public static bool IsDuplicate(Exception error) => error is IOException { HResult: raw.SQLITE_CONSTRAINT };
 
     public void WaitForLocks(TimeSpan patience) => Check(raw.sqlite3_busy_timeout(_handle, (int)patience.TotalMilliseconds));
 
-    /// <summary>Lets long statements fail once the token is cancelled.</summary>
+    /// <summary>Interrupts long-running statements when the token is cancelled.</summary>
     public void StopAt(CancellationToken cancellation) =>
         raw.sqlite3_progress_handler(_handle, 10_000, _ => cancellation.IsCancellationRequested ? 1 : 0, null);
 
-    /// <summary>Runs statements that are not worth keeping.</summary>
+    /// <summary>Executes one-off SQL without caching a prepared statement.</summary>
     public void Execute(string sql) => Check(raw.sqlite3_exec(_handle, sql));
 
     public void Check(int code)
@@ -93,7 +96,9 @@ internal sealed class Database : IDisposable
         }
     }
 
-    /// <summary>Verifies that recovery has found enough of the WAL. Call it before the first write.</summary>
+    /// <summary>
+    /// Verifies that WAL recovery found every frame that a checkpoint had begun to copy. Call it before the first write.
+    /// </summary>
     public void VerifyWal()
     {
         if (ChecksumVfs.FindWalDamage(_handle) is { } damage)
@@ -114,7 +119,7 @@ internal sealed class Database : IDisposable
             : new IOException($"{Path}: {reason} (SQLite error {code})", primary);
     }
 
-    /// <summary>Drops an open transaction.</summary>
+    /// <summary>Closes the connection, rolling back any open transaction.</summary>
     public void Dispose()
     {
         foreach (var statement in _statements.Values)
@@ -124,7 +129,8 @@ internal sealed class Database : IDisposable
 
         _handle.Dispose();
 
-        // Closing runs a checkpoint. SQLite keeps the WAL if that fails, and its reason must not explain a later error.
+        // Closing runs a checkpoint, and SQLite keeps the WAL if that fails. Clear the VFS error so that it is not attributed
+        // to a later failure.
         _ = ChecksumVfs.TakeLastError();
     }
 }

@@ -19,7 +19,7 @@ internal sealed class FormatUpgrade(string directory, StoreLimits limits)
     private readonly string _path = Path.Combine(directory, Schema.FileName);
     private readonly string _folder = Path.Combine(directory, Folder);
 
-    /// <summary>The weight of the rows between two commits, in bytes.</summary>
+    /// <summary>The total weight of the rows copied per commit, in bytes.</summary>
     public long BatchWeight { get; init; } = 16 << 20;
 
     public Func<long> FreeBytes { get; init; } = () => FreeBytesOf(directory);
@@ -29,10 +29,12 @@ internal sealed class FormatUpgrade(string directory, StoreLimits limits)
     /// <summary>Runs all <see cref="Steps"/>.</summary>
     public void Run() => _ = Steps().LastOrDefault();
 
-    /// <summary>Upgrades the file if it needs that. Each step ends with a commit, from which a later run resumes.</summary>
+    /// <summary>
+    /// Upgrades the file if necessary. Each step ends with a commit, from which an interrupted upgrade resumes.
+    /// </summary>
     /// <returns>The new file's totals after each step.</returns>
-    /// <exception cref="StateDamagedException">The old file's rows contradict one another.</exception>
-    /// <exception cref="IOException">The disk lacks room for the new file.</exception>
+    /// <exception cref="StateDamagedException">The old file's rows are inconsistent.</exception>
+    /// <exception cref="IOException">There is not enough disk space for the new file.</exception>
     public IEnumerable<Totals> Steps()
     {
         if (IsNeeded())
@@ -53,13 +55,18 @@ internal sealed class FormatUpgrade(string directory, StoreLimits limits)
         DeleteFolder();
     }
 
-    /// <summary>Windows has no drive for a UNC or device path. A full disk then shows as an error of SQLite.</summary>
+    /// <summary>
+    /// Returns the free disk space. Windows has no drive for a UNC or device path, so there a full disk surfaces later as a
+    /// SQLite error.
+    /// </summary>
     private static long FreeBytesOf(string directory) =>
         OperatingSystem.IsWindows() && directory.StartsWith(@"\\", StringComparison.Ordinal)
             ? long.MaxValue
             : new DriveInfo(directory).AvailableFreeSpace;
 
-    /// <summary>Moves the WAL into the database, and deletes it. That fails while another process has them open.</summary>
+    /// <summary>
+    /// Checkpoints the WAL into the database and deletes it. Fails if another process has the database open.
+    /// </summary>
     private static void RemoveWal(string path)
     {
         using var database = new Database(path, isReadOnly: false);
@@ -99,7 +106,7 @@ internal sealed class FormatUpgrade(string directory, StoreLimits limits)
         }
         catch (StateDamagedException damage) when (damage.Message.Contains(NewPath, StringComparison.Ordinal))
         {
-            // The state itself is intact, and must not be isolated for its disposable copy.
+            // Only the temporary copy is corrupt. The state itself is intact and must not be isolated as damaged.
             steps.Dispose();
             DeleteFolder();
             throw new IOException($"The upgrade of {_path} starts over at the next attempt: {damage.Message}", damage);
@@ -140,7 +147,7 @@ internal sealed class FormatUpgrade(string directory, StoreLimits limits)
         yield return target.Totals;
     }
 
-    /// <summary>Opens the new file. Its totals name the last head, part and event that were copied.</summary>
+    /// <summary>Opens the new file. Its totals identify the last head, part and event copied so far.</summary>
     private SqliteEventStore OpenTarget(byte[] bookmark)
     {
         Directory.CreateDirectory(_folder);
@@ -195,7 +202,8 @@ internal sealed class FormatUpgrade(string directory, StoreLimits limits)
 
     private IEnumerable<long> CopyEvents(SqliteRows old, SqliteEventStore target)
     {
-        // Each entity's last event in this run. The links to deleted events and to those of an earlier run are not checked.
+        // The last event of each entity copied in this run. Links to deleted events and to events copied by an earlier run
+        // are not checked.
         var newest = new (long Position, long Number)[old.Totals.Entities + 1];
         var resumedAt = target.Totals.LastPosition;
         foreach (var row in old.Events(null, resumedAt).Select(static found => found.Row).OfType<EventRow>())
@@ -237,7 +245,7 @@ internal sealed class FormatUpgrade(string directory, StoreLimits limits)
             DurableFile.Sync(file, NewPath);
         }
 
-        // No power failure may bring the old WAL back beside the new file.
+        // Fsync the directory first, so that a power failure cannot leave the old WAL next to the new file.
         DurableDirectory.Sync(directory);
         File.Move(NewPath, _path, overwrite: true);
         DurableDirectory.Sync(directory);

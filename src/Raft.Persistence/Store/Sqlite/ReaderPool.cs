@@ -2,22 +2,29 @@ using System.Collections.Concurrent;
 
 namespace Raft.Persistence.Store.Sqlite;
 
-/// <summary>Read-only connections, for any thread. Each view is a transaction on one of them.</summary>
+/// <summary>A thread-safe pool of read-only connections. Each view is a read transaction on one connection.</summary>
 internal sealed class ReaderPool(string path) : IDisposable
 {
     private const int MaxIdle = 8;
 
     private readonly ConcurrentStack<SqliteRows> _idle = new();
 
-    /// <summary>A view with a connection of its own: it may end in the middle of a sequence.</summary>
+    /// <summary>
+    /// Opens a long-lived view on a dedicated connection, which is not pooled because the view may be disposed in the middle
+    /// of an enumeration.
+    /// </summary>
     public EventView TakeLong(RecentHeads recent) => Begin(Connect(), _ => recent, static rows => rows.Dispose());
 
-    /// <summary>A view for a query, with a head that was ahead of its row in a generation of the state.</summary>
+    /// <summary>
+    /// Opens a short-lived view for one query. <paramref name="head"/> is a cached head, if any, that was newer than its row
+    /// in the given generation of the state.
+    /// </summary>
     public EventView TakeShort(EntityHead? head, long generation)
     {
         return Begin(_idle.TryPop(out var idle) ? idle : Connect(), StillRecent, GiveBack);
 
-        // The view may be of a later commit. A row that was written since then knows of deletions, which the head does not.
+        // The view may see a later commit. If the row has been written since, prefer it, because it reflects deletions that
+        // the cached head does not.
         RecentHeads StillRecent(SqliteRows rows)
         {
             rows.Recent = new RecentHeads();
@@ -42,7 +49,7 @@ internal sealed class ReaderPool(string path) : IDisposable
     {
         try
         {
-            // The first read chooses the commit.
+            // The first read determines which commit the transaction sees.
             rows.Database["BEGIN"].Run();
             rows.State = StateRow.Read(rows.Database);
             rows.Recent = recent(rows);

@@ -1,14 +1,14 @@
 namespace Raft.Persistence.Store.Sqlite;
 
 /// <summary>
-/// The heads that are ahead of their rows. Writing each at once would cost a page per event. Nothing is lost with them: the
-/// events above <see cref="StateRow.HeadsTo"/> give them back.
+/// A write-back cache of the entity heads that are newer than their rows. Writing each head immediately would cost one page
+/// write per event. After a crash, the cache is rebuilt from the events after <see cref="StateRow.HeadsTo"/>.
 /// </summary>
 internal sealed class RecentHeads
 {
     private Dictionary<string, EntityHead> _heads = [];
 
-    /// <summary>Their memory, roughly.</summary>
+    /// <summary>The approximate memory used by the cached heads, in bytes.</summary>
     public long Bytes { get; private set; }
 
     public EntityHead? Find(string name) => _heads.GetValueOrDefault(name);
@@ -24,7 +24,7 @@ internal sealed class RecentHeads
 
     public RecentHeads Copy() => new() { _heads = new(_heads), Bytes = Bytes };
 
-    /// <summary>Writes them in the order of the table's pages, and forgets them.</summary>
+    /// <summary>Writes the cached heads to the database in page order, and clears the cache.</summary>
     public void MoveTo(Database database)
     {
         var update = database["UPDATE entity SET last = ?, highest = ?, stretch = ? WHERE id = ?"];

@@ -3,19 +3,22 @@ using Raft.Persistence.Store.Sqlite.Checksums;
 
 namespace Raft.Persistence.Store.Sqlite;
 
-/// <summary>The tables, and the version of their format.</summary>
+/// <summary>The SQLite schema of the entity store, and its format version.</summary>
 internal static class Schema
 {
     public const string FileName = "entities.db";
     public const int PageBytes = PageTrailer.PageBytes;
 
-    /// <summary>Format 1 is release 0.1.0's. Format 2 adds page checksums and the state's hash.</summary>
+    /// <summary>
+    /// The current format version. Release 0.1.0 wrote format 1. Format 2 adds page checksums and the state's hash.
+    /// </summary>
     public const int Format = 2;
 
-    /// <summary>With these settings a checkpoint syncs both files, and a commit syncs none.</summary>
+    /// <summary>Pragmas with which a checkpoint fsyncs the database and the WAL, and a commit fsyncs neither.</summary>
     public const string Syncing = "PRAGMA synchronous = NORMAL; PRAGMA checkpoint_fullfsync = ON;";
 
-    // "garbage" names the entities whose deleted events may still have rows. Manifests and tags are ids of "word".
+    // The "garbage" table lists the entities whose deleted events may still have rows. Manifests and tags are stored as IDs
+    // into the "word" table.
     private const string RowTables = """
         CREATE TABLE event (position INTEGER PRIMARY KEY, previous, entity INTEGER, number, stretch, tags, time, writer,
             serializer, serializer_manifest, adapter_manifest, payload);
@@ -37,8 +40,11 @@ internal static class Schema
 
     public static bool IsEmpty(Database database) => database["SELECT count(*) FROM sqlite_schema"].Number() == 0;
 
-    /// <summary>Runs before SQLite opens the file: SQLite would take an empty file for a new one, and delete its WAL.</summary>
-    /// <exception cref="StateDamagedException">The file was truncated to nothing.</exception>
+    /// <summary>
+    /// Rejects a database file that was truncated to zero length. Call it before SQLite opens the file, because SQLite would
+    /// treat an empty file as a new database and delete its WAL.
+    /// </summary>
+    /// <exception cref="StateDamagedException">The file was truncated.</exception>
     public static void RefuseTruncated(string path)
     {
         // SQLite treats a file of one byte as empty. A checkpoint implies a database that was synced before.
@@ -48,12 +54,12 @@ internal static class Schema
         }
     }
 
-    /// <summary>Creates the tables in an empty database, and checks any other.</summary>
+    /// <summary>Creates the tables in an empty database, verifies the format, and enables WAL mode.</summary>
     public static void Prepare(Database database)
     {
         if (IsEmpty(database))
         {
-            // The WAL comes later, so that the file's own header names the format from the start.
+            // WAL mode is enabled afterwards, so that the database file's own header records the format from the start.
             database.Execute($"""
                 PRAGMA page_size = {PageBytes};
                 BEGIN;
@@ -81,8 +87,9 @@ internal static class Schema
         }
     }
 
-    /// <returns>The file's format. All formats can be read; only the current one is written.</returns>
-    /// <exception cref="InvalidDataException">This software cannot read the file.</exception>
+    /// <summary>Verifies that the database belongs to Raft.Persistence and has a supported format.</summary>
+    /// <returns>The file's format version. All versions can be read; only the current one is written.</returns>
+    /// <exception cref="InvalidDataException">This version of the software cannot read the file.</exception>
     public static long Check(Database database)
     {
         if (database["PRAGMA application_id"].Number() != ChecksumVfs.ApplicationId)
@@ -100,7 +107,10 @@ internal static class Schema
         return format == 1 || database.HasChecksums ? format : throw database.Damage($"it has format {format}, but no checksums");
     }
 
-    /// <summary>Puts empty tables in the place of all. Dropping a table reads all its pages, so the cleaner does that.</summary>
+    /// <summary>
+    /// Renames all row tables and creates empty ones. Dropping a table reads all of its pages, so the <see cref="Cleaner"/>
+    /// drops the old tables incrementally.
+    /// </summary>
     public static void Retire(Database database, long generation)
     {
         foreach (var (name, key) in Keys)

@@ -8,7 +8,10 @@ internal static class Scrubber
 {
     private const int PagesPerStep = 32;
 
-    /// <summary>Tables by their primary keys; then the other indexes, which SQLite uses to select only their columns.</summary>
+    /// <summary>
+    /// The B-trees to scan: each table by its primary key, then each secondary index, which SQLite scans when a query selects
+    /// only the indexed columns.
+    /// </summary>
     private static readonly IEnumerable<(string Table, string Key, string Columns)> Trees =
     [
         .. Schema.Keys.Select(static table => (table.Name, table.Key, "*")),
@@ -16,7 +19,10 @@ internal static class Scrubber
         ("entity", "name", "1"), ("word", "text", "1"), ("part", "snapshot, part", "1"),
     ];
 
-    /// <returns>The bytes that each step has read. Each step has its own connection, so it reads nothing from a cache.</returns>
+    /// <summary>
+    /// Scans the database in small steps. Each step opens its own connection, so no page is served from SQLite's cache.
+    /// </summary>
+    /// <returns>The number of bytes read by each step.</returns>
     public static IEnumerable<long> Scrub(string path)
     {
         foreach (var (table, key, columns) in Trees)
@@ -24,7 +30,7 @@ internal static class Scrubber
             var width = key.Split(',').Length;
             var (select, marks) = ($"SELECT {key}, {columns} FROM {table}", string.Join(", ", Enumerable.Repeat("?", width)));
 
-            // The pass stops at the present last key, or it might never catch up with the writer.
+            // The scan stops at the current last key; otherwise it might never catch up with the writer.
             var descending = key.Replace(",", " DESC,", StringComparison.Ordinal) + " DESC";
             var (last, bytes) = Step(path, $"{select} ORDER BY {descending} LIMIT 1", [], width);
             yield return bytes;
@@ -38,7 +44,8 @@ internal static class Scrubber
         }
     }
 
-    /// <returns>The key of the last row that was read, or null if there was none.</returns>
+    /// <summary>Runs a query until it has read about <see cref="PagesPerStep"/> pages.</summary>
+    /// <returns>The key of the last row read (null if there was none), and the number of bytes read.</returns>
     private static (object[]? Key, long Bytes) Step(string path, string sql, object[] bounds, int width)
     {
         using var database = new Database(path, isReadOnly: true);

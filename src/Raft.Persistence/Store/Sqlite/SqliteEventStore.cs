@@ -2,10 +2,13 @@ using Raft.Actors.Storage.Files;
 
 namespace Raft.Persistence.Store.Sqlite;
 
-/// <summary>The tables in one SQLite file: one connection writes, and others read its commits.</summary>
+/// <summary>
+/// An <see cref="IEventStore"/> in a single SQLite file, with one writing connection and a pool of read-only connections.
+/// </summary>
 internal sealed class SqliteEventStore(StoreLimits limits) : IEventStore
 {
-    // The commit of a transfer has gigabytes of new events, and must not clean as much.
+    // Caps the cleanup per commit. Cleanup is proportional to new events, and the commit of a state transfer can add
+    // gigabytes.
     private const long MaxCleaning = 32 << 20;
 
     private SqliteRows _rows = null!;
@@ -48,7 +51,7 @@ internal sealed class SqliteEventStore(StoreLimits limits) : IEventStore
         _log = new WriteAheadLog(database, limits.WriteAheadLog);
         (_readers, _cleaner) = (new ReaderPool(database.Path), new Cleaner(_rows));
 
-        // The log's file may be new, and a sync of it does not cover its name.
+        // The WAL file may be new, and an fsync of the file does not make its directory entry durable.
         DurableDirectory.Sync(directory);
         return bookmark;
     }
@@ -72,7 +75,7 @@ internal sealed class SqliteEventStore(StoreLimits limits) : IEventStore
 
     public void Rollback()
     {
-        // After some errors SQLite has gone back by itself.
+        // After some errors, SQLite has already rolled back automatically.
         if (_rows.Database.IsInTransaction)
         {
             _rows.Database["ROLLBACK"].Run();
@@ -195,13 +198,16 @@ internal sealed class SqliteEventStore(StoreLimits limits) : IEventStore
 
     public void Dispose()
     {
-        // Each is null if the opening has failed before it.
+        // These fields are null if Open failed before assigning them.
         _readers?.Dispose();
         _log?.Dispose();
         _rows?.Dispose();
     }
 
-    /// <summary>Akka's writers are GUIDs, which take 16 bytes instead of 36. Any other spelling stays a text.</summary>
+    /// <summary>
+    /// Parses a writer ID as a GUID, which takes 16 bytes instead of 36. Returns null unless the ID is in Akka's canonical
+    /// form, so that any other ID is stored as a string.
+    /// </summary>
     private static Guid? AsGuid(string writer)
     {
         Span<char> spelling = stackalloc char[36];

@@ -16,14 +16,14 @@ internal sealed class SqliteRows(Database database) : IEventRows, IDisposable
 
     public StateRow State { get; set; }
 
-    /// <summary>They count instead of their rows.</summary>
+    /// <summary>The cached heads, which take precedence over their rows.</summary>
     public RecentHeads Recent { get; set; } = new();
 
     public Totals Totals => State.Totals;
 
     public long Bytes => database["SELECT page_count * page_size FROM pragma_page_count, pragma_page_size"].Number() ?? 0;
 
-    /// <summary>Reads the state of the last commit, and works its recent heads out.</summary>
+    /// <summary>Loads the state of the last commit, and rebuilds the cached heads from the most recent events.</summary>
     public void Load()
     {
         Words.Forget();
@@ -82,7 +82,10 @@ internal sealed class SqliteRows(Database database) : IEventRows, IDisposable
     public bool HasEventAtHighest(EntityHead head) =>
         database["SELECT number FROM event WHERE position = ?"].With(head.Last).Number() == head.Highest;
 
-    /// <summary>The position of an entity's first milestone above a number, or else of its newest event.</summary>
+    /// <summary>
+    /// Returns the position of an entity's first milestone after a sequence number, or of its newest event if there is no
+    /// such milestone.
+    /// </summary>
     public long EndOfStretch(EntityHead head, long after) => Math.Min(
         head.Last,
         database["SELECT position FROM milestone WHERE entity = ? AND number > ? ORDER BY number LIMIT 1"]
@@ -165,7 +168,10 @@ internal sealed class SqliteRows(Database database) : IEventRows, IDisposable
         }
     }
 
-    /// <summary>Reads the events from a position backwards, while they have rows and are above another position.</summary>
+    /// <summary>
+    /// Follows an entity's event links backwards from a position, until a row is missing or the position is no longer greater
+    /// than <paramref name="above"/>.
+    /// </summary>
     public IEnumerable<EventRow> Chain(long from, long above)
     {
         for (var position = from; position > above && EventAt(position) is { } row; position = row.Previous)
@@ -178,7 +184,10 @@ internal sealed class SqliteRows(Database database) : IEventRows, IDisposable
 
     public void ChangeHash(ulong added = 0, ulong removed = 0) => State = State with { Hash = State.Hash + added - removed };
 
-    /// <summary>The stored sum, less the deleted events that the <see cref="Cleaner"/> has yet to remove.</summary>
+    /// <summary>
+    /// Returns the stored hash, followed by terms that subtract the deleted events that the <see cref="Cleaner"/> has not yet
+    /// removed.
+    /// </summary>
     public IEnumerable<ulong> HashTerms()
     {
         yield return State.Hash;

@@ -1,12 +1,14 @@
 namespace Raft.Persistence.Store.Sqlite;
 
-/// <summary>The one row that each commit writes.</summary>
+/// <summary>The single row of the <c>state</c> table, which every commit updates.</summary>
 /// <param name="Totals">The state's counters.</param>
-/// <param name="Generation">How often this server's whole state was replaced.</param>
-/// <param name="HeadsTo">The table of entities knows of all events up to this position.</param>
-/// <param name="Backlog">The weight of the events above it, which a start must read.</param>
-/// <param name="Hash">The sum of the <see cref="RowHash"/> of all rows, including deleted events that await cleaning.
-/// Recent heads count instead of their rows. Format 1 has none, and reads as 0.</param>
+/// <param name="Generation">The number of times this server's entire state has been replaced.</param>
+/// <param name="HeadsTo">The position up to which the <c>entity</c> table reflects all events.</param>
+/// <param name="Backlog">The total weight of the events after that position, which must be read at startup.</param>
+/// <param name="Hash">
+/// The sum of the <see cref="RowHash"/> of all rows, including deleted events that await cleanup. Cached heads are counted
+/// instead of their rows. Format 1 has no hash, and it is read as 0.
+/// </param>
 internal readonly record struct StateRow(Totals Totals, long Generation, long HeadsTo, long Backlog, ulong Hash)
 {
     private const int HashColumn = 10;

@@ -3,12 +3,12 @@ using SQLitePCL;
 
 namespace Raft.Persistence.Store.Sqlite;
 
-/// <summary>A prepared statement. Its parameters are given in their order. Disposing makes it ready for its next use.</summary>
+/// <summary>A prepared statement. Parameters are bound in order. Disposing resets the statement for reuse.</summary>
 internal sealed class Statement(Database database, sqlite3_stmt handle) : IDisposable
 {
     private int _bound;
 
-    /// <summary>A number of the present row.</summary>
+    /// <summary>Gets an integer column of the current row.</summary>
     public long this[int column] => raw.sqlite3_column_int64(handle, column);
 
     public int Columns => raw.sqlite3_column_count(handle);
@@ -27,7 +27,7 @@ internal sealed class Statement(Database database, sqlite3_stmt handle) : IDispo
         return With(value != Guid.Empty && value.TryWriteBytes(bytes) ? bytes : []);
     }
 
-    /// <summary>Goes to the next row, if there is one.</summary>
+    /// <summary>Advances to the next row. Returns false if there is none.</summary>
     public bool Next() => raw.sqlite3_step(handle) switch
     {
         raw.SQLITE_ROW => true,
@@ -35,7 +35,7 @@ internal sealed class Statement(Database database, sqlite3_stmt handle) : IDispo
         _ => throw database.Failure(),
     };
 
-    /// <summary>Goes to a row that must be there.</summary>
+    /// <summary>Advances to a row that must exist, and reports the database as corrupt if it does not.</summary>
     public void Expect(string what)
     {
         if (!Next())
@@ -46,7 +46,7 @@ internal sealed class Statement(Database database, sqlite3_stmt handle) : IDispo
 
     public void Run() => Number();
 
-    /// <summary>Runs it, and returns the first number of its first row.</summary>
+    /// <summary>Executes the statement and returns the first column of the first row, or null if there are no rows.</summary>
     public long? Number()
     {
         using (this)
@@ -55,10 +55,12 @@ internal sealed class Statement(Database database, sqlite3_stmt handle) : IDispo
         }
     }
 
-    /// <summary>SQLite's own memory, until the next row.</summary>
+    /// <summary>
+    /// Gets a blob column. The span points into SQLite's memory and is valid only until the next row is read.
+    /// </summary>
     public ReadOnlySpan<byte> Bytes(int column) => raw.sqlite3_column_blob(handle, column);
 
-    // As bytes, because a text may hold the character 0.
+    // Read as bytes, because a string may contain NUL characters.
     public string Text(int column) => Encoding.UTF8.GetString(Bytes(column));
 
     public Guid Id(int column) => Bytes(column) is { IsEmpty: false } bytes ? new Guid(bytes) : Guid.Empty;
@@ -70,7 +72,7 @@ internal sealed class Statement(Database database, sqlite3_stmt handle) : IDispo
         _bound = 0;
         if (!handle.IsClosed)
         {
-            // Its result repeats the last step's, which has thrown.
+            // The return code only repeats that of the last step, which has already thrown.
             _ = raw.sqlite3_reset(handle);
         }
     }

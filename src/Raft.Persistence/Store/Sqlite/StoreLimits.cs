@@ -1,11 +1,13 @@
 namespace Raft.Persistence.Store.Sqlite;
 
-/// <summary>When a store does the work that it puts off, in bytes. No answer depends on them; tests make them small.</summary>
-/// <param name="RecentHeads">The memory of the heads that are ahead of their rows.</param>
-/// <param name="Backlog">The weight of the events that a start reads.</param>
-/// <param name="WriteAheadLog">The length at which SQLite's log is copied into the database.</param>
-/// <param name="Cleaning">The weight that each commit cleans at least, and ...</param>
-/// <param name="CleaningFactor">... how many times the weight of its new events beside that, to keep up.</param>
+/// <summary>Thresholds, in bytes, for the store's deferred work. They never affect results; tests use small values.</summary>
+/// <param name="RecentHeads">The memory of cached heads above which they are flushed.</param>
+/// <param name="Backlog">The weight of the events to read at startup above which the cached heads are flushed.</param>
+/// <param name="WriteAheadLog">The WAL size above which a checkpoint starts.</param>
+/// <param name="Cleaning">The base weight of deleted rows that each commit cleans up.</param>
+/// <param name="CleaningFactor">
+/// The additional cleanup per commit, as a multiple of the weight of its new events, so that cleanup keeps up with writes.
+/// </param>
 internal sealed record StoreLimits(
     long RecentHeads = 32 << 20,
     long Backlog = 256 << 20,

@@ -3,8 +3,8 @@ using Raft.Actors.Serialization;
 namespace Raft.Persistence.Store.Sqlite;
 
 /// <summary>
-/// Numbers for manifests and tags, with a bounded cache. They are this server's own, and a committed one never changes. The empty
-/// text is 0.
+/// Interns manifests and tags as integer IDs, with a bounded cache. IDs are local to this server and never change once
+/// committed. The empty string has ID 0.
 /// </summary>
 internal sealed class Words(Database database)
 {
@@ -14,7 +14,7 @@ internal sealed class Words(Database database)
     private readonly Dictionary<long, string> _texts = [];
     private int _cachedBytes;
 
-    /// <summary>The ids in an event's column of tags.</summary>
+    /// <summary>Decodes the string IDs in an event's <c>tags</c> column.</summary>
     public static List<long> Unpack(ReadOnlySpan<byte> packed)
     {
         var ids = new List<long>();

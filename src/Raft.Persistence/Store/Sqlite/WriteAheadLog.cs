@@ -4,7 +4,9 @@ using Raft.Actors.Storage.Files;
 
 namespace Raft.Persistence.Store.Sqlite;
 
-/// <summary>Syncs SQLite's write-ahead log, and keeps it short with little waiting for the writer.</summary>
+/// <summary>
+/// Fsyncs SQLite's write-ahead log (WAL), and checkpoints it in the background so that the writer is rarely blocked.
+/// </summary>
 internal sealed class WriteAheadLog : IDisposable
 {
     private static readonly TimeSpan PatienceWithReaders = TimeSpan.FromMilliseconds(50);
@@ -16,10 +18,11 @@ internal sealed class WriteAheadLog : IDisposable
     private long _lengthAtFailure;
     private Task<bool>? _copying;
 
-    /// <summary>Takes the checkpoints over from a connection that stays open longer.</summary>
+    /// <summary>Disables automatic checkpoints on the writing connection, which must outlive this instance.</summary>
     public WriteAheadLog(Database writer, long limit)
     {
-        // SQLite cuts the file to the limit when it begins the log anew. So a longer file is a longer log.
+        // SQLite truncates the file to the limit when it restarts the WAL, so a file above the limit means that the WAL
+        // itself is that long.
         writer.Execute($"PRAGMA wal_autocheckpoint = 0; PRAGMA journal_size_limit = {limit}");
         (_path, _limit) = (writer.Path + "-wal", limit);
         _database = new Database(writer.Path, isReadOnly: false);
@@ -28,7 +31,8 @@ internal sealed class WriteAheadLog : IDisposable
             _database.Execute(Schema.Syncing);
             _database.WaitForLocks(PatienceWithReaders);
 
-            // Closing a descriptor drops the process's POSIX locks on its file. SQLite has some on its other files, none on this.
+            // Closing any descriptor releases all of the process's POSIX locks on that file. Opening this one is safe: SQLite
+            // locks its other files, but not the WAL.
             _file = File.OpenHandle(_path, FileMode.Open, FileAccess.ReadWrite, FileShare.ReadWrite | FileShare.Delete);
         }
         catch
@@ -39,8 +43,9 @@ internal sealed class WriteAheadLog : IDisposable
     }
 
     /// <summary>
-    /// Makes all commits so far durable, from any thread. Each is in this file, or in the database, which SQLite syncs before
-    /// it begins the log anew. A checkpoint would not do: behind an old reader it may copy and sync nothing.
+    /// Makes all commits so far durable. Thread-safe. Each commit is either in the WAL or in the database, which SQLite
+    /// fsyncs before it restarts the WAL. A checkpoint would not be enough: while an old reader is active, it may copy and
+    /// fsync nothing.
     /// </summary>
     public void Sync()
     {
@@ -48,7 +53,7 @@ internal sealed class WriteAheadLog : IDisposable
         DurableFile.Sync(_file, _path);
     }
 
-    /// <summary>Throws the damage that the background checkpoint has found, on any thread.</summary>
+    /// <summary>Throws if the background checkpoint has detected corruption. Thread-safe.</summary>
     public void ThrowIfDamaged()
     {
         if (Volatile.Read(ref _copying)?.Exception?.InnerException is StateDamagedException damage)
@@ -58,8 +63,9 @@ internal sealed class WriteAheadLog : IDisposable
     }
 
     /// <summary>
-    /// Call it between two transactions. Another thread copies a long log into the database. The log begins anew only when all of
-    /// it is copied, so a later call copies what has come meanwhile.
+    /// Starts a background checkpoint if the WAL is too long, or finishes one that has completed. Call it between
+    /// transactions. The WAL restarts only once it is fully copied, so the finishing call copies the frames written in the
+    /// meantime.
     /// </summary>
     public void Shorten()
     {
@@ -83,13 +89,16 @@ internal sealed class WriteAheadLog : IDisposable
 
     public void Dispose()
     {
-        // A copy that has failed loses nothing: the log stays, and the next one meets the same error.
+        // A failed checkpoint can be ignored: the WAL is kept, and the next checkpoint reports the same error.
         ((Task?)_copying)?.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing).GetAwaiter().GetResult();
         _file.Dispose();
         _database.Dispose();
     }
 
-    /// <returns>Whether little is left. A long reader, such as a transfer or a backup, holds the copying up.</returns>
+    /// <summary>
+    /// Runs a passive checkpoint. A long-running reader, such as a state transfer or a backup, can block its progress.
+    /// </summary>
+    /// <returns>Whether the part of the WAL that remains uncopied is within the size limit.</returns>
     private bool Copy(long length)
     {
         using (var pages = _database["PRAGMA wal_checkpoint(PASSIVE)"])
@@ -103,7 +112,8 @@ internal sealed class WriteAheadLog : IDisposable
 
         if (length > 4 * _limit)
         {
-            // After a transfer the log is as large as the state, and in a quiet group no commit follows.
+            // After a state transfer the WAL is as large as the state, and in an idle group no later commit would truncate
+            // it.
             _database["PRAGMA wal_checkpoint(TRUNCATE)"].Run();
         }
 

@@ -19,7 +19,7 @@ internal readonly record struct CheckpointMark(ulong Salt, uint Frames, bool IsC
     private const int ContentBytes = 13;
     private const int FileBytes = ContentBytes + sizeof(uint);
 
-    /// <summary>Compares a WAL with the database's mark. A missing or torn mark demands nothing.</summary>
+    /// <summary>Checks a recovered WAL against the database's mark. A missing or torn mark imposes no requirement.</summary>
     /// <returns>A description of the damage, or null.</returns>
     public static string? FindDamage(string database, ulong salt, uint frames)
     {
@@ -45,7 +45,7 @@ internal readonly record struct CheckpointMark(ulong Salt, uint Frames, bool IsC
         using var file = File.OpenHandle(database + Suffix, FileMode.OpenOrCreate, FileAccess.Write, FileShare.ReadWrite);
         RandomAccess.Write(file, bytes, 0);
 
-        // After a power failure, an outdated incomplete mark would demand a WAL that is rightly gone.
+        // After a power failure, a stale incomplete mark would require a WAL that has legitimately been deleted or restarted.
         if (IsComplete)
         {
             DurableFile.Sync(file, database + Suffix);

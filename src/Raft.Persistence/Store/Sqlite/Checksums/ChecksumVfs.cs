@@ -8,17 +8,17 @@ using static Raft.Persistence.Store.Sqlite.Checksums.PageTrailer;
 namespace Raft.Persistence.Store.Sqlite.Checksums;
 
 /// <summary>
-/// A shim over the platform's VFS. It writes a <see cref="PageTrailer"/> into each page of a database and its WAL, verifies it
-/// at each read, and keeps the <see cref="CheckpointMark"/>. Files of format 1 pass through unverified.
+/// A shim over SQLite's default VFS. It writes a <see cref="PageTrailer"/> into each page of a database and its WAL, verifies
+/// it on each read, and maintains the <see cref="CheckpointMark"/>. Files of format 1 pass through unverified.
 /// </summary>
 internal static unsafe class ChecksumVfs
 {
     public const string Name = "raft-checksums";
 
-    /// <summary><c>SQLITE_IOERR_DATA</c>: the result of a read that has found damage.</summary>
+    /// <summary><c>SQLITE_IOERR_DATA</c>: the result code of a read that detected corruption.</summary>
     public const int DataError = 8202;
 
-    /// <summary>"Raft", in the database's header.</summary>
+    /// <summary>The application ID in the database header: "Raft" in ASCII.</summary>
     public const int ApplicationId = 0x52616674;
 
     private const int ShortRead = 522, WriteError = 778;
@@ -33,7 +33,8 @@ internal static unsafe class ChecksumVfs
     private static readonly Vfs* Platform = sqlite3_vfs_find(null);
     private static readonly int ShimOffset = (Platform->FileBytes + 7) & ~7;
 
-    // SQLite passes on only a result code, and calls the VFS on its caller's thread.
+    // SQLite propagates only a result code, so the reason is kept here. It is per thread because SQLite calls the VFS on the
+    // caller's thread.
     [ThreadStatic]
     private static string? _lastError;
 
@@ -52,10 +53,12 @@ internal static unsafe class ChecksumVfs
         }
     }
 
-    /// <summary>Returns and forgets the reason for this thread's last failure in the VFS; null if there was none.</summary>
+    /// <summary>Returns and clears the reason for this thread's last VFS failure, or null if there was none.</summary>
     public static string? TakeLastError() => Interlocked.Exchange(ref _lastError, null);
 
-    /// <summary>Reserves room for trailers in the files that a connection creates, also by <c>VACUUM INTO</c>.</summary>
+    /// <summary>
+    /// Reserves space for page trailers in the files that a connection creates, including by <c>VACUUM INTO</c>.
+    /// </summary>
     public static int ReserveTrailers(sqlite3 connection)
     {
         var bytes = Bytes;
@@ -64,7 +67,9 @@ internal static unsafe class ChecksumVfs
 
     public static bool HasChecksums(sqlite3 connection) => ShimOf(FileOf(connection))->HasChecksums;
 
-    /// <summary>Checks a recovered WAL against the mark. The connection must have read in WAL mode.</summary>
+    /// <summary>
+    /// Checks a recovered WAL against the checkpoint mark. The connection must already have performed a read in WAL mode.
+    /// </summary>
     /// <returns>A description of the damage, or null.</returns>
     public static string? FindWalDamage(sqlite3 connection) => FindWalDamage(FileOf(connection));
 
@@ -121,7 +126,7 @@ internal static unsafe class ChecksumVfs
             code = file->Methods->Read(file, header, HeaderBytes, 0);
             if (code is not (raw.SQLITE_OK or ShortRead))
             {
-                // SQLite closes a file that has methods, even if its opening fails.
+                // SQLite closes a file whose methods are set, even if opening it fails.
                 return code;
             }
 
@@ -146,7 +151,10 @@ internal static unsafe class ChecksumVfs
         return raw.SQLITE_OK;
     }
 
-    /// <summary>Either sign is enough, so that one flipped bit cannot turn the verification off.</summary>
+    /// <summary>
+    /// Returns whether a database header declares checksums. Either of two indicators is enough, so one flipped bit cannot
+    /// disable verification.
+    /// </summary>
     private static bool DeclaresChecksums(ReadOnlySpan<byte> header) =>
         header[ReservedAt] == Bytes
         || (BinaryPrimitives.ReadInt32BigEndian(header[ApplicationIdAt..]) == ApplicationId
@@ -200,7 +208,8 @@ internal static unsafe class ChecksumVfs
                 PageTrailer.Write(bytes, shim->NextPage);
                 return raw.SQLITE_OK;
             case PageBytes:
-                // A large transaction overwrites a page that it has spilled before, and leaves the frame's header.
+                // A large transaction overwrites a page that it spilled earlier without rewriting the frame header, so read
+                // the page number from that header.
                 var number = stackalloc byte[sizeof(uint)];
                 var code = shim->Inner->Read(file, number, sizeof(uint), offset - FrameHeaderBytes);
                 PageTrailer.Write(bytes, BinaryPrimitives.ReadUInt32BigEndian(new ReadOnlySpan<byte>(number, sizeof(uint))));
@@ -224,7 +233,8 @@ internal static unsafe class ChecksumVfs
     [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
     private static int FileControl(VfsFile* file, int operation, void* argument)
     {
-        // SQLite ignores the result of this notification, so the first write stores the mark.
+        // SQLite ignores the result of this notification, so the mark is stored by the checkpoint's first write, which can
+        // report a failure.
         if (operation == CheckpointStart)
         {
             ShimOf(file)->Checkpoint = CheckpointPhase.Starting;
@@ -233,7 +243,10 @@ internal static unsafe class ChecksumVfs
         return ShimOf(file)->Inner->FileControl(file, operation, argument);
     }
 
-    /// <summary>A checkpoint syncs the database only if it has copied the whole WAL.</summary>
+    /// <summary>
+    /// Fsyncs the file and, during a checkpoint, marks it complete: a checkpoint fsyncs the database only after copying the
+    /// whole WAL.
+    /// </summary>
     [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
     private static int Sync(VfsFile* file, int flags)
     {
@@ -242,7 +255,9 @@ internal static unsafe class ChecksumVfs
         return code == raw.SQLITE_OK && isCheckpoint ? WriteMark(file, isComplete: true) : code;
     }
 
-    /// <summary>With that capability SQLite would read overflow pages without their trailers.</summary>
+    /// <summary>
+    /// Hides the subpage-read capability, with which SQLite would read overflow pages without their trailers.
+    /// </summary>
     [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
     private static int DeviceCharacteristics(VfsFile* file) => ShimOf(file)->Inner->DeviceCharacteristics(file) & ~SubpageRead;
 
@@ -250,7 +265,7 @@ internal static unsafe class ChecksumVfs
     {
         try
         {
-            // Closing a damaged database runs a checkpoint too, which must not replace the evidence.
+            // Closing a damaged database also runs a checkpoint, which must not overwrite the mark that proves the damage.
             if (FindWalDamage(file) is { } damage)
             {
                 return Fail(DataError, damage);
@@ -275,7 +290,9 @@ internal static unsafe class ChecksumVfs
         Copying,
     }
 
-    /// <summary>Our state of an open file. It follows the platform's in the memory that SQLite allocates.</summary>
+    /// <summary>
+    /// The shim's state for an open file. It is stored after the default VFS's state, in the memory that SQLite allocates.
+    /// </summary>
     private struct Shim
     {
         public IoMethods Methods;

@@ -46,7 +46,9 @@ internal static unsafe class NativeSqlite
         public IoMethods* Methods;
     }
 
-    /// <summary><c>sqlite3_io_methods</c>, version 2. It lacks memory mapping, which would bypass the checksums.</summary>
+    /// <summary>
+    /// <c>sqlite3_io_methods</c>, version 2. This version has no memory mapping, which would bypass the checksums.
+    /// </summary>
     [StructLayout(LayoutKind.Sequential)]
     internal struct IoMethods
     {
