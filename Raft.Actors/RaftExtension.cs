@@ -240,9 +240,9 @@ public sealed class RaftExtension : IExtension
             if (Type.GetType(type) != typeof(RaftTransport))
             {
                 _system.Log.Warning(
-                    "{0}.transport-class = '{1}': there is no door in front of Akka.Remote, so anybody who reaches the port "
-                    + "can make this process create any object. Use RaftRemoting.Defaults as a fallback of the actor system's "
-                    + "configuration (docs/protect.md, The door)",
+                    "{Transport}.transport-class = '{TransportClass}': Akka.Remote has no inbound filter, so anyone who can "
+                    + "reach the port can make this process instantiate any type. Use RaftRemoting.Defaults as a fallback of "
+                    + "the actor system's configuration (docs/protect.md, The door)",
                     transport, type);
             }
         }
@@ -260,8 +260,8 @@ public sealed class RaftExtension : IExtension
             && RaftRemoting.ExposureOf(_system.Settings.Config) is { } exposure)
         {
             _system.Log.Warning(
-                "INSECURE: {0}: everyone who reaches it can read and change all data "
-                + "(docs/protect.md, Certificates; raft.tls.insecure = on ends this warning)",
+                "INSECURE: {Exposure}: anyone who can reach it can read and change all data (docs/protect.md, Certificates; "
+                + "raft.tls.insecure = on silences this warning)",
                 exposure);
         }
     }
@@ -283,9 +283,9 @@ public sealed class RaftExtension : IExtension
         return plugin.Length > 0 && !plugin.EndsWith(".inmem", StringComparison.Ordinal)
             ? plugin
             : throw new RaftConfigurationException(
-                $"raft.journal.plugin = '': group '{settings.Group}' would keep its log in memory and lose acknowledged writes; "
-                + "open a RaftStorage for it and create the actor system with it, or name a journal plugin "
-                + "(also one in memory, if that is meant)");
+                $"raft.journal.plugin = '': group '{settings.Group}' would keep its log in memory and lose acknowledged "
+                + $"writes; open a RaftStorage for it and create the actor system with it, or name a journal plugin "
+                + $"explicitly (an in-memory one is allowed)");
     }
 
     /// <summary>
@@ -307,9 +307,9 @@ public sealed class RaftExtension : IExtension
             && !plugin.EndsWith(".inmem", StringComparison.Ordinal)
             ? plugin
             : throw new RaftConfigurationException(
-                $"raft.snapshots.plugin = '': group '{settings.Group}' has no snapshot store; "
-                + "open a RaftStorage for it and create the actor system "
-                + "with it, name a snapshot store plugin, or say none, and the log grows for ever");
+                $"raft.snapshots.plugin = '': group '{settings.Group}' has no snapshot store; open a RaftStorage for it and "
+                + $"create the actor system with it, name a snapshot store plugin, or set it to none, in which case the log "
+                + $"grows without limit");
     }
 
     // This is the only source of randomness: each server gets its own seed.

@@ -32,7 +32,7 @@ internal sealed class PayloadReading(PayloadCodec codec)
     /// <exception cref="PayloadException">This server cannot decode the query.</exception>
     public object QueryOf(object query) => query switch
     {
-        EncodedPayload encoded => codec.Decode(encoded) ?? throw new PayloadException("a query may not be null"),
+        EncodedPayload encoded => codec.Decode(encoded) ?? throw new PayloadException("a query must not be null"),
         byte[] bytes => new ReadOnlyMemory<byte>(bytes),
         _ => query,
     };

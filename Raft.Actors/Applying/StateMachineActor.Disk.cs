@@ -92,7 +92,7 @@ internal sealed partial class StateMachineActor
             // Akka does not call PostStop on an actor that failed to start.
             disk.Dispose();
             throw new InvalidOperationException(
-                $"{settings.PersistenceId} cannot open its state on disk (docs/durable-state.md, Failures): {thrown.Message}",
+                $"{settings.PersistenceId} failed to open its on-disk state (docs/durable-state.md, Failures): {thrown.Message}",
                 thrown);
         }
 
@@ -134,7 +134,7 @@ internal sealed partial class StateMachineActor
         {
             if (Bookmark.Ignores(skip))
             {
-                Overrule($"it was made with entry {skip.Index}, which the group skips");
+                Overrule($"it includes entry {skip.Index}, which the group has skipped");
                 return false;
             }
 
@@ -157,7 +157,7 @@ internal sealed partial class StateMachineActor
     {
         if (_overruled is null && Bookmark.Contradicts(index, term))
         {
-            Overrule($"it ends with entry {_lastApplied} of term {_lastAppliedTerm}, but entry {index} is of term {term}");
+            Overrule($"it ends with entry {_lastApplied} of term {_lastAppliedTerm}, but entry {index} has term {term}");
         }
 
         return _overruled is null && _lastApplied >= index;
@@ -178,8 +178,8 @@ internal sealed partial class StateMachineActor
         if (!_group.IsNone && _group != group)
         {
             throw new InvalidOperationException(
-                $"the state in {directory()} is of group {_group}, and the journal is of group {group}; "
-                + "bring the state's own journal back, or move the state away (docs/durable-state.md, Failures)");
+                $"the state in {directory()} belongs to group {_group}, but the journal belongs to group {group}; restore the "
+                + $"state's own journal, or move the state elsewhere (docs/durable-state.md, Failures)");
         }
 
         _group = group;
@@ -266,7 +266,7 @@ internal sealed partial class StateMachineActor
             return false;
         }
 
-        FailRestore(snapshot, _disk is null ? NotDurable : _overruled ?? $"its state on disk ends with entry {_lastApplied}");
+        FailRestore(snapshot, _disk is null ? NotDurable : _overruled ?? $"its on-disk state ends with entry {_lastApplied}");
         return true;
     }
 }

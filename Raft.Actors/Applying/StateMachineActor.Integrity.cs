@@ -381,7 +381,8 @@ internal sealed partial class StateMachineActor
         catch (Exception immovable) when (immovable is IOException or UnauthorizedAccessException)
         {
             Context.GetLogger().Error(
-                "{Server} failed to move its old state aside: {Reason}. Stop it, empty its state directory, and start it",
+                "{Server} failed to move its old state to the quarantine: {Reason}. Stop the server, empty its state "
+                    + "directory, and start it again",
                 settings.PersistenceId, immovable.Message);
         }
     }

@@ -64,7 +64,7 @@ internal sealed partial class StateMachineActor
     {
         if (IsWithoutState)
         {
-            return new Unavailable(_isolation?.Reason ?? "it waits for its state");
+            return new Unavailable(_isolation?.Reason ?? "it is waiting for its state to be restored");
         }
 
         if (_fault is not null)
@@ -100,7 +100,7 @@ internal sealed partial class StateMachineActor
         }
         catch (Exception thrown)
         {
-            _begun.ForEach(work => work.Receiver.Tell(new Unavailable($"its state cannot be committed: {thrown.Message}")));
+            _begun.ForEach(work => work.Receiver.Tell(new Unavailable($"it failed to commit its state: {thrown.Message}")));
             _begun.Clear();
             throw;
         }

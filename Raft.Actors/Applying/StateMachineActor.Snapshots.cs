@@ -40,7 +40,7 @@ internal sealed partial class StateMachineActor
     {
         if (_fault is not null || IsWithoutState)
         {
-            Context.Parent.Tell(new SnapshotFailed(take.Number, "the state machine has no state that could be trusted"));
+            Context.Parent.Tell(new SnapshotFailed(take.Number, "the state machine has no trusted state"));
             return;
         }
 
@@ -59,7 +59,7 @@ internal sealed partial class StateMachineActor
         }
         catch (Exception thrown)
         {
-            Context.Parent.Tell(new SnapshotFailed(take.Number, $"the state machine gave no view: {thrown.Message}"));
+            Context.Parent.Tell(new SnapshotFailed(take.Number, $"the state machine failed to take a snapshot: {thrown.Message}"));
             if (thrown is StateDamagedException damage)
             {
                 ReportDamage(damage);
@@ -71,7 +71,7 @@ internal sealed partial class StateMachineActor
     {
         var isWhole = false;
         var answer = _disk is not null ? new RestoreRefused(StateReplacement.NotOnDisk, Outcome.Unknown)
-            : _fault is not null || IsWithoutState ? new Unavailable("the state machine has no state that could be trusted")
+            : _fault is not null || IsWithoutState ? new Unavailable("the state machine has no trusted state")
             : _replacement.Check(check.RestoreId, _stateMachine.BeginRestore, out isWhole);
         Context.Parent.Tell(new ReplacementChecked(check.RestoreId, answer, isWhole));
     }

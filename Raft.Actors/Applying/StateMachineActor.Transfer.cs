@@ -15,7 +15,7 @@ namespace Raft.Actors.Applying;
 internal sealed partial class StateMachineActor
 {
     private const string NotDurable =
-        "the snapshot stands for a state on disk, and this server's state machine is no IDurableStateMachine";
+        "the snapshot is a checkpoint of on-disk state, but this server's state machine does not implement IDurableStateMachine";
 
     private readonly List<(ServerId Follower, long Stream, IActorRef Actor)> _senders = [];
     private long _sendersStarted;
@@ -55,7 +55,7 @@ internal sealed partial class StateMachineActor
         catch (Exception thrown)
         {
             Context.GetLogger().Warning(
-                "{0} gets no view of its state for {1}: {2}", settings.PersistenceId, link.Follower, thrown.Message);
+                "{Server} failed to open a snapshot for follower {Follower}: {Reason}", settings.PersistenceId, link.Follower, thrown.Message);
             return null;
         }
 
@@ -120,7 +120,7 @@ internal sealed partial class StateMachineActor
         var mark = _overruled is null ? _disk.Mark().ToArray() : [];
         if (mark.Length > StateWanted.MaxMarkBytes)
         {
-            var reason = $"the state machine's mark has {mark.Length} bytes; keep it within {StateWanted.MaxMarkBytes}";
+            var reason = $"the state machine's mark is {mark.Length} bytes long; the limit is {StateWanted.MaxMarkBytes}";
             Context.Parent.Tell(new SnapshotFailed(number, reason));
             return;
         }
@@ -137,10 +137,10 @@ internal sealed partial class StateMachineActor
     private IStateMachineRestore BeginRestore(Bookmark offered, SnapshotDescriptor checkpoint)
     {
         var needed = Math.Max(checkpoint.Index, _reported.Index);
-        var flaw = offered.Group != _group ? $"is of group {offered.Group}, not of {_group}"
+        var flaw = offered.Group != _group ? $"belongs to group {offered.Group}, not to {_group}"
             : offered.Index < needed ? $"ends with entry {offered.Index}, before entry {needed}"
             : offered.Version > SupportedVersion
-                ? $"is of version {offered.Version}, and this server supports {SupportedVersion}; upgrade this server"
+                ? $"has version {offered.Version}, but this server supports only up to {SupportedVersion}; upgrade this server"
             : null;
         return flaw is null ? _stateMachine.BeginRestore() : throw new InvalidDataException($"the leader's state {flaw}");
     }
@@ -162,7 +162,7 @@ internal sealed partial class StateMachineActor
         }
         else
         {
-            FailFetch($"the leader has sent nothing of its state for {fetch.Silence}; its log may say why");
+            FailFetch($"the leader has sent no state data for {fetch.Silence}; check the leader's log for the cause");
         }
     }
 

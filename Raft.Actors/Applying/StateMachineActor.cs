@@ -142,7 +142,7 @@ internal sealed partial class StateMachineActor(
         {
             // These entries were not applied: the state machine failed earlier, or a skip of an earlier entry is still
             // undecided.
-            var reason = _fault?.Cause.Message ?? _isolation?.Reason ?? "an entry before it may be skipped";
+            var reason = _fault?.Cause.Message ?? _isolation?.Reason ?? "an earlier entry may be skipped";
             pending.Client.Tell(new StateMachineFailed(pending.Index, reason, Outcome.Unknown));
         }
     }
@@ -159,7 +159,7 @@ internal sealed partial class StateMachineActor(
 
             if (lastIndex == _lastApplied)
             {
-                throw new InvalidOperationException($"entry {lastIndex + 1} waits for an answer that nobody will give");
+                throw new InvalidOperationException($"entry {lastIndex + 1} is waiting for a result that will never be produced");
             }
 
             var result = 0;

@@ -86,7 +86,7 @@ internal sealed record StateMachineFault(long Index, long Term, long LastIndex, 
     public bool IsUnreadable => Cause is PayloadException;
 
     public string InWords => IsUnreadable
-        ? $"the command of {Place} cannot be read: {Cause.Message}"
+        ? $"the command of {Place} cannot be decoded: {Cause.Message}"
         : $"the state machine threw at {Place}: {Cause.Message}";
 
     public FailedEntries Entries => new(Index, LastIndex, 1);

@@ -138,9 +138,9 @@ internal sealed class ClientCall(long number, IRaftRequest request, CallWay way,
     /// <summary>Creates the failure to report when the deadline has passed.</summary>
     public DeadlinePassed OnDeadline()
     {
-        var reason = _lastFailure?.Message ?? (Sent > 0 ? "no server answered"
-            : way == CallWay.InSession ? "there was no session to send it in, or no room in it"
-            : "too many requests were under way before it");
+        var reason = _lastFailure?.Message ?? (Sent > 0 ? "no server responded"
+            : way == CallWay.InSession ? "no session was available, or the session had too many commands in flight"
+            : "too many earlier requests were in flight");
         return new DeadlinePassed(MayBeDone ? Outcome.Unknown : Outcome.NotDone, Sent, reason);
     }
 }

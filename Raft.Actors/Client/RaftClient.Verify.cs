@@ -39,7 +39,7 @@ public sealed partial class RaftClient
         }
         catch (OperationCanceledException late) when (!cancellation.IsCancellationRequested)
         {
-            var reason = $"the check of index {started.Index} has no result yet; it will be in the servers' status";
+            var reason = $"the check at index {started.Index} has no result yet; it will appear in the servers' status";
             throw new RaftRequestException(new DeadlinePassed(Outcome.Unknown, 1, reason), late);
         }
     }

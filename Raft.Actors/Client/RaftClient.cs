@@ -268,8 +268,8 @@ public sealed partial class RaftClient
         }
         catch (TimeoutException timeout)
         {
-            var reason = $"the client's actor has not responded {Grace.TotalSeconds} s after the timeout; look for its restart "
-                + "in the log, and for code that blocks the thread pool";
+            var reason = $"the client's actor has still not responded {Grace.TotalSeconds} s after the timeout; check the log "
+                + $"for a restart of the actor, and look for code that blocks the thread pool";
             throw new RaftRequestException(new DeadlinePassed(Outcome.Unknown, 0, reason), timeout);
         }
         finally
@@ -281,7 +281,7 @@ public sealed partial class RaftClient
         {
             RaftFailure failure => throw new RaftRequestException(failure),
             T expected => expected,
-            _ => throw new InvalidOperationException($"{request.Request.GetType().Name} was answered by {answer}"),
+            _ => throw new InvalidOperationException($"{request.Request.GetType().Name} received an unexpected response: {answer}"),
         };
     }
 

@@ -25,7 +25,7 @@ internal sealed partial class RaftClientActor
         _isRegistering = false;
         _session.Begin(registered.SessionId, registered.MaxAnswers);
         Timers.StartPeriodicTimer(Tick.KeepAlive, Tick.KeepAlive, registered.Timeout / 3);
-        _logger.Info("The client of group {0} has session {1}", _settings.Group, registered.SessionId);
+        _logger.Info("The client of group {Group} registered session {SessionId}", _settings.Group, registered.SessionId);
     }
 
     private void OnNotRegistered()
@@ -41,7 +41,7 @@ internal sealed partial class RaftClientActor
     {
         if (sessionId == _session.Id && sessionId > 0)
         {
-            _logger.Warning("Session {0} of the client of group {1} has expired; it begins another", sessionId, _settings.Group);
+            _logger.Warning("Session {SessionId} of the client of group {Group} expired; the client will register a new one", sessionId, _settings.Group);
             _session.End();
             Timers.Cancel(Tick.KeepAlive);
         }

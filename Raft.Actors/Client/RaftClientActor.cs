@@ -209,7 +209,7 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
         call.OnSent(address ?? string.Empty, now);
         if (address is null)
         {
-            OnFailure(call, new Unavailable("no server of the group is known just now"));
+            OnFailure(call, new Unavailable("no server of the group is currently known"));
             return;
         }
 

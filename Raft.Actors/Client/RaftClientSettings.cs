@@ -92,7 +92,7 @@ public sealed record RaftClientSettings
     {
         RaftSettings.Check(
             !Contacts.IsDefaultOrEmpty || !string.IsNullOrEmpty(ClusterRole), nameof(Contacts), string.Empty,
-            $"name at least one server of the group, or the {nameof(ClusterRole)} that its servers have");
+            $"list at least one server of the group, or set {nameof(ClusterRole)} to the role of its servers");
         foreach (var contact in Contacts.IsDefault ? [] : Contacts)
         {
             RaftSettings.Check(

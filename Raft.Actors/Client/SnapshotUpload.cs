@@ -57,7 +57,7 @@ internal static class SnapshotUpload
                 if (taken.Offset < end)
                 {
                     throw new RaftRequestException(new RestoreRefused(
-                        $"the group has it only up to byte {taken.Offset}, not up to {end}", Outcome.NotDone));
+                        $"the group has the snapshot only up to byte {taken.Offset}, not up to {end}", Outcome.NotDone));
                 }
             }
 

@@ -23,9 +23,9 @@ internal sealed class WatchActor(Watch watch, RaftClientSettings settings)
     public static string? WhyNot(Watch watch, int others, RaftClientSettings settings) => watch switch
     {
         { Subscriber: IActorRefScope { IsLocal: false } } => $"{watch.Subscriber.Path} is in another process",
-        { From: < 0 } => $"{watch.From} is no log index",
+        { From: < 0 } => $"{watch.From} is not a valid log index",
         _ when others >= settings.MaxWatches =>
-            $"there are {settings.MaxWatches} watches already ({nameof(settings.MaxWatches)})",
+            $"the client already has {settings.MaxWatches} watches ({nameof(settings.MaxWatches)})",
         _ => null,
     };
 
@@ -55,7 +55,7 @@ internal sealed class WatchActor(Watch watch, RaftClientSettings settings)
                 AskNext();
                 break;
             case Tick.Patience:
-                var silence = $"the subscriber has not answered for {settings.WatchPatience.TotalSeconds:0.#} s";
+                var silence = $"the subscriber has not sent ContinueWatch for {settings.WatchPatience.TotalSeconds:0.#} s";
                 End(new WatchEnded(_told, WatchEnd.TooSlow, silence));
                 break;
             case StopWatching or Terminated:

@@ -35,7 +35,7 @@ internal sealed class WatchCursor(long from, ReadOnlyMemory<byte> prefix, RaftCl
     {
         ChangesForgotten or InvalidRequest when ++_refusals < ServersToTry => null,
         Overloaded when (_overloadedFor += settings.MinBackoff) < settings.WatchTimeout => null,
-        Overloaded => TimedOut(0, $"the client is at its {nameof(settings.MaxRequests)}"),
+        Overloaded => TimedOut(0, $"the client has reached its {nameof(settings.MaxRequests)} limit"),
         DeadlinePassed late => TimedOut(late.Attempts, late.Reason),
         _ => failure,
     };

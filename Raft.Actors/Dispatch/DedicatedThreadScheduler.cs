@@ -178,7 +178,7 @@ internal sealed class DedicatedThreadScheduler : SchedulerBase, IDisposable
             catch (Exception thrown)
             {
                 // As in Akka's scheduler, one failing timer must not stop the others.
-                Log.Error(thrown, "a scheduled action threw");
+                Log.Error(thrown, "a scheduled action threw an exception");
             }
         }
     }

@@ -39,8 +39,8 @@ internal sealed class DedicatedThreadsExecutor : ExecutorServiceConfigurator
         if (_borrowBelow > WorkChain.LongestLoan)
         {
             throw new ConfigurationException(
-                $"dedicated-threads.borrow-below = {config.GetString("dedicated-threads.borrow-below")}: "
-                + $"no thread is lent for so long; use at most {WorkChain.LongestLoan.TotalMilliseconds}ms");
+                $"dedicated-threads.borrow-below = {config.GetString("dedicated-threads.borrow-below")}: a thread cannot be "
+                + $"borrowed for that long; use at most {WorkChain.LongestLoan.TotalMilliseconds}ms");
         }
     }
 

@@ -67,7 +67,7 @@ internal static class EarlyCompilation
             catch (Exception refused)
             {
                 // .NET compiles the method on its first call instead, and reports any error then.
-                log.Debug("{0}.{1} was not compiled early: {2}", method.DeclaringType, method.Name, refused.Message);
+                log.Debug("failed to precompile {Type}.{Method}: {Reason}", method.DeclaringType, method.Name, refused.Message);
             }
         }
 

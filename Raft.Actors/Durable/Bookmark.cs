@@ -24,7 +24,7 @@ internal sealed record Bookmark(GroupIdentity Group, long Index, long Term, int 
     public static Bookmark Read(ReadOnlyMemory<byte> bytes, out ReadOnlyMemory<byte> sessions)
     {
         var reader = new WireReader(bytes);
-        JournalFormat.CheckVersion(reader.Byte(), Format, "the bookmark of a state on disk");
+        JournalFormat.CheckVersion(reader.Byte(), Format, "the bookmark of an on-disk state");
         var body = reader.CheckedBody();
         var bookmark = new Bookmark(body.Group(), body.Index(), body.Index(), body.Int(), body.Index());
         sessions = body.Block();

@@ -67,7 +67,7 @@ internal sealed class IncomingState(Func<ReadOnlyMemory<byte>, IStateMachineRest
         _checksum = Crc32C.Continue(_checksum, bytes.Span);
         if (_checksum != piece.Checksum)
         {
-            throw new MalformedMessageException($"the piece at byte {Offset} is damaged, or belongs to another view");
+            throw new MalformedMessageException($"the chunk at byte {Offset} is damaged or belongs to another snapshot");
         }
 
         Offset += bytes.Length;
@@ -82,7 +82,7 @@ internal sealed class IncomingState(Func<ReadOnlyMemory<byte>, IStateMachineRest
                     Restore.Add(block);
                     break;
                 default:
-                    throw new MalformedMessageException($"a block of section {_frames.Section} where there can be none");
+                    throw new MalformedMessageException($"unexpected block of section {_frames.Section}");
             }
         }
 

@@ -51,7 +51,7 @@ internal sealed class StateSender(SendState first, OutgoingState state, RaftSett
         {
             // This reads the application's snapshot. An exception fails only this attempt, and the follower retries.
             Context.GetLogger().Warning(
-                "{0} cannot read its state for {1}: {2}", settings.PersistenceId, first.Link.Follower, thrown.Message);
+                "{Server} failed to read its state for follower {Follower}: {Reason}", settings.PersistenceId, first.Link.Follower, thrown.Message);
             if (thrown is StateDamagedException)
             {
                 Context.Parent.Tell(thrown);

@@ -33,7 +33,7 @@ internal static class TermLimits
     /// <param name="hasEntries">Whether the receiver has a log. An empty server cannot know its group's term.</param>
     public static string? WhyNot(long term, long current, bool hasEntries) =>
         term < 0 ? $"its term {term} is negative"
-        : term > Highest ? $"its term {term} is beyond what can be"
-        : hasEntries && term - current > LargestStep ? $"its term {term} is too far beyond this server's, {current}"
+        : term > Highest ? $"its term {term} exceeds the highest valid term"
+        : hasEntries && term - current > LargestStep ? $"its term {term} is too far ahead of this server's term {current}"
         : null;
 }

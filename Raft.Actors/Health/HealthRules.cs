@@ -7,11 +7,11 @@ internal static class HealthRules
 {
     public static string? WhyNotReady(RaftStatus status) => status switch
     {
-        { Role: RaftRole.Recovering } => "the node is still reading its journal",
-        { NotServing: { } state } => $"the node serves nobody: {state}",
+        { Role: RaftRole.Recovering } => "the node is still replaying its journal",
+        { NotServing: { } state } => $"the node is not serving requests: {state}",
         { LeaderId.IsNone: true } when !status.Configuration.Contains(status.ServerId) =>
-            $"server {status.ServerId} is not in the group's configuration: it was removed, or is not added yet",
-        { LeaderId.IsNone: true } => "the node knows no leader",
+            $"server {status.ServerId} is not in the group's configuration: it was removed, or has not been added yet",
+        { LeaderId.IsNone: true } => "the node has no known leader",
         _ => null,
     };
 
@@ -25,7 +25,7 @@ internal static class HealthRules
             .ToList();
         if (status.CommitIndex - status.LastApplied is var waiting && waiting > limit)
         {
-            behind.Add($"{waiting} committed entries wait for the state machine");
+            behind.Add($"{waiting} committed entries are waiting to be applied");
         }
 
         return behind.Count == 0 ? null : string.Join("; ", behind);
@@ -38,6 +38,6 @@ internal static class HealthRules
     /// <param name="limit">The maximum age of the newest snapshot while another is overdue.</param>
     public static string? WhyWithoutSnapshot(RaftStatus status, TimeSpan? age, long threshold, TimeSpan limit) =>
         status.LastApplied - status.Snapshot.Index is var since && since > 2 * threshold && !(age <= limit)
-            ? $"no snapshot has been taken for {since} entries; the log says why"
+            ? $"no snapshot has been taken for {since} entries; check the server's log for the cause"
             : null;
 }

@@ -31,14 +31,14 @@ internal sealed class ServerHealth(ActorSystem system, string group, HealthLimit
             var server = (await system.ActorSelection($"/user/{RaftSupervisor.NameOf(group)}")
                 .Ask<ActorIdentity>(new Identify(null), timeout, cancellation)).Subject;
             var reason = server is null
-                ? "the node was shut down, and does not start again in this process"
+                ? "the node was shut down and will not restart in this process"
                 : WhyNot(question, await server.Ask<object>(new GetStatus(), timeout, cancellation));
             return reason ?? await WhyElseNotAsync(question, timeout, cancellation);
         }
         catch (AskTimeoutException)
         {
             // The node may just be busy, which a restart would not fix, so a timeout fails only the readiness check.
-            return question == HealthQuestion.Ready ? $"the node does not answer within {timeout.TotalSeconds:0} s" : null;
+            return question == HealthQuestion.Ready ? $"the node did not respond within {timeout.TotalSeconds:0} s" : null;
         }
     }
 
@@ -78,7 +78,7 @@ internal sealed class ServerHealth(ActorSystem system, string group, HealthLimit
             limits.SnapshotAge),
         (HealthQuestion.Integrity, RaftStatus status) => status.Integrity.Problem,
         (HealthQuestion.Ready, RaftFailure failure) => failure.Message,
-        (HealthQuestion.Ready, _) => $"the node answers with {answer.GetType().Name}, which is not a status",
+        (HealthQuestion.Ready, _) => $"the node responded with {answer.GetType().Name} instead of a status",
 
         // A server without a status is reported by the readiness check alone.
         _ => null,

@@ -110,7 +110,7 @@ internal sealed class JsonContract
 
         if (WhyNot(type) is { } reason)
         {
-            throw new NotSupportedException($"'{place}' cannot be carried: {reason}");
+            throw new NotSupportedException($"'{place}' cannot be serialized: {reason}");
         }
 
         var info = InfoOf(type);
@@ -129,7 +129,7 @@ internal sealed class JsonContract
 
         if (info.Kind is JsonTypeInfoKind.Enumerable or JsonTypeInfoKind.Dictionary && WhyNotFilled(info) is { } flaw)
         {
-            throw new NotSupportedException($"'{place}' cannot be carried: {flaw}");
+            throw new NotSupportedException($"'{place}' cannot be serialized: {flaw}");
         }
     }
 
@@ -137,17 +137,17 @@ internal sealed class JsonContract
     {
         if (type.ContainsGenericParameters || type.IsPointer || type.IsByRef || type.IsByRefLike)
         {
-            return "it has no objects";
+            return "it is an open generic, pointer or by-ref type";
         }
 
         if (type is { IsArray: true, IsSZArray: false })
         {
-            return "JSON has arrays of one dimension";
+            return "JSON supports only one-dimensional arrays";
         }
 
         if (type == typeof(object) || typeof(MemberInfo).IsAssignableFrom(type) || typeof(Delegate).IsAssignableFrom(type))
         {
-            return $"nobody knows what a '{type}' is to become where it arrives; declare the type that it has";
+            return $"the receiver cannot tell which type to deserialize a '{type}' as; declare the concrete type";
         }
 
         var info = InfoOf(type);
@@ -161,12 +161,13 @@ internal sealed class JsonContract
             if (derived.TypeDiscriminatorPropertyName != Discriminator
                 || derived.DerivedTypes.Any(static type => type.TypeDiscriminator is null))
             {
-                return "each of its derived types needs a name, in the property $type: [JsonDerivedType(typeof(…), \"name\")]";
+                return "each of its derived types needs a discriminator in the $type property: [JsonDerivedType(typeof(…), "
+                    + "\"name\")]";
             }
         }
         else if (type.IsAbstract)
         {
-            return "it has no objects of its own; name the types that derive from it by [JsonDerivedType(typeof(…), \"name\")]";
+            return "it is abstract; declare its derived types with [JsonDerivedType(typeof(…), \"name\")]";
         }
 
         return type.IsAbstract ? null : WhyNotMade(info) ?? WhyNotWhole(info);
@@ -183,7 +184,7 @@ internal sealed class JsonContract
         return info.ConstructorAttributeProvider is not ConstructorInfo constructor
             ? "it needs one public constructor, or one with [JsonConstructor]"
             : constructor.GetParameters().FirstOrDefault(parameter => !arrive.Contains(parameter.Name)) is { } lost
-                ? $"no property has the name and the type of its constructor's parameter '{lost.Name}'"
+                ? $"no property matches the name and type of its constructor parameter '{lost.Name}'"
                 : null;
     }
 
@@ -194,12 +195,12 @@ internal sealed class JsonContract
     {
         if (info.Type.IsGenericType && Reversed.Contains(info.Type.GetGenericTypeDefinition()))
         {
-            return "a stack would arrive upside down; use a list";
+            return "a stack would be deserialized in reverse order; use a list";
         }
 
         if (info.KeyType is { } key && (InfoOf(key).Kind != JsonTypeInfoKind.None || Nullable.GetUnderlyingType(key) is not null))
         {
-            return $"JSON has no '{key}' as a key; use a list of pairs";
+            return $"JSON does not support '{key}' as a key; use a list of pairs";
         }
 
         // Only the elements of a custom collection are serialized, so any fields that it adds would be lost.
@@ -207,8 +208,8 @@ internal sealed class JsonContract
         {
             if (!IsOfNet(level) && level.GetFields(Declared).Length > 0)
             {
-                return $"a collection arrives with its elements alone, and '{level}' has more; "
-                    + "make it an object that has the collection in a property";
+                return $"only the elements of a collection are serialized, but '{level}' has additional fields; use an object "
+                    + $"that holds the collection in a property";
             }
         }
 
@@ -219,7 +220,8 @@ internal sealed class JsonContract
         }
         catch (NotSupportedException cause)
         {
-            return $"a '{info.Type}' cannot be made from JSON; use a list, an array, a HashSet or a Dictionary ({cause.Message})";
+            return $"a '{info.Type}' cannot be deserialized from JSON; use a list, an array, a HashSet or a Dictionary "
+                + $"({cause.Message})";
         }
     }
 
@@ -250,9 +252,9 @@ internal sealed class JsonContract
                 if (!isKept && !arrive.Contains(name) && !member.IsDefined(typeof(JsonIgnoreAttribute)))
                 {
                     return IsOfNet(info.Type)
-                        ? "JSON has no form for this type of .NET; use a text or a number in its place"
-                        : $"its '{name}' would be lost, for it cannot be set from outside; give it a public property with init, "
-                            + "[JsonInclude], or [JsonIgnore] if it need not arrive";
+                        ? "this .NET type has no JSON representation; use a string or a number instead"
+                        : $"its member '{name}' would be lost, because the deserializer cannot set it; expose it as a public "
+                            + $"property with init, add [JsonInclude], or add [JsonIgnore] if it is not needed";
                 }
             }
         }

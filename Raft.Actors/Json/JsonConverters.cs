@@ -71,7 +71,7 @@ internal sealed class EnumerationConverter<T>(JsonSerializerOptions options) : J
     public override T ReadAsPropertyName(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
         Enum.TryParse<T>(reader.GetString(), out var value)
             ? value
-            : throw new JsonException($"'{reader.GetString()}' is no member of {typeToConvert}");
+            : throw new JsonException($"'{reader.GetString()}' is not a member of {typeToConvert}");
 
     public override void WriteAsPropertyName(Utf8JsonWriter writer, T value, JsonSerializerOptions options) =>
         writer.WritePropertyName(value.ToString("D"));

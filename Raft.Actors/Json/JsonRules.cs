@@ -25,8 +25,8 @@ internal static class JsonRules
             if (value.GetType() != info.Type)
             {
                 throw new NotSupportedException(
-                    $"a '{value.GetType()}' would arrive as a '{info.Type}'; "
-                    + $"name it there by [JsonDerivedType(typeof({value.GetType().Name}), \"name\")]");
+                    $"a '{value.GetType()}' would be deserialized as a '{info.Type}'; declare it on that type with "
+                    + $"[JsonDerivedType(typeof({value.GetType().Name}), \"name\")]");
             }
 
             then?.Invoke(value);

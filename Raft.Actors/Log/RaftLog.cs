@@ -71,8 +71,8 @@ internal sealed class RaftLog
         if (entry.Index != LastIndex + 1 || entry.Term < LastTerm)
         {
             throw new InvalidOperationException(
-                $"entry {entry.Index}/{entry.Term} cannot follow {LastIndex}/{LastTerm}: "
-                + "an index may not be skipped and a term never falls");
+                $"entry {entry.Index}/{entry.Term} cannot follow {LastIndex}/{LastTerm}: indexes must be consecutive and "
+                + $"terms must not decrease");
         }
 
         var offset = entry.Index - _origin;
@@ -102,7 +102,7 @@ internal sealed class RaftLog
     {
         if (index < FirstIndex || index > LastIndex)
         {
-            throw new ArgumentOutOfRangeException(nameof(index), index, $"the log holds {FirstIndex} to {LastIndex}");
+            throw new ArgumentOutOfRangeException(nameof(index), index, $"the log contains entries {FirstIndex} to {LastIndex}");
         }
 
         Bytes -= SizeOf(index, LastIndex);
@@ -130,7 +130,7 @@ internal sealed class RaftLog
     {
         if (index < BaseIndex || index > LastIndex)
         {
-            throw new ArgumentOutOfRangeException(nameof(index), index, $"the log holds {FirstIndex} to {LastIndex}");
+            throw new ArgumentOutOfRangeException(nameof(index), index, $"the log contains entries {FirstIndex} to {LastIndex}");
         }
 
         BaseTerm = TermAt(index)!.Value;

@@ -25,7 +25,7 @@ internal readonly record struct SkippedEntry(long At, long Index, long Term)
     internal static SkippedEntry Of(LogEntry entry)
     {
         var reader = new WireReader(entry.Data.Bytes);
-        JournalFormat.CheckVersion(reader.Byte(), Version, "the entry that skips another");
+        JournalFormat.CheckVersion(reader.Byte(), Version, "a skip entry");
         var skipped = new SkippedEntry(entry.Index, reader.Index(), reader.Index());
         reader.End();
         return skipped;

@@ -14,7 +14,7 @@ internal sealed class LinePace(TimeSpan interval)
     /// Returns a suffix that reports the number of suppressed messages, or an empty string if there were none.
     /// </summary>
     public static string Others(long inSilence) =>
-        inSilence == 0 ? string.Empty : $" ({inSilence} more of this kind since the last line)";
+        inSilence == 0 ? string.Empty : $" ({inSilence} similar messages suppressed)";
 
     /// <summary>Returns whether to log the message now.</summary>
     /// <param name="now">The time on a monotonic clock.</param>

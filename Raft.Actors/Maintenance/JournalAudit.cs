@@ -37,7 +37,7 @@ internal sealed class JournalAudit
     {
         if (_last > 0 && row.SequenceNr != _last + 1)
         {
-            Note(row.SequenceNr, $"the events {_last + 1} to {row.SequenceNr - 1} before it are missing");
+            Note(row.SequenceNr, $"the preceding events {_last + 1} to {row.SequenceNr - 1} are missing");
         }
 
         _first = _first == 0 ? row.SequenceNr : _first;
@@ -55,7 +55,7 @@ internal sealed class JournalAudit
     }
 
     /// <summary>Records that the remaining rows cannot be read.</summary>
-    public void EndsBecause(string reason) => Note(_last + 1, $"the journal cannot be read from here on: {reason}");
+    public void EndsBecause(string reason) => Note(_last + 1, $"the journal is unreadable from this event onward: {reason}");
 
     /// <summary>Records damage that affects the whole journal.</summary>
     public void IsDamaged(string description) => Note(0, description);
@@ -67,7 +67,7 @@ internal sealed class JournalAudit
     {
         if (_term > TermLimits.Highest)
         {
-            IsRefused($"its term is {_term}, which cannot be. Stop the group, and recover one server");
+            IsRefused($"its term {_term} exceeds the highest valid term. Stop the group, and recover one server");
         }
 
         if (!_snapshots.IsEmpty
@@ -76,8 +76,8 @@ internal sealed class JournalAudit
         {
             Note(
                 covered.SequenceNr,
-                $"entry {covered.Index} is of term {covered.Term}, "
-                + $"and the newest snapshot was made of it in term {_snapshots[0].Content.Term}");
+                $"entry {covered.Index} has term {covered.Term}, but the newest snapshot records term "
+                + $"{_snapshots[0].Content.Term} for it");
         }
 
         var first = _entries.Count == 0 ? _base + 1 : _entries[0].Index;
@@ -85,8 +85,8 @@ internal sealed class JournalAudit
             && first > 1
             && (_snapshots.IsEmpty || _snapshots[0].Index < first - 1 || _snapshots[0].Index > LastIndex))
         {
-            var snapshot = _snapshots.IsEmpty ? "any snapshot" : $"the newest snapshot, of entry {_snapshots[0].Index}";
-            Note(_first, $"the log ({first} to {LastIndex}) does not go on after {snapshot}");
+            var snapshot = _snapshots.IsEmpty ? "any snapshot" : $"the newest snapshot, at entry {_snapshots[0].Index}";
+            Note(_first, $"the log ({first} to {LastIndex}) does not continue from {snapshot}");
         }
 
         return Describe();
@@ -114,14 +114,14 @@ internal sealed class JournalAudit
     {
         if (row.Serializer != RaftMessageSerializer.FixedIdentifier)
         {
-            throw new MalformedMessageException($"the serializer {row.Serializer} wrote it, which is not this library's");
+            throw new MalformedMessageException($"it was written by serializer {row.Serializer}, which is not RaftAkka's");
         }
 
         if (!MessageTable.ByManifest.TryGetValue(row.Manifest, out var format)
             || !typeof(IJournalEvent).IsAssignableFrom(format.Type))
         {
             throw new MalformedMessageException(
-                $"this version of RaftAkka knows no event '{row.Manifest}'; a later version may have written it");
+                $"event type '{row.Manifest}' is unknown to this version of RaftAkka; a later version may have written it");
         }
 
         var reader = new WireReader(row.Bytes);
@@ -197,8 +197,8 @@ internal sealed class JournalAudit
         {
             Note(
                 sequenceNr,
-                $"it is of journal {identified.Journal} and group {identified.Group}, "
-                + $"and what is before it of {_identity.Journal} and {_identity.Group}");
+                $"it belongs to journal {identified.Journal} and group {identified.Group}, but earlier events belong to "
+                + $"{_identity.Journal} and {_identity.Group}");
         }
 
         _identity = identified;
@@ -208,11 +208,11 @@ internal sealed class JournalAudit
     {
         if (changed.Term < _term && _term <= TermLimits.Highest)
         {
-            Note(sequenceNr, $"the term goes back from {_term} to {changed.Term}");
+            Note(sequenceNr, $"the term decreases from {_term} to {changed.Term}");
         }
         else if (changed.Term == _term && !_votedFor.IsNone && changed.VotedFor != _votedFor)
         {
-            Note(sequenceNr, $"it votes twice in term {_term}: for {_votedFor} and for {changed.VotedFor}");
+            Note(sequenceNr, $"the server voted twice in term {_term}: for {_votedFor} and for {changed.VotedFor}");
         }
 
         _term = changed.Term;
@@ -223,12 +223,12 @@ internal sealed class JournalAudit
     {
         if (entry.Index != LastIndex + 1)
         {
-            Note(sequenceNr, $"the entries {LastIndex + 1} to {entry.Index - 1} are missing before its first");
+            Note(sequenceNr, $"entries {LastIndex + 1} to {entry.Index - 1} are missing before its first entry");
         }
 
         if (_entries.Count > 0 && entry.Term < _entries[^1].Term)
         {
-            Note(sequenceNr, $"the term falls from {_entries[^1].Term} to {entry.Term} at entry {entry.Index}");
+            Note(sequenceNr, $"the term decreases from {_entries[^1].Term} to {entry.Term} at entry {entry.Index}");
         }
 
         _entries.Add(new StoredEntry(

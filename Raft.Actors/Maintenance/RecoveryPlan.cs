@@ -66,15 +66,14 @@ public sealed record RecoveryPlan
         if (!journal.Problems.IsEmpty)
         {
             throw new RecoveryRefusedException(
-                $"the journal of {server} is damaged "
-                + $"(event {journal.Problems[0].SequenceNr}: {journal.Problems[0].Description}), "
-                + "so that no node can start from it; recover another server");
+                $"the journal of {server} is damaged (event {journal.Problems[0].SequenceNr}: "
+                + $"{journal.Problems[0].Description}), so no node can start from it; recover another server");
         }
 
         if (journal.Configuration is not { } before)
         {
             throw new RecoveryRefusedException(
-                $"the journal of {server} holds no configuration: it never was in a group, and there is nothing to recover");
+                $"the journal of {server} has no configuration: the server was never in a group, so there is nothing to recover");
         }
 
         return next.IsVoter(server)
@@ -89,8 +88,8 @@ public sealed record RecoveryPlan
                 LastSequenceNr = journal.LastSequenceNr,
             }
             : throw new RecoveryRefusedException(
-                $"the new configuration ({next}) has no voter {server}; "
-                + "recover a server that will be in it, because its log will be the group's");
+                $"{server} is not a voter in the new configuration ({next}); recover one of its voters, because the recovered "
+                + $"server's log becomes the group's");
     }
 
     /// <summary>Returns the events to append, in order and in one atomic write.</summary>

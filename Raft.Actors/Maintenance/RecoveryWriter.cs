@@ -40,8 +40,8 @@ internal sealed class RecoveryWriter : UntypedPersistentActor
         if (LastSequenceNr != _expectedSequenceNr)
         {
             _client.Tell(new Status.Failure(new InvalidOperationException(
-                $"the journal ends with event {LastSequenceNr} and not with {_expectedSequenceNr}: "
-                + "somebody has written to it meanwhile")));
+                $"the journal ends with event {LastSequenceNr} instead of {_expectedSequenceNr}: it was modified after it was "
+                + $"read")));
             return;
         }
 

@@ -141,7 +141,7 @@ public sealed class StoppedServer : IDisposable
         ArgumentNullException.ThrowIfNull(journal);
         return journal.BrokenSafety is not null
             ? AppendAsync(journal.LastSequenceNr, [new SafetyRestored()])
-            : throw new InvalidOperationException($"server {Server} of group {Group} takes part; there is nothing to decide");
+            : throw new InvalidOperationException($"server {Server} of group {Group} has no recorded safety violation, so it does not need to be readmitted");
     }
 
     /// <summary>Converts the journal to another storage format, preserving its term, vote, log and identity.</summary>
@@ -165,7 +165,7 @@ public sealed class StoppedServer : IDisposable
         if (!journal.Problems.IsEmpty || !journal.Refusals.IsEmpty)
         {
             throw new RaftConfigurationException(
-                $"{Place} is not converted, because no server would start from it: "
+                $"{Place} was not converted, because no server would start from it: "
                 + (journal.Problems.IsEmpty ? journal.Refusals[0] : journal.Problems[0].Description));
         }
 
@@ -176,7 +176,7 @@ public sealed class StoppedServer : IDisposable
     {
         if (_isReadOnly)
         {
-            throw new InvalidOperationException($"the journal of {Server} was opened only to read it");
+            throw new InvalidOperationException($"the journal of {Server} was opened read-only");
         }
     }
 

@@ -16,13 +16,13 @@ internal static class ConfigurationRules
         if (request.PreviousIndex > 0 && request.PreviousIndex != currentIndex)
         {
             return ConfigurationStep.Refuse(
-                $"it was asked for on top of the configuration of entry {request.PreviousIndex}, "
-                + $"but that of entry {currentIndex} is in force");
+                $"the request is based on the configuration at entry {request.PreviousIndex}, but the current one is at entry "
+                + $"{currentIndex}");
         }
 
         if (request.Server.IsNone)
         {
-            return ConfigurationStep.Refuse("no server is named");
+            return ConfigurationStep.Refuse("no server id was given");
         }
 
         return request switch
@@ -31,7 +31,7 @@ internal static class ConfigurationRules
             AddNonvoter add => Place(current, add.Server, add.Address, isToVote: false),
             DemoteVoter demote => Demote(current, demote.Server),
             RemoveServer remove => Remove(current, remove.Server),
-            _ => ConfigurationStep.Refuse($"{request.GetType().Name} is not known here"),
+            _ => ConfigurationStep.Refuse($"{request.GetType().Name} is not a supported membership request"),
         };
     }
 
@@ -70,7 +70,7 @@ internal static class ConfigurationRules
         {
             if (server.Id != id && server.Address == address)
             {
-                return ConfigurationStep.Refuse($"server {server.Id} has the address {address}");
+                return ConfigurationStep.Refuse($"server {server.Id} already has the address {address}");
             }
         }
 

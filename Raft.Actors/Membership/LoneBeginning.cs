@@ -10,7 +10,7 @@ internal static class LoneBeginning
 {
     /// <summary>Returns a description of the setting that causes this, or null if there is none.</summary>
     public static string? Why(RaftSettings settings) =>
-        settings.InitialConfiguration.Voters is [var alone] && alone == settings.ServerId ? "raft.servers names this server alone"
+        settings.InitialConfiguration.Voters is [var alone] && alone == settings.ServerId ? "raft.servers lists only this server"
         : settings.Discovery.BootstrapExpect == 1 ? "raft.discovery.bootstrap-expect is 1"
         : null;
 }

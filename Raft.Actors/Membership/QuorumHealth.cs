@@ -27,8 +27,8 @@ internal static class QuorumHealth
         }
 
         var (does, it) = silent.Length == 1 ? ("does", "it") : ("do", "these");
-        return $"nobody could commit anything without {string.Join(", ", lost)}: {next.QuorumSize} of the {next.Voters.Length} "
-            + $"voters that are left are needed, and {string.Join(", ", silent)} {does} not follow just now. "
-            + $"Mend or remove {it} first, or force the change";
+        return $"the group would lose its quorum without {string.Join(", ", lost)}: {next.QuorumSize} of the "
+            + $"{next.Voters.Length} remaining voters are needed, and {string.Join(", ", silent)} {does} not currently follow "
+            + $"the leader. Repair or remove {it} first, or force the change";
     }
 }

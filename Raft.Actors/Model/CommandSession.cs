@@ -16,9 +16,9 @@ public sealed record CommandSession(long SessionId, long Sequence, long LowestUn
 {
     /// <summary>The reason why the numbers are invalid; null if they are valid.</summary>
     internal string? Flaw =>
-        SessionId <= 0 ? $"{SessionId} is no session's id"
-        : Sequence <= 0 ? $"the sequence {Sequence} is not above zero"
+        SessionId <= 0 ? $"{SessionId} is not a valid session id"
+        : Sequence <= 0 ? $"the sequence number {Sequence} is not positive"
         : LowestUnanswered <= 0 || LowestUnanswered > Sequence
-            ? $"the lowest unanswered sequence {LowestUnanswered} is not between 1 and {Sequence}"
+            ? $"the lowest pending sequence number {LowestUnanswered} is not between 1 and {Sequence}"
         : null;
 }

@@ -25,6 +25,6 @@ internal static class GroupKinds
         GroupKind.Ordinary => "a group without partitions",
         GroupKind.Map => "the map of a partitioned state",
         GroupKind.FixedMap => "the map of fixed partitions",
-        _ => $"a group of the unknown kind {(int)kind}",
+        _ => $"a group of unknown kind {(int)kind}",
     };
 }

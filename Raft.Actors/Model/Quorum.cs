@@ -21,7 +21,7 @@ internal static class Quorum
     {
         if (values.IsEmpty)
         {
-            throw new ArgumentException("without voters no majority has reached anything", nameof(values));
+            throw new ArgumentException("a quorum needs at least one voter", nameof(values));
         }
 
         // In ascending order, the lower median and all values after it form a majority.

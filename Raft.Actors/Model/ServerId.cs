@@ -21,7 +21,7 @@ public readonly record struct ServerId
         if (!IsValid(value))
         {
             throw new ArgumentException(
-                $"'{value}' is not a server id: use 1 to {MaxLength} characters out of A-Z a-z 0-9 . _ -", nameof(value));
+                $"'{value}' is not a valid server id: use 1 to {MaxLength} characters from A-Z a-z 0-9 . _ -", nameof(value));
         }
 
         _value = value;

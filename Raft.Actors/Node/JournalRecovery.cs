@@ -12,7 +12,7 @@ namespace Raft.Actors.Node;
 /// </summary>
 internal sealed class JournalRecovery(NodeState state, Outbox outbox, KeptSnapshots kept, Compaction compaction)
 {
-    private const string WhatToDo = "restore the journal, or remove this server's data and let it join anew";
+    private const string WhatToDo = "restore the journal, or remove this server's data and let it rejoin the group";
 
     // The sequence numbers of the first and the latest replayed event. The first is above 1 if earlier events were deleted.
     private long _first;
@@ -48,7 +48,7 @@ internal sealed class JournalRecovery(NodeState state, Outbox outbox, KeptSnapsh
                 break;
             default:
                 throw new InvalidOperationException(
-                    $"the journal of {state.Name} holds a {read.GetType()}, which is none of this library's events");
+                    $"the journal of {state.Name} contains a {read.GetType()}, which is not a RaftAkka event");
         }
 
         compaction.Add(sequenceNr, (IJournalEvent)read);
@@ -63,13 +63,13 @@ internal sealed class JournalRecovery(NodeState state, Outbox outbox, KeptSnapsh
         if (state.Term > TermLimits.Highest)
         {
             throw new InvalidOperationException(
-                $"the journal of {state.Name} has term {state.Term}, which cannot be. Stop the group, and recover one server");
+                $"the journal of {state.Name} has the invalid term {state.Term}. Stop the group, and recover one server");
         }
 
         CheckSnapshotFits();
         if (state.Log.LastIndex > 0 && (state.Identity.Journal.IsNone || state.Identity.Group.IsNone))
         {
-            throw new InvalidOperationException($"the journal of {state.Name} has entries and names no group: {WhatToDo}");
+            throw new InvalidOperationException($"the journal of {state.Name} has entries but no group identity: {WhatToDo}");
         }
     }
 
@@ -81,19 +81,21 @@ internal sealed class JournalRecovery(NodeState state, Outbox outbox, KeptSnapsh
         if (isEmpty && first.IsVoter(state.Self))
         {
             outbox.Logger.Info(
-                "{0} has an empty journal: a group begins with {1}, once each voter of it has said that it is empty",
+                "{Server} started with an empty journal: the group will bootstrap with configuration {Configuration} once "
+                    + "every voter has confirmed that it is empty",
                 state.Name, first);
         }
         else if (log.LastIndex > 0 || state.Term > 0)
         {
             outbox.Logger.Info(
-                "{0} has read its journal: term {1}, entries {2} to {3}/{4}",
+                "{Server} recovered from its journal: term {Term}, entries {FirstIndex} to {LastIndex}/{LastTerm}",
                 state.Name, state.Term, log.FirstIndex, log.LastIndex, log.LastTerm);
         }
         else
         {
             outbox.Logger.Warning(
-                "{0} has an empty journal and raft.servers does not name it as a voter: it waits to be added to a group",
+                "{Server} started with an empty journal and is not listed as a voter in raft.servers: it waits to be added to "
+                    + "a group",
                 state.Name);
         }
     }
@@ -107,7 +109,7 @@ internal sealed class JournalRecovery(NodeState state, Outbox outbox, KeptSnapsh
         if (_latest > 0 && sequenceNr != _latest + 1)
         {
             throw new InvalidOperationException(
-                $"the journal of {state.Name} lacks the events {_latest + 1} to {sequenceNr - 1}: {WhatToDo}");
+                $"the journal of {state.Name} is missing events {_latest + 1} to {sequenceNr - 1}: {WhatToDo}");
         }
 
         _first = _latest == 0 ? sequenceNr : _first;
@@ -166,7 +168,7 @@ internal sealed class JournalRecovery(NodeState state, Outbox outbox, KeptSnapsh
             if (_first > 1 || log.BaseIndex > 0)
             {
                 throw new InvalidOperationException(
-                    $"the journal of {state.Name} begins with event {_first} and knows no snapshot that holds what was before: "
+                    $"the journal of {state.Name} starts at event {_first}, but no snapshot covers the earlier events: "
                     + WhatToDo);
             }
 
@@ -176,15 +178,15 @@ internal sealed class JournalRecovery(NodeState state, Outbox outbox, KeptSnapsh
         if (log.TermAt(newest.Index) != newest.Content.Term)
         {
             throw new InvalidOperationException(
-                $"the log of {state.Name} ({log.FirstIndex} to {log.LastIndex}) does not go on behind its newest snapshot, "
-                + $"of entry {newest.Index}/{newest.Content.Term}: {WhatToDo}");
+                $"the log of {state.Name} ({log.FirstIndex} to {log.LastIndex}) does not continue from its newest snapshot at "
+                + $"entry {newest.Index}/{newest.Content.Term}: {WhatToDo}");
         }
 
         if (!state.Settings.Snapshots.AreOn)
         {
             throw new InvalidOperationException(
-                $"the journal of {state.Name} goes on behind a snapshot of entry {newest.Index}, and there is no snapshot store: "
-                + "name it by raft.snapshots.plugin");
+                $"the journal of {state.Name} continues from a snapshot at index {newest.Index}, but no snapshot store is "
+                + $"configured: set raft.snapshots.plugin");
         }
     }
 }

@@ -28,7 +28,7 @@ internal sealed class PeerDoor(NodeState state, Outbox outbox)
         if (_gate.ShouldLog(refusal.Kind, message.Header.From, state.Configuration, state.Now))
         {
             outbox.Logger.Warning(
-                "{0} refused {1} from {2}: {3}",
+                "{Server} rejected {MessageType} from {Sender}: {Reason}",
                 state.Name, message.GetType().Name, LogText.Clean(outbox.Sender.Path.ToString()), LogText.Clean(refusal.Reason));
         }
 
@@ -47,7 +47,7 @@ internal sealed class PeerDoor(NodeState state, Outbox outbox)
         if (outbox.ShouldLog(default, "unreadable"))
         {
             outbox.Logger.Warning(
-                "{0} refused a request from {1}: {2}",
+                "{Server} rejected a request from {Sender}: {Reason}",
                 state.Name, LogText.Clean(outbox.Sender.Path.ToString()), unreadable.Reason);
         }
 
@@ -69,7 +69,7 @@ internal sealed class PeerDoor(NodeState state, Outbox outbox)
         if (outbox.ShouldLog(message.Header.From, broken.IsOfCommitted ? "contradiction" : "second leader"))
         {
             outbox.Logger.Error(
-                "{0} refused {1}: {2}. Either somebody else sent it in that server's name, or the group's safety is broken "
+                "{Server} rejected {MessageType}: {Reason}. Either the message was forged, or the group's safety is broken "
                 + "(docs/repair.md, Broken safety)",
                 state.Name, message.GetType().Name, broken.Message);
         }
@@ -81,7 +81,7 @@ internal sealed class PeerDoor(NodeState state, Outbox outbox)
         {
             return new PeerRefusal(
                 PeerRefusalKind.Unasked,
-                "this server asked nobody to answer there: somebody made the answer up, or a server runs another program");
+                "it is an unsolicited response: it was forged, or a server runs a different version");
         }
 
         var own = new LocalIdentity(state.Identity.Group, state.Log.LastIndex > 0, state.Term);
@@ -97,8 +97,8 @@ internal sealed class PeerDoor(NodeState state, Outbox outbox)
         && theirs != state.Identity.StateMachine
             ? new PeerRefusal(
                 PeerRefusalKind.Group,
-                $"server {header.From} runs another state machine than '{own.StateMachine}'; its status has the name. "
-                + "After renaming the class, set raft.state-machine.name to the old name")
+                $"server {header.From} runs a different state machine than '{own.StateMachine}'; its status shows which. If "
+                + $"you renamed the class, set raft.state-machine.name to the old name")
             : null;
 
     /// <summary>

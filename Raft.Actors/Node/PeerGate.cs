@@ -36,7 +36,7 @@ internal sealed class PeerGate(string group, ServerId self, GroupKind groupKind 
         {
             return new(
                 PeerRefusalKind.Version,
-                $"protocol version {header.Version} is not supported (this node speaks {ProtocolVersion.Current})");
+                $"protocol version {header.Version} is not supported (this node uses {ProtocolVersion.Current})");
         }
 
         if (header.Group != group)
@@ -48,18 +48,18 @@ internal sealed class PeerGate(string group, ServerId self, GroupKind groupKind 
         {
             return new(
                 PeerRefusalKind.Group,
-                $"its sender runs '{group}' as {theirs.Kind.InWords()}, and this server as {groupKind.InWords()}. "
-                + "Give one of them another name");
+                $"its sender runs '{group}' as {theirs.Kind.InWords()}, but this server runs it as {groupKind.InWords()}. "
+                + $"Rename one of the groups");
         }
 
         if (header.To != self)
         {
-            return new(PeerRefusalKind.Receiver, $"it is meant for server {header.To}, not for {self}");
+            return new(PeerRefusalKind.Receiver, $"it is addressed to server {header.To}, not to {self}");
         }
 
         if (header.From == self)
         {
-            return new(PeerRefusalKind.Sender, "it claims to come from this server itself: is another one running with its id?");
+            return new(PeerRefusalKind.Sender, "it claims to come from this server: is another server running with the same id?");
         }
 
         if (TermLimits.WhyNot(header.Term, own.Term, own.HasEntries) is { } impossible)
@@ -106,13 +106,13 @@ internal sealed class PeerGate(string group, ServerId self, GroupKind groupKind 
         {
             return message is IPeerAnswer or RequestFounding
                 ? null
-                : $"its sender does not know the identity of this group ({own}): is it empty?";
+                : $"its sender does not have this group's identity ({own}): is its journal empty?";
         }
 
         return own.IsNone || own == theirs
             ? null
-            : $"it belongs to another group of this name (identity {theirs}; this server's is {own}): "
-                + "one of the two was begun anew, or a server has another group's data";
+            : $"it belongs to another group of this name (identity {theirs}; this server's is {own}): one of the groups was "
+                + $"bootstrapped again, or a server has another group's data";
     }
 
     /// <summary>

@@ -38,11 +38,11 @@ internal sealed record RaftEnvironment(
     /// Creates the directory for an on-disk state and returns its path. Only durable state machines need one.
     /// </summary>
     public Func<string> StateDirectory { get; init; } =
-        static () => throw new InvalidOperationException("this server has no directory for a state on disk");
+        static () => throw new InvalidOperationException("this server has no directory for an on-disk state");
 
     /// <summary>Stores the replica's marker files, and preserves a state that a repair replaces.</summary>
     public IReplicaFiles Files { get; init; } =
-        new TransientReplicaFiles(static () => throw new InvalidOperationException("this server has no state on disk"));
+        new TransientReplicaFiles(static () => throw new InvalidOperationException("this server has no on-disk state"));
 
     /// <summary>
     /// Whether the node announces its state machine, build and runtime. A simulation does not, because its traces must not

@@ -27,7 +27,7 @@ internal sealed partial class RaftNode
 
     private void AskForVotes(bool leadershipTransfer)
     {
-        _logger.Debug("{0} asks for votes in term {1}", PersistenceId, _state.Term);
+        _logger.Debug("{Server} requested votes for term {Term}", PersistenceId, _state.Term);
         _campaign.Ask(
             "votes", to => new RequestVote(_state.HeaderTo(to), _state.Log.LastIndex, _state.Log.LastTerm, leadershipTransfer));
         if (_campaign.RecordOwn())
@@ -74,7 +74,7 @@ internal sealed partial class RaftNode
         if (message.Header.Term == _state.Term && message.Header.From == _state.Leader.Id && _state.Role == RaftRole.Follower
             && _state.IsVoter && IsFitToLead)
         {
-            _logger.Info("{0} calls for an election: {1} hands over", PersistenceId, message.Header.From);
+            _logger.Info("{Server} started an election: {Leader} is transferring leadership to it", PersistenceId, message.Header.From);
             BecomeCandidate(leadershipTransfer: true);
         }
     }

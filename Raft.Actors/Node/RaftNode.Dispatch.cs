@@ -136,7 +136,7 @@ internal sealed partial class RaftNode
                 _machine.LearnVersion(supported.Version);
                 return true;
             case Terminated terminated when _machine.Is(terminated.ActorRef):
-                _faults.RestartAtOnce("its state machine's actor was stopped");
+                _faults.RestartAtOnce("its state machine actor was stopped");
                 return true;
             case SettingsChanged changed:
                 OnSettingsChanged(changed.Settings);

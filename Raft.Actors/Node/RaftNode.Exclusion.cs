@@ -16,10 +16,10 @@ internal sealed partial class RaftNode
     {
         _state.Safety.Break(reason);
         _logger.Error(
-            "{0} takes no part in its group any more, because the group's safety is broken: {1}. "
-            + "It stays out until an operator decides (docs/repair.md, Broken safety)",
+            "{Server} excluded itself from its group because the group's safety is broken: {Reason}. It stays excluded until "
+            + "an operator readmits it (docs/repair.md, Broken safety)",
             PersistenceId, reason);
-        _snapshots.Abandon("the server takes no part any more");
+        _snapshots.Abandon("the server is excluded from its group");
         AnswerAllPending();
         _passedOn.EndAll();
         LeaveLeadership();

@@ -77,7 +77,7 @@ internal sealed partial class RaftNode
         var hadLeader = !_state.Leader.Id.IsNone;
         if (hadLeader)
         {
-            _logger.Info("{0} hears nothing from leader {1}", PersistenceId, _state.Leader.Id);
+            _logger.Info("{Server} lost contact with leader {Leader}", PersistenceId, _state.Leader.Id);
             _state.Leader.Change(default);
         }
 
@@ -187,7 +187,7 @@ internal sealed partial class RaftNode
         // The previous term's leader may lead this term too, but from a new address (seed 440000809).
         if (isLaterTerm || _state.Role != RaftRole.Follower || _state.Leader.Id != leader.From)
         {
-            _logger.Info("{0} follows {1} in term {2}", PersistenceId, leader.From, leader.Term);
+            _logger.Info("{Server} became a follower of {Leader} in term {Term}", PersistenceId, leader.From, leader.Term);
             BecomeFollower(leader.From, Sender.Path.Address is { HasGlobalScope: true } address ? address.ToString() : null);
             _campaign.Rehearse(leader.From);
         }

@@ -70,7 +70,7 @@ internal sealed partial class RaftNode
         _hasOrderedIsolation = false;
         _machine.Isolate(isolated);
         var reason = _machine.Integrity.WhyIsolated!;
-        _logger.Error("{Server} stopped serving, and keeps voting: {Reason}", PersistenceId, reason);
+        _logger.Error("{Server} stopped serving clients but still votes: {Reason}", PersistenceId, reason);
         _snapshots.Abandon("the state is isolated");
         _leader?.Transfers.AbortAll();
         _leader?.Checks.OnProbed(new HashingProbed(null));

@@ -45,7 +45,7 @@ internal sealed partial class RaftNode
     {
         // Akka.Persistence stops the actor after this call. The event may or may not have been written.
         JournalFails($"a write failed: {cause.Message}");
-        _logger.Error(cause, "{0} could not write to its journal and stops; it comes back when the journal works", PersistenceId);
+        _logger.Error(cause, "{Server} failed to write to its journal and is stopping; it restarts when the journal works again", PersistenceId);
     }
 
     /// <inheritdoc />
@@ -53,7 +53,7 @@ internal sealed partial class RaftNode
     {
         // Continuing would leave a gap in the log.
         JournalFails($"a write was rejected: {cause.Message}");
-        _logger.Error(cause, "{0} could not write to its journal and stops: {1} was rejected", PersistenceId, @event);
+        _logger.Error(cause, "{Server} failed to write to its journal and is stopping: {Event} was rejected", PersistenceId, @event);
         Context.Stop(Self);
     }
 
@@ -61,7 +61,7 @@ internal sealed partial class RaftNode
     protected override void OnRecoveryFailure(Exception reason, object? message = null)
     {
         JournalFails($"the journal cannot be read: {reason.Message}");
-        _logger.Error(reason, "{0} cannot read its journal and takes no part in the group", PersistenceId);
+        _logger.Error(reason, "{Server} failed to read its journal and cannot participate in the group", PersistenceId);
     }
 
     private void JournalFails(string reason)
@@ -92,7 +92,7 @@ internal sealed partial class RaftNode
         }
 
         _founding.AnswerClient(_lastWords.OpenOutcome(1));
-        _handOver.End(new LeadershipTransferFailed("the node stops", Outcome.Unknown));
+        _handOver.End(new LeadershipTransferFailed("the node is stopping", Outcome.Unknown));
         _leader?.Changes.Fail(_lastWords.OpenOutcome);
         RefuseWaiting(_lastWords.NotDone);
     }

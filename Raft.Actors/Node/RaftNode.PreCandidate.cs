@@ -20,7 +20,7 @@ internal sealed partial class RaftNode
             return;
         }
 
-        _logger.Debug("{0} asks whether it could win term {1}", PersistenceId, _state.Term + 1);
+        _logger.Debug("{Server} requested pre-votes for term {Term}", PersistenceId, _state.Term + 1);
         _campaign.Ask(
             "pre-votes",
             to => new RequestPreVote(_state.HeaderTo(to, _state.Term + 1), _state.Log.LastIndex, _state.Log.LastTerm));

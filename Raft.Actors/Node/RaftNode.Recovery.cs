@@ -74,7 +74,8 @@ internal sealed partial class RaftNode
         else
         {
             _logger.Error(
-                "{0} stays out of its group, because the group's safety is broken: {1}", PersistenceId, _state.Safety.Broken);
+                "{Server} remains excluded from its group because the group's safety is broken: "
+                    + "{Reason}", PersistenceId, _state.Safety.Broken);
             BecomeExcluded();
         }
 

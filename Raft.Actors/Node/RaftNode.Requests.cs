@@ -41,7 +41,7 @@ internal sealed partial class RaftNode
                 _founding.OnPledgeBootstrap(pledge);
                 break;
             case DescribeServer:
-                _outbox.Reply(new InvalidRequest("DescribeServer is for /user/raft-{group}-discovery"));
+                _outbox.Reply(new InvalidRequest("DescribeServer must be sent to /user/raft-{group}-discovery"));
                 break;
             case GetConfiguration:
                 _outbox.Reply(_reports.ConfigurationInfo(_leader));
@@ -88,8 +88,8 @@ internal sealed partial class RaftNode
         {
             UnreadableRequest unreadable => new InvalidRequest(unreadable.Reason),
             _ when _state.Leader.Id.IsNone && isOutside => new Unavailable(
-                $"server {_state.Self} is not in the group's configuration of entry {_state.Configurations.LatestIndex}: "
-                + "it was removed, or is not added yet"),
+                $"server {_state.Self} is not in the group's configuration at index {_state.Configurations.LatestIndex}: it "
+                + $"was removed, or has not been added yet"),
             _ => new NotLeader(_state.Leader.Id, _state.LeaderAddress),
         };
         _outbox.Reply(refusal);
@@ -128,7 +128,7 @@ internal sealed partial class RaftNode
     private void OnOverruled(StateOverruled overruled)
     {
         _logger.Error(
-            "{0} gives up its state on disk and waits for the leader's: {1} (docs/durable-state.md, Failures)",
+            "{Server} discarded its on-disk state and waits for the leader's: {Reason} (docs/durable-state.md, Failures)",
             PersistenceId, overruled.Reason);
         _machine.Lack();
         if (_state.Role != RaftRole.Follower)

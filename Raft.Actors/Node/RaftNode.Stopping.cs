@@ -71,7 +71,7 @@ internal sealed partial class RaftNode
                 view.View?.Dispose();
                 break;
             case NodeTick.StopDeadline:
-                _logger.Warning("{0} stops without waiting for its journal any longer", PersistenceId);
+                _logger.Warning("{Server} timed out waiting for its journal and is stopping", PersistenceId);
                 Context.Stop(Self);
                 break;
             case ForwardedRequest or (IRaftRequest and not Shutdown):
@@ -91,7 +91,7 @@ internal sealed partial class RaftNode
     /// <summary>Shuts down a removed server through the supervisor, which would otherwise restart the node.</summary>
     private void ShutDownRemoved()
     {
-        _logger.Warning("{0} was removed from its group and shuts down (raft.shutdown-on-remove)", PersistenceId);
+        _logger.Warning("{Server} was removed from its group and is shutting down (raft.shutdown-on-remove)", PersistenceId);
         Context.Parent.Tell(new Shutdown(), ActorRefs.NoSender);
     }
 }

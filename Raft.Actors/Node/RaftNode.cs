@@ -171,7 +171,7 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
     /// </summary>
     private void OnSettingsChanged(RaftSettings settings)
     {
-        _logger.Info("{0} has new settings: {1}", PersistenceId, ReloadSettings.Of(settings));
+        _logger.Info("{Server} reloaded its settings: {Settings}", PersistenceId, ReloadSettings.Of(settings));
         _state.Settings = settings;
         _snapshots.ChangeSettings();
         if (_leader is { } leader)

@@ -57,7 +57,7 @@ internal sealed class RaftSupervisor : UntypedActor, IWithTimers
 
     /// <summary>The response to a shutdown request from another process.</summary>
     internal static InvalidRequest RefusedShutdown { get; } = new(
-        "a server is shut down by its own process only; raft.accept-remote-shutdown = on lets other processes do it too");
+        "a server can be shut down only from its own process; set raft.accept-remote-shutdown = on to allow remote shutdown");
 
     /// <summary>Returns the actor name of a group's supervisor under <c>/user</c>.</summary>
     public static string NameOf(string group) => $"raft-{group}";
@@ -184,7 +184,7 @@ internal sealed class RaftSupervisor : UntypedActor, IWithTimers
                 _changes.Forward(_observers.State.LeaderId.IsNone ? new ReadWithoutLeader(read) : read);
                 break;
             case ReadChanges when _changes is null && !_isShutDown:
-                Sender.Tell(new InvalidRequest("the state machine of this server tells no changes (ChangeFeed)"), Self);
+                Sender.Tell(new InvalidRequest("this server's state machine does not publish changes (ChangeFeed)"), Self);
                 break;
             case IRaftRequest when _isStopping:
                 Sender.Tell(NotDone(), Self);
@@ -227,7 +227,7 @@ internal sealed class RaftSupervisor : UntypedActor, IWithTimers
         }
 
         var pause = _condition.PauseBeforeRestart(Now, Settings, _random);
-        _logger.Warning("{0} is down ({1}) and starts again in {2}", Settings.PersistenceId, _condition.Reason, pause);
+        _logger.Warning("{Server} is down ({Reason}) and will restart in {Delay}", Settings.PersistenceId, _condition.Reason, pause);
         _environment.Metrics.NodeRestarts();
         Timers.StartSingleTimer(Tick.Restart, Tick.Restart, pause);
     }
@@ -270,7 +270,7 @@ internal sealed class RaftSupervisor : UntypedActor, IWithTimers
         if (_refusals.IsTold(Now, out _))
         {
             var sender = LogText.Clean(Sender.Path.ToString());
-            _logger.Warning("{0} refused to shut down for {1}: {2}", Settings.PersistenceId, sender, RefusedShutdown.Reason);
+            _logger.Warning("{Server} rejected a shutdown request from {Sender}: {Reason}", Settings.PersistenceId, sender, RefusedShutdown.Reason);
         }
 
         Sender.Tell(RefusedShutdown, Self);
@@ -285,7 +285,7 @@ internal sealed class RaftSupervisor : UntypedActor, IWithTimers
         catch (Exception unusable)
         {
             // The node needs the journal too, and reports the problem on every start.
-            _logger.Debug("{0} cannot watch its journal: {1}", Settings.PersistenceId, unusable.Message);
+            _logger.Debug("{Server} failed to watch its journal: {Reason}", Settings.PersistenceId, unusable.Message);
         }
     }
 
@@ -300,10 +300,9 @@ internal sealed class RaftSupervisor : UntypedActor, IWithTimers
             return;
         }
 
-        var reason = $"the actor of its journal ({Settings.Journal.Plugin}) was stopped, "
-            + "and only a restart of the process makes another";
+        var reason = $"its journal actor ({Settings.Journal.Plugin}) was stopped, and only a process restart creates a new one";
         _condition.EndForGood(reason);
-        _logger.Error("{0} is down for good: {1}", Settings.PersistenceId, reason);
+        _logger.Error("{Server} is permanently down: {Reason}", Settings.PersistenceId, reason);
         Timers.Cancel(Tick.Restart);
         if (_node is not null)
         {

@@ -34,7 +34,7 @@ internal sealed class ObserverList(string group, ServerId server, int limit, Ser
 
         if (_observers.Count >= limit)
         {
-            return $"there are {limit} observers already (raft.max-observers)";
+            return $"the limit of {limit} observers is reached (raft.max-observers)";
         }
 
         _observers.Add((request.Observer, request.Kinds));

@@ -40,10 +40,10 @@ public sealed record NotLeader(ServerId LeaderId, string? LeaderAddress) : RaftF
 {
     /// <inheritdoc />
     public override string Message => LeaderId.IsNone
-        ? "this node is not the leader and knows of none; try again after an election"
+        ? "this node is not the leader, and no leader is known; try again after an election"
         : string.IsNullOrEmpty(LeaderAddress)
-            ? $"this node is not the leader; {LeaderId} leads, whose address it does not know yet: ask again in a moment"
-            : $"this node is not the leader; send to {LeaderId} at {LeaderAddress}";
+            ? $"this node is not the leader; the leader is {LeaderId}, but its address is not known yet: try again in a moment"
+            : $"this node is not the leader; send the request to {LeaderId} at {LeaderAddress}";
 }
 
 /// <summary>
@@ -54,8 +54,8 @@ public sealed record EnqueueTimedOut(TimeSpan Waited) : RaftFailure(Outcome.NotD
 {
     /// <inheritdoc />
     public override string Message =>
-        $"the command was not accepted within {Waited.TotalMilliseconds:0} ms because the intake stayed full; "
-        + "send less at once or allow more time";
+        $"the command was not accepted within {Waited.TotalMilliseconds:0} ms because the leader stayed at its in-flight "
+        + $"limit; send fewer commands at once or raise the enqueue timeout";
 }
 
 /// <summary>Admission control rejected the request because too many are in flight. The request was not applied.</summary>
@@ -65,7 +65,7 @@ public sealed record Overloaded(int InFlight, TimeSpan RetryAfter) : RaftFailure
 {
     /// <inheritdoc />
     public override string Message =>
-        $"the intake is full ({InFlight} requests in flight); try again in {RetryAfter.TotalMilliseconds:0} ms";
+        $"the server is overloaded ({InFlight} requests in flight); try again in {RetryAfter.TotalMilliseconds:0} ms";
 }
 
 /// <summary>The command is too large to be replicated. It was not applied.</summary>
@@ -80,8 +80,8 @@ public sealed record TooLarge(long Size, long Limit) : RaftFailure(Outcome.NotDo
 
     /// <inheritdoc />
     public override string Message =>
-        $"the command has {Size} bytes and the limit is {Limit} (raft.intake.max-command-bytes, or a whole frame); "
-        + "split it or raise the limit and Akka.Remote's maximum-frame-size on every node";
+        $"the command has {Size} bytes, but the limit is {Limit} (raft.admission.max-command-bytes, or the frame size); split "
+        + $"it, or raise the limit and Akka.Remote's maximum-frame-size on every node";
 }
 
 /// <summary>
@@ -107,7 +107,7 @@ public sealed record LeadershipLost(long Index, long Term) : RaftFailure(Index =
 {
     /// <inheritdoc />
     public override string Message => Index == 0
-        ? $"leadership of term {Term} was lost before the read was confirmed; ask the new leader"
+        ? $"leadership of term {Term} was lost before the read was confirmed; retry on the new leader"
         : $"leadership of term {Term} was lost before entry {Index} was committed; the next leader may still commit it";
 }
 
@@ -120,7 +120,8 @@ public sealed record LeaderGone(ServerId Leader, long Term) : RaftFailure(Outcom
 {
     /// <inheritdoc />
     public override string Message =>
-        $"the request was passed on to leader {Leader} of term {Term}, which is gone and has not answered; it may have been done";
+        $"the request was forwarded to leader {Leader} of term {Term}, which was lost before it responded; the request may "
+            + $"have been applied";
 }
 
 /// <summary>
@@ -129,7 +130,7 @@ public sealed record LeaderGone(ServerId Leader, long Term) : RaftFailure(Outcom
 public sealed record LeadershipTransferInProgress() : RaftFailure(Outcome.NotDone)
 {
     /// <inheritdoc />
-    public override string Message => "leadership is being handed over; try again in a moment";
+    public override string Message => "leadership is being transferred; try again in a moment";
 }
 
 /// <summary>
@@ -164,7 +165,7 @@ public sealed record StateMachineFailed(long Index, string Reason, Outcome Outco
     /// <inheritdoc />
     public override string Message => Index == 0
         ? $"the state machine refused the query: {Reason}"
-        : $"the state machine failed before it could answer entry {Index}: {Reason}";
+        : $"the state machine failed before it returned a result for entry {Index}: {Reason}";
 }
 
 /// <summary>The node is shutting down or has stopped.</summary>
@@ -172,7 +173,7 @@ public sealed record StateMachineFailed(long Index, string Reason, Outcome Outco
 public sealed record ShuttingDown(Outcome Outcome) : RaftFailure(Outcome)
 {
     /// <inheritdoc />
-    public override string Message => "the node is shutting down; send to another";
+    public override string Message => "the node is shutting down; send the request to another node";
 }
 
 /// <summary>
@@ -188,7 +189,7 @@ public sealed record Unavailable(string Reason) : RaftFailure(Outcome.NotDone)
     public bool OnlyRestartHelps { get; init; }
 
     /// <inheritdoc />
-    public override string Message => $"the node does not serve just now ({Reason}); try again or send to another";
+    public override string Message => $"the node is unavailable ({Reason}); try again or send the request to another node";
 }
 
 /// <summary>
@@ -200,7 +201,7 @@ public sealed record Unavailable(string Reason) : RaftFailure(Outcome.NotDone)
 public sealed record DeadlinePassed(Outcome Outcome, int Attempts, string Reason) : RaftFailure(Outcome)
 {
     /// <inheritdoc />
-    public override string Message => $"the time was over after {Attempts} attempts: {Reason}";
+    public override string Message => $"the deadline was exceeded after {Attempts} attempts: {Reason}";
 }
 
 /// <summary>
@@ -214,7 +215,7 @@ public sealed record ClientStopped(Outcome Outcome) : RaftFailure(Outcome)
     public override bool IsPermanent => true;
 
     /// <inheritdoc />
-    public override string Message => "the client has stopped, or its actor system has; use one that runs";
+    public override string Message => "the client or its actor system has stopped; use a running client";
 }
 
 /// <summary>
@@ -231,6 +232,6 @@ public sealed record WrongResultType(string Expected, string? Actual, Outcome Ou
 
     /// <inheritdoc />
     public override string Message =>
-        $"the answer is {(Actual is null ? "null" : $"a {Actual}")}, and the caller expects a {Expected}"
+        $"the result is {(Actual is null ? "null" : $"a {Actual}")}, but the caller expects a {Expected}"
         + (Outcome == Outcome.Done ? "; the command was applied" : string.Empty);
 }

@@ -37,7 +37,8 @@ public sealed record ReadTimedOut(TimeSpan Waited) : RaftFailure(Outcome.NotDone
 {
     /// <inheritdoc />
     public override string Message =>
-        $"the read was not confirmed within {Waited.TotalMilliseconds:0} ms: the node may be cut off; try again or ask another";
+        $"the read was not confirmed within {Waited.TotalMilliseconds:0} ms: the node may be partitioned from the group; "
+            + $"retry, or use another server";
 }
 
 /// <summary>The failure returned when a node cannot serve a read within the requested staleness bound.</summary>
@@ -49,7 +50,8 @@ public sealed record TooStale(TimeSpan? Staleness, TimeSpan MaxStaleness) : Raft
 {
     /// <inheritdoc />
     public override string Message => Staleness is { } staleness
-        ? $"the node may be {staleness.TotalMilliseconds:0} ms behind, and {MaxStaleness.TotalMilliseconds:0} ms are allowed; "
-            + "ask another, or allow more"
-        : $"the node does not know how far behind it is, and {MaxStaleness.TotalMilliseconds:0} ms are allowed; ask another";
+        ? $"the node may be {staleness.TotalMilliseconds:0} ms behind, but the maximum staleness is "
+            + $"{MaxStaleness.TotalMilliseconds:0} ms; use another server, or allow more staleness"
+        : $"the node's staleness is unknown, and the maximum staleness is {MaxStaleness.TotalMilliseconds:0} ms; use another "
+            + $"server";
 }

@@ -79,5 +79,5 @@ public sealed record SnapshotRestored(long Index, long Term, long Size) : IRaftR
 public sealed record RestoreRefused(string Reason, Outcome Outcome) : RaftFailure(Outcome)
 {
     /// <inheritdoc />
-    public override string Message => $"the snapshot is not restored: {Reason}";
+    public override string Message => $"the snapshot was not restored: {Reason}";
 }

@@ -59,8 +59,8 @@ public sealed record SessionExpired(long SessionId) : RaftFailure(Outcome.Unknow
 
     /// <inheritdoc />
     public override string Message =>
-        $"session {SessionId} has expired or was closed; this copy of the command was not applied, "
-        + "but an earlier one may have been";
+        $"session {SessionId} has expired or was closed; this attempt of the command was not applied, but an earlier one may "
+        + $"have been";
 }
 
 /// <summary>
@@ -91,7 +91,8 @@ public sealed record AnswerNotKept(long SessionId, long Sequence, Outcome Outcom
 
     /// <inheritdoc />
     public override string Message => Outcome == Outcome.Done
-        ? $"command {Sequence} of session {SessionId} was applied; "
-            + "its result was too large to be kept (raft.sessions.max-answer-bytes)"
-        : $"command {Sequence} of session {SessionId} is below what the client said that it waits for; it was not applied again";
+        ? $"command {Sequence} of session {SessionId} was applied, but its result was too large to retain "
+            + $"(raft.sessions.max-result-bytes)"
+        : $"command {Sequence} of session {SessionId} is below the client's lowest pending sequence number; it was not "
+            + $"applied again";
 }

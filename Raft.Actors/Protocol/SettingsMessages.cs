@@ -67,7 +67,7 @@ public sealed record ReloadSettings : IRaftRequest
         RaftSettings.Check(
             !settings.Reads.Lease || (HeartbeatTimeout ?? settings.HeartbeatTimeout) == settings.HeartbeatTimeout,
             "raft.heartbeat-timeout", HeartbeatTimeout ?? settings.HeartbeatTimeout,
-            "cannot be changed while raft.reads.lease is on; stop the whole group for it");
+            "cannot be changed while raft.reads.lease is on; stop the whole group to change it");
         return Merge(settings).Validate();
     }
 
@@ -103,5 +103,5 @@ public sealed record SettingsRefused(string Reason) : RaftFailure(Outcome.NotDon
     public override bool IsPermanent => true;
 
     /// <inheritdoc />
-    public override string Message => $"the settings stay as they are: {Reason}";
+    public override string Message => $"the settings were not changed: {Reason}";
 }

@@ -27,7 +27,7 @@ public sealed record EntrySkipped(long Index, long Term, long At) : IRaftReply;
 public sealed record SkipRefused(string Reason) : RaftFailure(Outcome.NotDone)
 {
     /// <inheritdoc />
-    public override string Message => $"the entry is not skipped: {Reason}";
+    public override string Message => $"the entry was not skipped: {Reason}";
 }
 
 /// <summary>
@@ -42,6 +42,6 @@ public sealed record CommandSkipped(long Index) : RaftFailure(Outcome.NotDone)
 
     /// <inheritdoc />
     public override string Message =>
-        $"the command of entry {Index} is not applied: the state machines threw at it, and an operator had the group skip it. "
-        + "Do not send it again";
+        $"the command at index {Index} was not applied: it made the state machines throw, and an operator skipped it. Do not "
+        + $"retry it";
 }

@@ -22,5 +22,5 @@ public sealed record LeadershipTransferred(ServerId LeaderId, long Term) : IRaft
 public sealed record LeadershipTransferFailed(string Reason, Outcome Outcome) : RaftFailure(Outcome)
 {
     /// <inheritdoc />
-    public override string Message => $"leadership was not handed over: {Reason}";
+    public override string Message => $"the leadership transfer failed: {Reason}";
 }

@@ -51,5 +51,5 @@ public sealed record ChangesForgotten(long Forgotten) : RaftFailure(Outcome.NotD
 
     /// <inheritdoc />
     public override string Message =>
-        $"changes up to {Forgotten} are no longer remembered; read the state, and watch from the index after the state's";
+        $"changes up to index {Forgotten} have been compacted; read the current state, then watch from the index after that read";
 }

@@ -38,16 +38,16 @@ internal static class FrameSizeCheck
             if (frame is null)
             {
                 throw new RaftConfigurationException(
-                    $"{frameName} is not set, but akka.remote.enabled-transports names {transport}; "
-                    + $"set it to at least {limit + (long)Overhead}");
+                    $"{frameName} is not set, but akka.remote.enabled-transports lists {transport}; set it to at least "
+                    + $"{limit + (long)Overhead}");
             }
 
             if (frame < limit + (long)Overhead)
             {
                 throw new RaftConfigurationException(
-                    $"{limitName} = {limit} does not fit into {frameName} = {frame}: "
-                    + $"a message may have {Overhead} bytes beside it, "
-                    + $"so raise the frame size to at least {limit + (long)Overhead} on every node, or lower the limit");
+                    $"{limitName} = {limit} does not fit into {frameName} = {frame}: a message needs up to {Overhead} bytes "
+                    + $"of overhead, so raise the frame size to at least {limit + (long)Overhead} on every node, or lower the "
+                    + $"limit");
             }
         }
     }

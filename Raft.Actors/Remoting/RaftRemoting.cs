@@ -84,7 +84,7 @@ public static class RaftRemoting
 
         var host = systemConfig.GetString($"{Tcp}.hostname", string.Empty);
         return IsOfThisMachine(host) ? null
-            : $"Akka.Remote at {(host.Length == 0 ? "all addresses" : host)} ({Tcp}.hostname) has no mutual TLS";
+            : $"Akka.Remote listens on {(host.Length == 0 ? "all addresses" : host)} ({Tcp}.hostname) without mutual TLS";
     }
 
     private static bool IsOfThisMachine(string host)
@@ -131,9 +131,10 @@ public static class RaftRemoting
         if (server.Name.Length > 0 && !holder.Servers.Contains(server))
         {
             throw new RaftConfigurationException(
-                $"{Tcp}.ssl.certificate.path = '{path}': the certificate is {holder}, and this is server {server}, "
-                + "which the others would refuse; use the certificate that names it "
-                + $"({CertificateUri.OfServer(server.Group, new ServerId(server.Name))}), or list it in raft.tls.servers");
+                $"{Tcp}.ssl.certificate.path = '{path}': the certificate is {holder}, but this is server {server}, so its "
+                + $"peers would reject it; use a certificate that identifies this server "
+                + $"({CertificateUri.OfServer(server.Group, new ServerId(server.Name))}), or list the certificate in "
+                + $"raft.tls.servers");
         }
     }
 }

@@ -87,13 +87,14 @@ internal sealed class RaftTransport : Transport
         if (!identity.AuthorityFiles.IsEmpty && !isSecure)
         {
             throw new RaftConfigurationException(
-                "raft.tls.authority is set, and does nothing without akka.remote.dot-netty.tcp.enable-ssl = on");
+                "raft.tls.authority is set, but has no effect without akka.remote.dot-netty.tcp.enable-ssl = on");
         }
 
         if (identity.Mode != IdentityMode.Off && !door.Enabled)
         {
             throw new RaftConfigurationException(
-                "raft.tls.identities needs raft.door.enabled = on: it is the door that holds senders to them");
+                "raft.tls.identities requires raft.inbound-filter.enabled = on, because the inbound filter enforces sender "
+                    + "identities");
         }
     }
 
@@ -106,8 +107,8 @@ internal sealed class RaftTransport : Transport
                 return MakeSockets(system, config, identity);
             case "dot-netty" when config.GetBoolean("enable-ssl", false):
                 throw new RaftConfigurationException(
-                    $"{Setting} = dot-netty does not go with akka.remote.dot-netty.tcp.enable-ssl = on: that transport ends the "
-                    + "whole process when a peer's certificate is refused; use sockets");
+                    $"{Setting} = dot-netty cannot be combined with akka.remote.dot-netty.tcp.enable-ssl = on: that transport "
+                    + $"shuts down the whole process when a peer's certificate is rejected; use sockets");
             case "dot-netty":
                 return MakeAkkas(system, config);
             case var other:

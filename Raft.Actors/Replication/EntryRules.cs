@@ -21,12 +21,12 @@ internal static class EntryRules
         var (entries, term) = (append.Entries, append.PrevLogTerm);
         if (append.PrevLogIndex < 0 || append.PrevLogIndex > HighestIndex)
         {
-            return $"index {append.PrevLogIndex} is beyond what can be";
+            return $"index {append.PrevLogIndex} is out of range";
         }
 
         if (term > append.Header.Term)
         {
-            return $"entry {append.PrevLogIndex} is of term {term}, which is later than the leader's, {append.Header.Term}";
+            return $"entry {append.PrevLogIndex} has term {term}, which is later than the leader's term {append.Header.Term}";
         }
 
         for (var place = 0; place < entries.Length; place++)
@@ -34,18 +34,19 @@ internal static class EntryRules
             var entry = entries[place];
             if (entry.Index != append.PrevLogIndex + 1 + place)
             {
-                return $"entry {entry.Index} stands where {append.PrevLogIndex + 1 + place} should";
+                return $"found entry {entry.Index} where entry {append.PrevLogIndex + 1 + place} was expected";
             }
 
             if (entry.Term < term || entry.Term > append.Header.Term)
             {
-                return $"entry {entry.Index} is of term {entry.Term}, after one of {term}, from a leader of {append.Header.Term}";
+                return $"entry {entry.Index} has term {entry.Term}, which is not between the preceding entry's term {term} "
+                    + $"and the leader's term {append.Header.Term}";
             }
 
             term = entry.Term;
             if (WhyUnreadable(entry) is { } unreadable)
             {
-                return $"entry {entry.Index} cannot be read: {unreadable}";
+                return $"entry {entry.Index} cannot be decoded: {unreadable}";
             }
         }
 

@@ -89,7 +89,7 @@ internal sealed class HeartbeatActor(
         if (response.Sequence <= 0 || response.Sequence > _sequence)
         {
             _refused.Say(
-                Context.GetLogger(), response, $"it answers heartbeat {response.Sequence}, and {_sequence} were sent", Now);
+                Context.GetLogger(), response, $"it acknowledges heartbeat {response.Sequence}, but only {_sequence} were sent", Now);
             return;
         }
 

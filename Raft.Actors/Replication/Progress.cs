@@ -65,9 +65,9 @@ internal sealed class Progress
     /// <param name="sequence">The echoed sequence number.</param>
     /// <param name="matchIndex">The acknowledged index; 0 if none.</param>
     public string? WhyNot(long sequence, long matchIndex) =>
-        sequence <= 0 || sequence > _sequence ? $"it answers message {sequence}, and {_sequence} were sent"
+        sequence <= 0 || sequence > _sequence ? $"it responds to message {sequence}, but only {_sequence} were sent"
         : matchIndex < 0 || matchIndex > _lastSent
-            ? $"it confirms entries up to {matchIndex}, and those up to {_lastSent} were sent"
+            ? $"it acknowledges entries up to {matchIndex}, but only entries up to {_lastSent} were sent"
         : null;
 
     /// <summary>Handles a successful response. Validate it with <see cref="WhyNot"/> first.</summary>

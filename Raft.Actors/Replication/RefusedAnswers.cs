@@ -17,8 +17,8 @@ internal sealed class RefusedAnswers
     {
         if (_pace.IsTold(now, out var inSilence))
         {
-            var others = inSilence == 0 ? string.Empty : $" ({inSilence} more were refused since the last line)";
-            logger.Warning("refused {0} in the name of {1}: {2}{3}", answer.GetType().Name, answer.Header.From, reason, others);
+            var others = inSilence == 0 ? string.Empty : $" ({inSilence} more were rejected since the last warning)";
+            logger.Warning("rejected {MessageType} claiming to be from {Sender}: {Reason}{Suppressed}", answer.GetType().Name, answer.Header.From, reason, others);
         }
     }
 }

@@ -178,7 +178,8 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
         if (_journal is { } known && known != journal)
         {
             _logger.Warning(
-                "{0} answers with the journal {1} after {2}: it gets the log from the beginning",
+                "{Follower} responded with journal {Journal} instead of {PreviousJournal}: restarted its replication from "
+                    + "scratch",
                 _link.Follower, journal, known);
             _progress.Forget(_log.LastIndex + 1);
             _probeIsDue = true;
@@ -218,9 +219,9 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
             case Rejection.EntriesLost:
                 // Back off, or a follower that rejects everything would be probed in a tight loop.
                 _logger.Error(
-                    "{0} has lost entries that it had confirmed as durable: its disk lost them, or was set back. "
-                    + "It gets them again, and does not count for any majority until it has all of the log; "
-                    + "look at its disk (docs/repair.md)",
+                    "{Follower} lost entries that it had acknowledged as durable: its disk lost them or was rolled back. They "
+                    + "will be resent, and it does not count toward any majority until it has the whole log; check its disk "
+                    + "(docs/repair.md)",
                     _link.Follower);
                 BackOff();
                 break;
@@ -284,7 +285,7 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
     {
         var previous = _progress.NextIndex - 1;
         var previousTerm = _log.TermAt(previous)
-            ?? throw new InvalidOperationException($"entry {previous} is not in the log, which begins at {_log.FirstIndex}");
+            ?? throw new InvalidOperationException($"entry {previous} is not in the log, which starts at index {_log.FirstIndex}");
         var entries = maxEntries == 0 ? [] : _log.Slice(_progress.NextIndex, maxEntries, _settings.MaxBytesPerMessage);
         var sequence = _progress.Sent(previous + entries.Length, Now);
         if (previous < _budgetUpTo)

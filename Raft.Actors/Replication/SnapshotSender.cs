@@ -59,7 +59,7 @@ internal sealed class SnapshotSender : UntypedActor, IWithTimers
         _beganAt = Now;
         _loggedAt = Now;
         _logger.Info(
-            "{0} sends {1} the snapshot of entry {2} ({3} bytes)",
+            "{Server} started sending {Follower} the snapshot at index {Index} ({Bytes} bytes)",
             _name, _link.Follower, _snapshot.Index, _snapshot.Content.Bytes);
         Report();
         SendWhatIsDue();
@@ -115,13 +115,13 @@ internal sealed class SnapshotSender : UntypedActor, IWithTimers
             case InstallStatus.Installed:
                 var took = Now - _beganAt;
                 _logger.Info(
-                    "{0}: {1} has installed the snapshot of entry {2} after {3} ({4:F1} MiB/s)",
+                    "{Server}: {Follower} installed the snapshot at index {Index} after {Elapsed} ({Throughput:F1} MiB/s)",
                     _name, _link.Follower, _snapshot.Index, took,
                     (_snapshot.Content.Bytes + _stateBytes) / 1048576.0 / Math.Max(took.TotalSeconds, 0.001));
                 End(null, isUnreadable: false, response.Header.Journal);
                 break;
             case InstallStatus.Refused:
-                End("the follower refuses it", isUnreadable: false);
+                End("the follower rejected it", isUnreadable: false);
                 break;
             default:
                 if (_window.Answered(response.Sequence, response.Offset))
@@ -275,7 +275,7 @@ internal sealed class SnapshotSender : UntypedActor, IWithTimers
         {
             _loggedAt = Now;
             _logger.Info(
-                "{0}: {1} has {2} of the snapshot of entry {3} ({4:F1} MiB/s)",
+                "{Server}: {Follower} has received {Progress} of the snapshot at index {Index} ({Throughput:F1} MiB/s)",
                 _name, _link.Follower, transfer.Bytes > 0 ? $"{transfer.Percent} %" : $"{transfer.BytesSent >> 20} MiB",
                 _snapshot.Index, transfer.BytesSent / 1048576.0 / (Now - _beganAt).TotalSeconds);
         }
@@ -286,7 +286,7 @@ internal sealed class SnapshotSender : UntypedActor, IWithTimers
         if (failure is not null)
         {
             _logger.Warning(
-                "{0} could not send {1} the snapshot of entry {2}: {3}", _name, _link.Follower, _snapshot.Index, failure);
+                "{Server} failed to send {Follower} the snapshot at index {Index}: {Reason}", _name, _link.Follower, _snapshot.Index, failure);
         }
 
         Context.Parent.Tell(

@@ -43,7 +43,7 @@ internal static class ConfigurationCodec
     {
         if (data.Format != PayloadFormat.Bytes)
         {
-            throw new MalformedMessageException($"a configuration in the payload format {data.Format}");
+            throw new MalformedMessageException($"unexpected payload format {data.Format} for a configuration");
         }
 
         var reader = new WireReader(data.Bytes);
@@ -112,7 +112,7 @@ internal static class ConfigurationCodec
         }
         catch (ArgumentException cause)
         {
-            throw new MalformedMessageException($"a configuration that cannot be: {cause.Message}", cause);
+            throw new MalformedMessageException($"invalid configuration: {cause.Message}", cause);
         }
     }
 

@@ -46,7 +46,7 @@ internal static class EntryFormat
         {
             if (entry.Index != index)
             {
-                throw new ArgumentException($"entry {entry.Index} stands where {index} should", nameof(entries));
+                throw new ArgumentException($"found entry {entry.Index} where entry {index} was expected", nameof(entries));
             }
 
             index++;
@@ -83,7 +83,7 @@ internal static class EntryFormat
         for (var i = 0; i < count; i++)
         {
             var term = reader.Index();
-            var kind = reader.Choice((byte)EntryKind.SkipEntry, WithSession, "kind of entry", out var hasSession);
+            var kind = reader.Choice((byte)EntryKind.SkipEntry, WithSession, "entry kind", out var hasSession);
             var timestamp = reader.Signed();
             var data = reader.Payload();
             entries[i] = new LogEntry(first + i, term, (EntryKind)kind, data, reader.Bytes(), timestamp)

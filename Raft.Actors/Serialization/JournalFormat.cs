@@ -18,15 +18,15 @@ internal static class JournalFormat
         if (version > known)
         {
             throw new MalformedMessageException(
-                $"{what} of format {version} was written by a later version of RaftAkka; this version reads format {known}. " +
-                "Run the version that wrote it, or a later one");
+                $"{what} in format {version} was written by a later version of RaftAkka; this version reads format {known}. "
+                    + $"Run the version that wrote it, or a later one");
         }
 
         if (version != known)
         {
             throw new MalformedMessageException(
-                $"{what} of format {version}, which no release of RaftAkka wrote; this version reads format {known}. "
-                + "If a build before 0.1.0 wrote it, export a snapshot with that build, and import it into a new group");
+                $"{what} has format {version}, which no release of RaftAkka wrote; this version reads format {known}. If a "
+                + $"build before 0.1.0 wrote it, export a snapshot with that build, and import it into a new group");
         }
     }
 
@@ -59,14 +59,14 @@ internal static class JournalFormat
         var body = Body(ref reader);
         var message = new JournalIdentified(body.Journal(), body.Group());
         body.End();
-        return message.Journal.IsNone ? throw new MalformedMessageException("a journal's identity that is none") : message;
+        return message.Journal.IsNone ? throw new MalformedMessageException("the journal identity is empty") : message;
     }
 
     public static void Write(ref WireWriter writer, EntriesAppended message)
     {
         if (message.Entries.IsDefaultOrEmpty)
         {
-            throw new ArgumentException("a journal event without entries", nameof(message));
+            throw new ArgumentException("the journal event contains no entries", nameof(message));
         }
 
         writer.Byte(Version);
@@ -80,7 +80,7 @@ internal static class JournalFormat
         var entries = EntryFormat.Read(ref body);
         body.End();
         return entries.IsEmpty
-            ? throw new MalformedMessageException("a journal event without entries")
+            ? throw new MalformedMessageException("the journal event contains no entries")
             : new EntriesAppended(entries);
     }
 

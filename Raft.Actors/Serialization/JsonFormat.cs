@@ -46,8 +46,8 @@ internal sealed class JsonFormat : IObjectFormat
             is { } twice)
         {
             throw new NotSupportedException(
-                $"{string.Join(" and ", twice.Select(static type => type.Info.Type.AssemblyQualifiedName))} have the same name, "
-                + $"'{twice.Key}'; give one of them another by [PayloadName]");
+                $"{string.Join(" and ", twice.Select(static type => type.Info.Type.AssemblyQualifiedName))} have the same "
+                + $"name, '{twice.Key}'; rename one of them with [PayloadName]");
         }
 
         Types = [.. carried];
@@ -74,7 +74,7 @@ internal sealed class JsonFormat : IObjectFormat
         }
         catch (Exception cause)
         {
-            throw new PayloadException($"an object of the type '{type.Info.Type}' could not be written: {cause.Message}", cause);
+            throw new PayloadException($"failed to serialize an object of type '{type.Info.Type}': {cause.Message}", cause);
         }
 
         var size = (long)type.Prefix.Length + json.Length;
@@ -95,7 +95,7 @@ internal sealed class JsonFormat : IObjectFormat
         {
             var place = (cause as JsonException)?.Path is { Length: > 1 } path ? type.Name + path[1..] : type.Name;
             throw new PayloadException(
-                $"{place} does not fit its type in this release ({JsonContract.ReasonOf(cause)})", cause);
+                $"{place} does not match its type in this release ({JsonContract.ReasonOf(cause)})", cause);
         }
     }
 
@@ -131,8 +131,8 @@ internal sealed class JsonFormat : IObjectFormat
         return name.Length is > 0 and <= MaxNameLength / 2 && !name.Any(char.IsWhiteSpace)
             ? name
             : throw new NotSupportedException(
-                $"'{name}' is no name for the type '{type}'; give it another by [PayloadName], "
-                + $"without spaces and of at most {MaxNameLength / 2} characters");
+                $"'{name}' is not a valid payload name for the type '{type}'; use [PayloadName] to give it a name without "
+                + $"spaces and of at most {MaxNameLength / 2} characters");
     }
 
     private static CarriedType Derived(CarriedType element, string discriminator) => new($"{element.Name}:{discriminator}");
@@ -140,7 +140,7 @@ internal sealed class JsonFormat : IObjectFormat
     private static ReadOnlySpan<byte> NameIn(ReadOnlySpan<byte> bytes)
     {
         var end = bytes.IndexOf(AfterName);
-        return end is > 0 and <= MaxNameLength ? bytes[..end] : throw new PayloadException("the object names no type");
+        return end is > 0 and <= MaxNameLength ? bytes[..end] : throw new PayloadException("the payload has no type name");
     }
 
     private static string Text(ReadOnlySpan<byte> name) => Encoding.UTF8.GetString(name);

@@ -27,7 +27,7 @@ internal sealed class MalformedMessages(ActorSystem? system)
         if (system is not null && _limit.IsTold(kind, out var inSilence))
         {
             Logging.GetLogger(system, "raft").Warning(
-                "dropped a message '{0}' that makes no sense: {1}{2}",
+                "dropped a malformed message '{Manifest}': {Reason}{Suppressed}",
                 LogText.Clean(manifest), LogText.Clean(reason), LinePace.Others(inSilence));
         }
 

@@ -86,8 +86,8 @@ internal sealed class MessageFormat
                 if (peerMessage.Header.Version != ProtocolVersion.Current)
                 {
                     throw new ArgumentException(
-                        $"a message of protocol version {peerMessage.Header.Version}; "
-                        + $"this library writes {ProtocolVersion.Current}",
+                        $"cannot write a message of protocol version {peerMessage.Header.Version}; this library writes "
+                        + $"version {ProtocolVersion.Current}",
                         nameof(message));
                 }
 
@@ -188,7 +188,7 @@ internal sealed class MessageFormat
                 return found == version
                     ? read(ref reader, codec)
                     : throw new MalformedMessageException(
-                        $"{typeof(T).Name} came in format {found}, and this version of RaftAkka reads format {version}");
+                        $"{typeof(T).Name} was received in format {found}, but this version of RaftAkka reads format {version}");
             });
 }
 

@@ -196,7 +196,7 @@ internal static class MessageTable
     {
         if (!ByManifest.TryGetValue(manifest, out var format) || !typeof(IRaftRequest).IsAssignableFrom(format.Type))
         {
-            return new UnreadableRequest($"this version of RaftAkka knows no request '{LogText.Clean(manifest)}'");
+            return new UnreadableRequest($"this version of RaftAkka does not support the request '{LogText.Clean(manifest)}'");
         }
 
         try
@@ -206,7 +206,7 @@ internal static class MessageTable
         }
         catch (Exception failure) when (failure is MalformedMessageException or PayloadException)
         {
-            return new UnreadableRequest($"{format.Type.Name} could not be read: {LogText.Clean(failure.Message)}");
+            return new UnreadableRequest($"failed to deserialize {format.Type.Name}: {LogText.Clean(failure.Message)}");
         }
     }
 
@@ -214,7 +214,7 @@ internal static class MessageTable
     {
         if (!ByType.TryGetValue(message.Request.GetType(), out var format))
         {
-            throw new ArgumentException($"{message.Request.GetType().Name} is never sent", nameof(message));
+            throw new ArgumentException($"{message.Request.GetType().Name} has no wire format", nameof(message));
         }
 
         writer.Text(format.Manifest);

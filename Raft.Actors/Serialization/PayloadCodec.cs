@@ -40,8 +40,8 @@ internal sealed class PayloadCodec
             if (Types.Length > Abilities.MaxTypes)
             {
                 throw new NotSupportedException(
-                    $"{listed.Length} types are listed, which make {Types.Length} with all that goes without saying; "
-                    + $"a server announces at most {Abilities.MaxTypes}");
+                    $"{listed.Length} types are listed, or {Types.Length} including implicit types, but a server can announce "
+                    + $"at most {Abilities.MaxTypes}");
             }
         }
         catch (Exception cause) when (cause is not RaftConfigurationException)
@@ -92,7 +92,8 @@ internal sealed class PayloadCodec
             catch (Exception cause)
             {
                 throw new RaftConfigurationException(
-                    $"raft.types: there is no type '{name}' ({cause.Message}); write 'Namespace.Type, Assembly'", cause);
+                    $"raft.types: the type '{name}' was not found ({cause.Message}); use the form 'Namespace.Type, "
+                        + $"Assembly'", cause);
             }
         }
 
@@ -146,7 +147,7 @@ internal sealed class PayloadCodec
         PayloadFormat.Bytes => payload.Bytes,
         PayloadFormat.Plain => PlainValues.Read(payload.Bytes.Span),
         PayloadFormat.Json or PayloadFormat.Hyperion => Find(payload.Format)?.Read(payload.Bytes) ?? throw new PayloadException(
-            $"the object is written as {payload.Format}; add that to raft.object-formats on every server and client"),
+            $"the object is serialized as {payload.Format}; add that format to raft.object-formats on every server and client"),
         _ => throw new PayloadException($"the payload format {(byte)payload.Format} is unknown"),
     };
 

@@ -31,7 +31,7 @@ public sealed class PayloadException : SerializationException
     /// <param name="size">The encoded size in bytes.</param>
     /// <param name="limit">The maximum size in bytes.</param>
     public PayloadException(long size, long limit)
-        : base($"the encoded object has {size} bytes and the limit is {limit}")
+        : base($"the encoded object is {size} bytes, which exceeds the limit of {limit}")
     {
         Size = size;
     }
@@ -49,7 +49,7 @@ public sealed class PayloadException : SerializationException
     /// <param name="name">The type's name in the payload.</param>
     /// <returns>An exception whose message names the type.</returns>
     public static PayloadException NotListed(string name) => new(
-        $"the type '{name}' is not listed in raft.types; if it was renamed, give the type its old name by [PayloadName]");
+        $"the type '{name}' is not listed in raft.types; if it was renamed, specify its old name with [PayloadName]");
 
     /// <summary>The encoded size in bytes if the object was too large; otherwise <see langword="null"/>.</summary>
     public long? Size { get; }

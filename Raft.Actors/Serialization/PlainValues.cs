@@ -48,11 +48,11 @@ internal static class PlainValues
             Int => 1 + sizeof(int),
             Double => 1 + sizeof(double),
             Bool => 2,
-            _ => throw new PayloadException($"no kind of text or number has the number {kind}"),
+            _ => throw new PayloadException($"unknown type tag {kind} for a primitive value"),
         };
         if (length != bytes.Length)
         {
-            throw new PayloadException($"a text or number of {length} bytes is said to have {bytes.Length}");
+            throw new PayloadException($"a primitive value requires {length} bytes, but the payload has {bytes.Length}");
         }
 
         return kind switch
@@ -108,6 +108,6 @@ internal static class PlainValues
         }
 
         var length = bytes[1] == IsLongText ? BinaryPrimitives.ReadInt32LittleEndian(bytes[2..]) : bytes[1] - 1L;
-        return length >= 0 ? length : throw new PayloadException($"a text of {length} bytes");
+        return length >= 0 ? length : throw new PayloadException($"invalid string length {length}");
     }
 }

@@ -93,7 +93,7 @@ internal sealed class RaftMessageSerializer : SerializerWithStringManifest
         return manifest.StartsWith(MessageTable.PeerPrefix, StringComparison.Ordinal)
             ? new UnknownVersionMessage(PeerFormat.ReadHeader(ref reader), manifest)
             : throw new MalformedMessageException(
-                $"this version of RaftAkka knows no message '{manifest}'; a later version may have written it");
+                $"this version of RaftAkka does not support the message '{manifest}'; a later version may have written it");
     }
 
     private WireWriter Write(object message)
@@ -107,5 +107,5 @@ internal sealed class RaftMessageSerializer : SerializerWithStringManifest
     private static MessageFormat FormatOf(object message) =>
         MessageTable.ByType.TryGetValue(message.GetType(), out var format)
             ? format
-            : throw new ArgumentException($"{message.GetType().Name} is never sent or stored", nameof(message));
+            : throw new ArgumentException($"{message.GetType().Name} has no wire or storage format", nameof(message));
 }

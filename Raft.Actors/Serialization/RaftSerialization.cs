@@ -22,15 +22,16 @@ internal static class RaftSerialization
         if (system.Settings.SerializeAllMessages)
         {
             throw new RaftConfigurationException(
-                "akka.actor.serialize-messages = 'on': set it to off, because the library's actors exchange messages that no "
-                + "serializer knows");
+                "akka.actor.serialize-messages = 'on': set it to off, because the library's actors exchange local messages "
+                + "that cannot be serialized");
         }
 
         var bound = system.Serialization.FindSerializerForType(typeof(IJournalEvent));
         if (bound is not RaftMessageSerializer own)
         {
             throw new RaftConfigurationException(
-                $"akka.actor.serializers.raft = '{bound.GetType()}': this name is the library's own; give yours another");
+                $"akka.actor.serializers.raft = '{bound.GetType()}': this name is reserved by the library; rename your "
+                    + $"serializer");
         }
 
         RequireNumber(system, own);
@@ -41,7 +42,8 @@ internal static class RaftSerialization
     private static void RequireNumber(ActorSystem system, RaftMessageSerializer own)
     {
         var taken =
-            $"akka.actor.serializers: one has the Identifier {own.Identifier}, which is the library's; give yours another";
+            $"akka.actor.serializers: another serializer has the Identifier {own.Identifier}, which is reserved by the "
+                + $"library; change its Identifier";
         var sample = new GetLeader();
         object read;
         try

@@ -240,9 +240,9 @@ internal static class ReplyFormat
     private static string? ReadResult(ref WireReader reader, PayloadCodec codec, out object? result)
     {
         result = null;
-        if (reader.Choice(WithoutPayload, "marker of a payload") == WithoutPayload)
+        if (reader.Choice(WithoutPayload, "payload marker") == WithoutPayload)
         {
-            return $"its result could not be sent: {reader.Text()}";
+            return $"the server failed to serialize the result: {reader.Text()}";
         }
 
         try
@@ -252,7 +252,7 @@ internal static class ReplyFormat
         }
         catch (PayloadException failure)
         {
-            return $"its result could not be read here: {failure.Message}";
+            return $"the result could not be deserialized locally: {failure.Message}";
         }
     }
 }

@@ -108,9 +108,9 @@ internal static class RequestFormat
     {
         payload = default;
         unreadable = null!;
-        if (reader.Choice(WithoutPayload, "marker of a payload") == WithoutPayload)
+        if (reader.Choice(WithoutPayload, "payload marker") == WithoutPayload)
         {
-            unreadable = new UnreadableRequest($"it could not be encoded where it was sent: {reader.Excerpt()}");
+            unreadable = new UnreadableRequest($"the sender failed to serialize it: {reader.Excerpt()}");
             return false;
         }
 

@@ -53,7 +53,7 @@ internal static class RestoreFormat
                 writer.Bool(complete.IsChecked);
                 break;
             default:
-                throw new ArgumentException($"{step.GetType().Name} is no step of a restore", nameof(step));
+                throw new ArgumentException($"{step.GetType().Name} is not a restore step", nameof(step));
         }
 
         return new EncodedPayload(PayloadFormat.Bytes, writer.ToArray());
@@ -64,7 +64,7 @@ internal static class RestoreFormat
     public static RestoreRequest Decode(Model.EntryKind kind, EncodedPayload data)
     {
         var reader = new WireReader(data.Bytes);
-        JournalFormat.CheckVersion(reader.Byte(), EntryVersion, "a step of a restore");
+        JournalFormat.CheckVersion(reader.Byte(), EntryVersion, "a restore step");
         RestoreRequest step = kind switch
         {
             Model.EntryKind.BeginRestore => ReadBegin(ref reader),

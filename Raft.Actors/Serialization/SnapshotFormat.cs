@@ -30,7 +30,7 @@ internal static class SnapshotFormat
 
     public static SnapshotChunk ReadChunk(ref WireReader reader)
     {
-        JournalFormat.CheckVersion(reader.Byte(), Version, "a chunk of a snapshot");
+        JournalFormat.CheckVersion(reader.Byte(), Version, "a snapshot chunk");
         var body = reader.CheckedBody();
         var chunk = new SnapshotChunk(body.Index(), body.Int(), body.Bytes());
         body.End();
@@ -96,7 +96,7 @@ internal static class SnapshotFormat
         };
         body.End();
         return message.Snapshots.IsEmpty
-            ? throw new MalformedMessageException("a completed snapshot without a snapshot")
+            ? throw new MalformedMessageException("the snapshot completion event lists no snapshot")
             : message;
     }
 
@@ -127,7 +127,7 @@ internal static class SnapshotFormat
         new(
             header,
             reader.Index(),
-            (InstallStatus)reader.Choice((byte)InstallStatus.Refused, "status of an installation"),
+            (InstallStatus)reader.Choice((byte)InstallStatus.Refused, "snapshot install status"),
             reader.Index());
 
     public static void Write(ref WireWriter writer, StateWanted message)

@@ -40,7 +40,7 @@ internal ref struct WireReader
 
         return BinaryPrimitives.ReadUInt32LittleEndian(_bytes[end..]) == Crc32C.Of(_bytes[..end])
             ? new WireReader(_source[_position..end])
-            : throw new MalformedMessageException("the checksum is wrong: the bytes are not those that were written");
+            : throw new MalformedMessageException("checksum mismatch: the data is corrupt");
     }
 
     /// <summary>
@@ -62,14 +62,14 @@ internal ref struct WireReader
     {
         0 => false,
         1 => true,
-        var other => throw new MalformedMessageException($"{other} stands where 0 or 1 should"),
+        var other => throw new MalformedMessageException($"expected a boolean (0 or 1), but found {other}"),
     };
 
     /// <summary>Reads a one-byte enum value. The enum's values must be contiguous from 0.</summary>
     public byte Choice(byte highest, string what)
     {
         var value = Byte();
-        return value <= highest ? value : throw new MalformedMessageException($"{value} is no {what}");
+        return value <= highest ? value : throw new MalformedMessageException($"{value} is not a valid {what}");
     }
 
     /// <summary>
@@ -80,7 +80,7 @@ internal ref struct WireReader
         var value = Byte();
         isSet = (value & flag) != 0;
         value = (byte)(value & ~flag);
-        return value <= highest ? value : throw new MalformedMessageException($"{value} is no {what}");
+        return value <= highest ? value : throw new MalformedMessageException($"{value} is not a valid {what}");
     }
 
     public long Index()
@@ -119,7 +119,7 @@ internal ref struct WireReader
         var count = Varint();
         return count <= (ulong)(Remaining / minimumSize)
             ? (int)count
-            : throw new MalformedMessageException($"{count} elements are announced in {Remaining} bytes");
+            : throw new MalformedMessageException($"a count of {count} elements does not fit into the remaining {Remaining} bytes");
     }
 
     public ReadOnlyMemory<byte> Bytes()
@@ -141,7 +141,7 @@ internal ref struct WireReader
         }
         catch (DecoderFallbackException cause)
         {
-            throw new MalformedMessageException("a text is not UTF-8", cause);
+            throw new MalformedMessageException("a string is not valid UTF-8", cause);
         }
     }
 
@@ -185,7 +185,7 @@ internal ref struct WireReader
         var count = Count(sizeof(ulong));
         var hashes = count <= most
             ? ImmutableArray.CreateBuilder<ulong>(count)
-            : throw new MalformedMessageException($"{count} {name} are announced; the limit is {most}");
+            : throw new MalformedMessageException($"the message declares {count} {name}; the limit is {most}");
         while (hashes.Count < count)
         {
             hashes.Add(Hash());
@@ -213,7 +213,7 @@ internal ref struct WireReader
         var text = Encoding.Latin1.GetString(NameBytes());
         return text.Length == 0 || ServerId.IsValid(text)
             ? text
-            : throw new MalformedMessageException("a name has characters that no name may have");
+            : throw new MalformedMessageException("a name contains invalid characters");
     }
 
     /// <summary>Reads the raw bytes of a <see cref="Name"/> for comparison, without validating its characters.</summary>
@@ -222,7 +222,7 @@ internal ref struct WireReader
         var length = Length();
         if (length > ServerId.MaxLength)
         {
-            throw new MalformedMessageException($"a name of {length} bytes; the limit is {ServerId.MaxLength}");
+            throw new MalformedMessageException($"a name is {length} bytes long; the limit is {ServerId.MaxLength}");
         }
 
         var start = _position;
@@ -261,11 +261,11 @@ internal ref struct WireReader
     {
         if (Remaining > 0)
         {
-            throw new MalformedMessageException($"{Remaining} bytes are left over");
+            throw new MalformedMessageException($"found {Remaining} unexpected trailing bytes");
         }
     }
 
-    private static MalformedMessageException Truncated() => new("the bytes end in the middle of a field");
+    private static MalformedMessageException Truncated() => new("the data is truncated in the middle of a field");
 
     private ulong Fixed()
     {

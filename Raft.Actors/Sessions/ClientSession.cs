@@ -77,7 +77,7 @@ internal sealed class ClientSession(long id, long timeout)
         {
             writer.Index(sequence);
             var applied = answer
-                ?? throw new InvalidOperationException($"command {sequence} of session {Id} is not applied yet");
+                ?? throw new InvalidOperationException($"command {sequence} of session {Id} has not been applied yet");
             applied.Write(ref writer);
         }
     }
@@ -108,7 +108,7 @@ internal sealed class ClientSession(long id, long timeout)
             var answer = KeptAnswer.Read(ref reader);
             if (sequence < session.LowestUnanswered || !session._answers.TryAdd(sequence, answer))
             {
-                throw new MalformedMessageException($"session {session.Id} has an answer to command {sequence} that cannot be");
+                throw new MalformedMessageException($"session {session.Id} has a duplicate or already released result for command {sequence}");
             }
 
             session._sequences.Enqueue(sequence, sequence);

@@ -40,7 +40,7 @@ internal readonly record struct SessionLimits(
     public static SessionLimits Decode(EncodedPayload data)
     {
         var reader = new WireReader(data.Bytes);
-        JournalFormat.CheckVersion(reader.Byte(), Version, "the limits of sessions");
+        JournalFormat.CheckVersion(reader.Byte(), Version, "a session limits record");
         var limits = Read(ref reader);
         reader.End();
         return limits;

@@ -171,7 +171,7 @@ internal sealed class SessionTable(PayloadCodec codec)
     /// <exception cref="MalformedMessageException">The data is malformed or has a newer format version.</exception>
     public static SessionTable Read(ref WireReader reader, PayloadCodec codec)
     {
-        JournalFormat.CheckVersion(reader.Byte(), Version, "the table of sessions");
+        JournalFormat.CheckVersion(reader.Byte(), Version, "the session table");
         var table = new SessionTable(codec)
         {
             _term = reader.Index(),
@@ -184,7 +184,7 @@ internal sealed class SessionTable(PayloadCodec codec)
             var session = ClientSession.Read(ref reader);
             if (!table._sessions.TryAdd(session.Id, session))
             {
-                throw new MalformedMessageException($"session {session.Id} is there twice");
+                throw new MalformedMessageException($"duplicate session {session.Id}");
             }
 
             table._expiry.Add((session.ExpiresAt, session.Id));
@@ -217,8 +217,8 @@ internal sealed class SessionTable(PayloadCodec codec)
         if (_sessions.Count >= _limits.MaxSessions)
         {
             return SessionVerdict.Reply(new SessionLimitReached(
-                $"there are {_sessions.Count} sessions, as many as raft.sessions.max-sessions allows; "
-                + "close some or wait until they expire"));
+                $"the group has {_sessions.Count} sessions and has reached raft.sessions.max-sessions; close some or wait "
+                + $"until they expire"));
         }
 
         var session = new ClientSession(NewId(entry), _limits.Timeout);
@@ -286,14 +286,14 @@ internal sealed class SessionTable(PayloadCodec codec)
         if (session.Count >= _limits.MaxAnswers && asked.Sequence > session.LowestUnanswered)
         {
             return SessionVerdict.Reply(new SessionLimitReached(
-                $"session {session.Id} waits for {session.Count} answers from command {session.LowestUnanswered} on, "
-                + "as many as raft.sessions.max-answers allows"));
+                $"session {session.Id} has {session.Count} unacknowledged results starting at command "
+                + $"{session.LowestUnanswered} and has reached raft.sessions.max-results"));
         }
 
         if (KeptBytes >= _limits.MaxKeptBytes)
         {
             return SessionVerdict.Reply(new SessionLimitReached(
-                $"the answers kept for sessions have {KeptBytes} bytes, as many as raft.sessions.max-kept-bytes allows"));
+                $"the retained session results total {KeptBytes} bytes and have reached raft.sessions.max-retained-bytes"));
         }
 
         session.Begin(asked.Sequence);

@@ -12,8 +12,8 @@ internal sealed record UnknownKey(string Key, string Nearest)
 {
     /// <inheritdoc />
     public override string ToString() => Key == Nearest
-        ? $"{Key} is a section, and its value would be passed over; write {Key} {{ … }}"
-        : $"{Key} is no setting; the nearest is {Nearest}";
+        ? $"{Key} is a section, so its value would be ignored; write {Key} {{ … }}"
+        : $"{Key} is not a known setting; the closest match is {Nearest}";
 }
 
 /// <summary>Marks an actor system whose keys below <c>raft</c> were validated before it was created.</summary>

@@ -38,8 +38,8 @@ internal static partial class GroupSections
         var main = MainOf(config);
         var sections = Sections(config);
         return sections.IsEmpty || sections.ContainsKey(main) ? main : throw new RaftConfigurationException(
-            $"raft.group = '{main}': is none of {Path} ({string.Join(", ", sections.Keys.Order())}); "
-            + "set it to the one that is meant where no group is named");
+            $"raft.group = '{main}': is not listed in {Path} ({string.Join(", ", sections.Keys.Order())}); set it to the "
+            + $"group that should be the default");
     }
 
     /// <summary>Returns a configuration whose <c>raft</c> section includes a group's overrides.</summary>
@@ -47,7 +47,7 @@ internal static partial class GroupSections
     public static Config Of(Config config, string group)
     {
         RaftSettings.Check(
-            ServerId.IsValid(group), "raft.group", group, $"use 1 to {ServerId.MaxLength} characters out of A-Z a-z 0-9 . _ -");
+            ServerId.IsValid(group), "raft.group", group, $"use 1 to {ServerId.MaxLength} characters from A-Z a-z 0-9 . _ -");
         var sections = Sections(config);
         var own = ConfigurationFactory.ParseString($"raft.group = {HoconText.Quote(group)}");
         return sections.IsEmpty ? own.WithFallback(config)
@@ -86,14 +86,14 @@ internal static partial class GroupSections
         if (!groups.IsObject())
         {
             throw new RaftConfigurationException(
-                $"{Path} = '{groups}': must be a section with one for each group, as in {Path}.ledger {{}}");
+                $"{Path} = '{groups}': must be a section with one subsection per group, as in {Path}.ledger {{}}");
         }
 
         foreach (var (name, value) in groups.GetObject().Items)
         {
             RaftSettings.Check(
                 ServerId.IsValid(name), Path, name,
-                $"is no name of a group; use 1 to {ServerId.MaxLength} characters out of A-Z a-z 0-9 . _ -");
+                $"is not a valid group name; use 1 to {ServerId.MaxLength} characters from A-Z a-z 0-9 . _ -");
             RaftSettings.Check(
                 value.IsObject(), $"{Path}.{Quoted(name)}", value,
                 $"must be a section with the group's own settings, as in {Quoted(name)} {{ heartbeat-timeout = 500ms }}");

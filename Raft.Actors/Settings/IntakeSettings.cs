@@ -60,12 +60,12 @@ public sealed record IntakeSettings
         RaftSettings.Positive(MaxCommandBytes, "raft.intake.max-command-bytes");
         RaftSettings.Check(
             MaxBytesInFlight >= MaxCommandBytes, "raft.intake.max-bytes-in-flight", MaxBytesInFlight,
-            $"must hold at least one command of raft.intake.max-command-bytes ({MaxCommandBytes})");
+            $"must be at least raft.admission.max-command-bytes ({MaxCommandBytes})");
         RaftSettings.Check(
             MaxCommandsWaiting >= 0, "raft.intake.max-commands-waiting", MaxCommandsWaiting, "must not be negative");
         RaftSettings.Check(
             MaxBytesWaiting >= MaxCommandBytes, "raft.intake.max-bytes-waiting", MaxBytesWaiting,
-            $"must hold at least one command of raft.intake.max-command-bytes ({MaxCommandBytes})");
+            $"must be at least raft.admission.max-command-bytes ({MaxCommandBytes})");
         RaftSettings.Check(
             EnqueueTimeout >= TimeSpan.Zero, "raft.intake.enqueue-timeout", EnqueueTimeout, "must not be negative");
         RaftSettings.Positive(MaxReadsWaiting, "raft.intake.max-reads-waiting");

@@ -35,5 +35,5 @@ internal static class OptionalPackage
 
     /// <summary>Returns the error text that explains how to add a missing package.</summary>
     public static string Advice(string package) =>
-        $"needs the package {package}; add it to the application (dotnet add package {package})";
+        $"requires the package {package}; add it to the application (dotnet add package {package})";
 }

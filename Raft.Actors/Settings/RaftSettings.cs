@@ -327,8 +327,8 @@ public sealed record RaftSettings
     /// </exception>
     public RaftSettings Validate()
     {
-        Check(ServerId.IsValid(Group), "raft.group", Group, $"use 1 to {ServerId.MaxLength} characters out of A-Z a-z 0-9 . _ -");
-        Check(!ServerId.IsNone, "raft.server-id", string.Empty, "give each server an id of its own");
+        Check(ServerId.IsValid(Group), "raft.group", Group, $"use 1 to {ServerId.MaxLength} characters from A-Z a-z 0-9 . _ -");
+        Check(!ServerId.IsNone, "raft.server-id", string.Empty, "give each server a unique id");
         Positive(HeartbeatTimeout, "raft.heartbeat-timeout");
         Positive(ElectionTimeout, "raft.election-timeout");
         Positive(LeaderLeaseTimeout, "raft.leader-lease-timeout");

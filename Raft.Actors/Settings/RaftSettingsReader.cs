@@ -23,7 +23,7 @@ internal static class RaftSettingsReader
         {
             Group = Text(raft, "group"),
             ServerId = serverId.Length == 0
-                ? throw new RaftConfigurationException("raft.server-id = '': give each server of the group an id of its own")
+                ? throw new RaftConfigurationException("raft.server-id = '': give each server of the group a unique id")
                 : Id(serverId, "raft.server-id"),
             InitialConfiguration = Servers(raft),
             HeartbeatTimeout = Duration(raft, "heartbeat-timeout"),

@@ -45,6 +45,7 @@ public sealed record ReadSettings
         RaftSettings.Check(MaxClockDrift >= TimeSpan.Zero, "raft.reads.max-clock-drift", MaxClockDrift, "must not be negative");
         RaftSettings.Check(
             !Lease || MaxClockDrift < heartbeatTimeout, "raft.reads.max-clock-drift", MaxClockDrift,
-            $"must be below raft.heartbeat-timeout ({heartbeatTimeout.TotalMilliseconds:0.###} ms), or there is no lease");
+            $"must be below raft.heartbeat-timeout ({heartbeatTimeout.TotalMilliseconds:0.###} ms), or no time is left for "
+                + $"the leader lease");
     }
 }

@@ -49,6 +49,6 @@ public sealed record SessionSettings
         RaftSettings.Positive(MaxAnswerBytes, "raft.sessions.max-answer-bytes");
         RaftSettings.Check(
             MaxKeptBytes >= MaxAnswerBytes, "raft.sessions.max-kept-bytes", MaxKeptBytes,
-            $"must hold at least one answer of raft.sessions.max-answer-bytes ({MaxAnswerBytes})");
+            $"must be at least raft.sessions.max-result-bytes ({MaxAnswerBytes})");
     }
 }

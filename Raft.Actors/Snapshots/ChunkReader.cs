@@ -26,8 +26,8 @@ internal sealed class ChunkReader(StoredSnapshot snapshot)
         if (Next++ == snapshot.Chunks && (_bytes != snapshot.Content.Bytes || _checksum != snapshot.Content.Checksum))
         {
             throw new MalformedMessageException(
-                $"snapshot {snapshot.Number} has {_bytes} bytes with checksum {_checksum:X8}, "
-                + $"and should have {snapshot.Content.Bytes} with {snapshot.Content.Checksum:X8}");
+                $"snapshot {snapshot.Number} has {_bytes} bytes with checksum {_checksum:X8}, expected "
+                + $"{snapshot.Content.Bytes} bytes with checksum {snapshot.Content.Checksum:X8}");
         }
 
         return bytes;

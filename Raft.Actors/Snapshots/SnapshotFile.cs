@@ -60,7 +60,7 @@ public static class SnapshotFile
             if (version != Version)
             {
                 throw new InvalidDataException(
-                    $"the snapshot file is of version {version}; this version of RaftAkka reads version {Version}");
+                    $"the snapshot file has format version {version}; this version of RaftAkka reads version {Version}");
             }
 
             var head = reader.CheckedBody();
@@ -71,7 +71,7 @@ public static class SnapshotFile
         }
         catch (MalformedMessageException malformed)
         {
-            throw new InvalidDataException($"the head of the snapshot file is damaged: {malformed.Message}", malformed);
+            throw new InvalidDataException($"the header of the snapshot file is damaged: {malformed.Message}", malformed);
         }
     }
 
@@ -97,16 +97,16 @@ public static class SnapshotFile
 
         if (bytes != head.Content.Bytes)
         {
-            var problem = bytes < head.Content.Bytes ? "cut off" : "followed by something else";
+            var problem = bytes < head.Content.Bytes ? "truncated" : "followed by extra data";
             throw new InvalidDataException(
-                $"the snapshot file has {bytes} bytes of content and should have {head.Content.Bytes}: it is {problem}");
+                $"the snapshot file has {bytes} bytes of content, expected {head.Content.Bytes}: it is {problem}");
         }
 
         return checksum == head.Content.Checksum
             ? head
             : throw new InvalidDataException(
-                $"the content of the snapshot file is damaged: its checksum is {checksum:X8} "
-                + $"and should be {head.Content.Checksum:X8}");
+                $"the content of the snapshot file is damaged: its checksum is {checksum:X8}, expected "
+                + $"{head.Content.Checksum:X8}");
     }
 
     /// <summary>Validates the magic and returns the header length that follows it.</summary>
@@ -115,14 +115,14 @@ public static class SnapshotFile
         if (!start.AsSpan(0, Magic.Length).SequenceEqual(Magic))
         {
             throw new InvalidDataException(
-                $"this is no snapshot file: it begins with {Convert.ToHexString(start.AsSpan(0, Magic.Length))}");
+                $"this is not a snapshot file: it starts with {Convert.ToHexString(start.AsSpan(0, Magic.Length))}");
         }
 
         var length = BinaryPrimitives.ReadInt32LittleEndian(start.AsSpan(Magic.Length));
         return length is > 0 and <= MaxHeadBytes
             ? length
             : throw new InvalidDataException(
-                $"the head of the snapshot file is damaged: it says that it has {length} bytes");
+                $"the header of the snapshot file is damaged: its length of {length} bytes is invalid");
     }
 
     private static async Task<byte[]> ReadAsync(Stream file, int count, CancellationToken cancellation)
@@ -130,6 +130,6 @@ public static class SnapshotFile
         var bytes = new byte[count];
         return await file.ReadAtLeastAsync(bytes, count, throwOnEndOfStream: false, cancellation).ConfigureAwait(false) == count
             ? bytes
-            : throw new InvalidDataException("this is no snapshot file, or it is cut off: it ends within its head");
+            : throw new InvalidDataException("this is not a snapshot file, or it is truncated: it ends within the header");
     }
 }

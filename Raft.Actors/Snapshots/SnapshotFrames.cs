@@ -69,7 +69,7 @@ internal static class SnapshotFrames
     {
         if (length > IStateMachineSnapshot.MaxBlockBytes)
         {
-            throw new InvalidOperationException($"a block of {length} bytes; the limit is {IStateMachineSnapshot.MaxBlockBytes}");
+            throw new InvalidOperationException($"a snapshot block of {length} bytes exceeds the limit of {IStateMachineSnapshot.MaxBlockBytes}");
         }
 
         head[0] = (byte)section;
@@ -144,14 +144,14 @@ internal sealed class FrameReader
     {
         if (_head[0] > (byte)SnapshotSection.Replacement || (_head[0] == (byte)SnapshotSection.Header) == _hasHeader)
         {
-            throw new MalformedMessageException($"a snapshot's block of section {_head[0]} where there can be none");
+            throw new MalformedMessageException($"unexpected snapshot block of section {_head[0]}");
         }
 
         Section = (SnapshotSection)_head[0];
         _expected = BinaryPrimitives.ReadInt32LittleEndian(_head.AsSpan(1));
         if (_expected is < 0 or > IStateMachineSnapshot.MaxBlockBytes)
         {
-            throw new MalformedMessageException($"a snapshot's block of {_expected} bytes");
+            throw new MalformedMessageException($"invalid snapshot block length of {_expected} bytes");
         }
 
         _blockLength = 0;
@@ -165,7 +165,7 @@ internal sealed class FrameReader
     {
         if (header.IsEmpty)
         {
-            throw new MalformedMessageException("a snapshot without a version");
+            throw new MalformedMessageException("the snapshot header has no version");
         }
 
         JournalFormat.CheckVersion(header[0], SnapshotFrames.Version, "a snapshot");

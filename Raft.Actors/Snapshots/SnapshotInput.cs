@@ -132,7 +132,7 @@ internal sealed class ReceivedInput(
         return stored.Content.Checksum == content.Checksum
             ? stored
             : throw new MalformedMessageException(
-                $"what came has checksum {stored.Content.Checksum:X8} and should have {content.Checksum:X8}");
+                $"the received snapshot has checksum {stored.Content.Checksum:X8}, expected {content.Checksum:X8}");
     }
 
     /// <summary>

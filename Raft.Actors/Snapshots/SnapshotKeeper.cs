@@ -81,7 +81,7 @@ internal sealed class SnapshotKeeper : UntypedActor
             case LoadSnapshotFailed unreachable:
                 _sweep.Unreachable();
                 _logger.Debug(
-                    "{0} cannot look for leftovers of snapshots: {1}", _settings.PersistenceId, unreachable.Cause.Message);
+                    "{Server} failed to scan for obsolete snapshot chunks: {Reason}", _settings.PersistenceId, unreachable.Cause.Message);
                 break;
             case DeleteSnapshotSuccess:
                 _sweep.Deleted();
@@ -89,7 +89,7 @@ internal sealed class SnapshotKeeper : UntypedActor
             case DeleteSnapshotFailure kept:
                 _sweep.Deleted();
                 _logger.Warning(
-                    "{0} could not remove a part of an old snapshot: {1}; it tries again after the next one",
+                    "{Server} failed to delete a chunk of an obsolete snapshot: {Reason}; it will retry after the next snapshot",
                     _settings.PersistenceId, kept.Cause.Message);
                 break;
             case ReceivePiece or AbandonSnapshot or ReadBackEnded:
@@ -170,7 +170,7 @@ internal sealed class SnapshotKeeper : UntypedActor
         _readBack = null;
         Context.Parent.Tell(ended.Problem is { } problem
             ? new SnapshotFailed(
-                ended.Snapshot.Number, $"the snapshot store has confirmed it, but it cannot be read back: {problem}")
+                ended.Snapshot.Number, $"the snapshot store acknowledged the snapshot, but it cannot be read back: {problem}")
             : new SnapshotStored(ended.Snapshot));
     }
 

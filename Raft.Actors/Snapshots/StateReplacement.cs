@@ -16,7 +16,8 @@ internal sealed class StateReplacement
 {
     /// <summary>The reason given when a manual restore is refused for a durable state machine.</summary>
     public const string NotOnDisk =
-        "a state on disk cannot be restored by hand, which holds it in memory; bring its content in by commands";
+        "a durable state machine does not support a manual restore, which buffers the state in memory; import the data with "
+            + "commands instead";
 
     /// <summary>The log time, in milliseconds, after which a restore without progress is abandoned.</summary>
     public const long IdleTime = 60_000;
@@ -59,7 +60,7 @@ internal sealed class StateReplacement
     {
         BeginRestore begin => Begin(entry.Index, begin, time),
         RestoreBlock block => Add(block, time),
-        var step => throw new InvalidOperationException($"{step} is not taken here"),
+        var step => throw new InvalidOperationException($"unexpected restore step {step}"),
     };
 
     /// <summary>
@@ -78,7 +79,7 @@ internal sealed class StateReplacement
         isWhole = false;
         if (_target is not null && id == _id && _length < _target.Bytes)
         {
-            return new Unavailable("pieces of the snapshot are missing here; they may be on their way");
+            return new Unavailable("this server is missing chunks of the snapshot; they may still be in flight");
         }
 
         if (Refusal(id) is not null)
@@ -97,7 +98,7 @@ internal sealed class StateReplacement
         catch (Exception thrown)
         {
             // Any exception is safe to catch: the trial restore has not changed the state.
-            return new RestoreRefused($"the state machine cannot read it: {thrown.Message}", Outcome.NotDone);
+            return new RestoreRefused($"the state machine cannot read the snapshot: {thrown.Message}", Outcome.NotDone);
         }
     }
 
@@ -117,7 +118,7 @@ internal sealed class StateReplacement
 
         if (!step.IsChecked)
         {
-            return new RestoreRefused("it was not complete yet when this was asked for; ask again", Outcome.NotDone);
+            return new RestoreRefused("the upload was incomplete when completion was requested; retry the request", Outcome.NotDone);
         }
 
         using (var restore = begin())
@@ -185,7 +186,7 @@ internal sealed class StateReplacement
         if (_target is not null)
         {
             return new RestoreRefused(
-                $"restore {_id} is under way; it is given up when nobody goes on with it for {IdleTime / 1000} s",
+                $"restore {_id} is already in progress; it is abandoned after {IdleTime / 1000} s without progress",
                 Outcome.NotDone);
         }
 
@@ -234,12 +235,12 @@ internal sealed class StateReplacement
 
         if (_length < target.Bytes)
         {
-            return new RestoreRefused($"{_length} of {target.Bytes} bytes have come", Outcome.NotDone);
+            return new RestoreRefused($"only {_length} of {target.Bytes} bytes were received", Outcome.NotDone);
         }
 
         if (_checksum != target.Checksum)
         {
-            return new RestoreRefused($"its checksum is {_checksum:X8} and should be {target.Checksum:X8}", Outcome.NotDone);
+            return new RestoreRefused($"the snapshot's checksum is {_checksum:X8}, expected {target.Checksum:X8}", Outcome.NotDone);
         }
 
         try
@@ -249,12 +250,12 @@ internal sealed class StateReplacement
         }
         catch (MalformedMessageException malformed)
         {
-            return new RestoreRefused($"it is no snapshot: {malformed.Message}", Outcome.NotDone);
+            return new RestoreRefused($"the data is not a valid snapshot: {malformed.Message}", Outcome.NotDone);
         }
     }
 
     private RestoreRefused NotUnderWay(long id) =>
-        new($"restore {id} is not under way, or not any more", id < _doneId ? Outcome.Unknown : Outcome.NotDone);
+        new($"restore {id} is not in progress", id < _doneId ? Outcome.Unknown : Outcome.NotDone);
 
     /// <summary>
     /// Passes the state machine's blocks to a callback. The library's blocks are skipped, because they belong to the group
@@ -282,7 +283,7 @@ internal sealed class StateReplacement
 
         if (!frames.IsComplete)
         {
-            throw new MalformedMessageException("it ends in the middle of a block");
+            throw new MalformedMessageException("the snapshot ends in the middle of a block");
         }
     }
 

@@ -46,8 +46,8 @@ internal sealed class TransferWindow(long total, int maxPiece, int maxInFlight)
     /// <param name="sequence">The sequence number that the response echoes.</param>
     /// <param name="offset">The offset that the follower acknowledges.</param>
     public string? WhyNot(long sequence, long offset) =>
-        sequence <= 0 || sequence > _sequence ? $"it answers piece {sequence}, and {_sequence} were sent"
-        : offset < 0 || offset > total ? $"it has {offset} bytes, and the snapshot has {total}"
+        sequence <= 0 || sequence > _sequence ? $"it acknowledges chunk {sequence}, but only {_sequence} were sent"
+        : offset < 0 || offset > total ? $"it acknowledges {offset} bytes, but the snapshot has {total}"
         : null;
 
     /// <summary>Processes the offset that the follower acknowledged.</summary>

@@ -46,11 +46,10 @@ internal sealed class DataOrigin(string directory, string journalFile)
                 && birth != words[1])
             {
                 throw new RaftConfigurationException(
-                    $"{directory} is a copy: {words[0]} was made {birth}, "
-                    + $"and the one that this server wrote was made {words[1]}. "
-                    + "A copy may lack what this server has confirmed since, and the group would lose it. "
-                    + "Start the server with an empty directory, and the group fills it up; "
-                    + $"or, if the server was stopped before it was copied and has not run elsewhere since, remove {Path}");
+                    $"{directory} is a copy: {words[0]} was created at {birth}, but this server's original was created at "
+                    + $"{words[1]}. A copy may lack entries that this server has since acknowledged, and the group could lose "
+                    + $"them. Start the server with an empty directory and let it catch up from the group; or, if the server "
+                    + $"was stopped before it was copied and has not run elsewhere since, remove {Path}");
             }
         }
     }

@@ -42,9 +42,9 @@ internal sealed class DirectoryLock : IDisposable
             {
                 second!.Dispose();
                 throw new RaftConfigurationException(
-                    $"{path}: file locks do not work here, so a second process could not be kept off this journal; let "
-                    + "raft.storage.directory name a directory of a local disk, "
-                    + "and do not set DOTNET_SYSTEM_IO_DISABLEFILELOCKING");
+                    $"{path}: file locking does not work here, so a second process could open this journal; set "
+                    + $"raft.storage.directory to a directory on a local disk, and do not set "
+                    + $"DOTNET_SYSTEM_IO_DISABLEFILELOCKING");
             }
 
             WriteOwner(directory);
@@ -76,8 +76,8 @@ internal sealed class DirectoryLock : IDisposable
         }
         catch (Exception unlockable) when (unlockable is IOException or UnauthorizedAccessException)
         {
-            note = $"{path} cannot be locked ({unlockable.Message}): reading all the same; "
-                + "should the server start meanwhile, what is read may not fit together";
+            note = $"{path} cannot be locked ({unlockable.Message}): reading without a lock; if the server starts meanwhile, "
+                + $"the data read may be inconsistent";
             return null;
         }
     }
@@ -85,8 +85,8 @@ internal sealed class DirectoryLock : IDisposable
     public void Dispose() => _file.Dispose();
 
     private static JournalInUseException InUse(string directory, string group, ServerId server) => new(
-        $"{Owner(directory)} runs server {server} of group {group} on {directory}; stop it first, "
-        + "or give this server a directory of its own (raft.storage.directory)");
+        $"{Owner(directory)} is running server {server} of group {group} in {directory}; stop it first, or give this server "
+        + $"its own directory (raft.storage.directory)");
 
     private static bool TryLock(string path, out FileStream? file)
     {

@@ -116,8 +116,8 @@ internal sealed class DirectoryStorage : GroupStorage
                 if (JournalConversion.IsToBeCompleted(directory))
                 {
                     throw new RaftConfigurationException(
-                        $"{directory}: the conversion of its journal was interrupted; start the server, or run convert again, "
-                        + "and it is completed");
+                        $"{directory}: the journal conversion was interrupted; start the server or run convert again to "
+                        + $"complete it");
                 }
             }, isReadOnly, note);
         });
@@ -152,9 +152,9 @@ internal sealed class DirectoryStorage : GroupStorage
         RaftStorageSettings settings, string group, ServerId server, Func<DirectoryStorage> open)
     {
         RaftSettings.Check(
-            group is not ("." or ".."), "raft.group", group, "a directory of this name is made, choose another");
+            group is not ("." or ".."), "raft.group", group, "is not a valid directory name; choose another");
         RaftSettings.Check(
-            server.Value is not ("." or ".."), "raft.server-id", server, "a directory of this name is made, choose another");
+            server.Value is not ("." or ".."), "raft.server-id", server, "is not a valid directory name; choose another");
         try
         {
             return open();
@@ -163,8 +163,8 @@ internal sealed class DirectoryStorage : GroupStorage
             when (error is IOException or UnauthorizedAccessException or ArgumentException or NotSupportedException)
         {
             throw new RaftConfigurationException(
-                $"raft.storage.directory = '{settings.Directory}': {error.Message.TrimEnd('.')}; "
-                + "let it name a directory that this process may write to",
+                $"raft.storage.directory = '{settings.Directory}': {error.Message.TrimEnd('.')}; set it to a directory that "
+                + $"this process can write to",
                 error);
         }
     }
@@ -222,8 +222,8 @@ internal sealed class DirectoryStorage : GroupStorage
             when (failed is IOException or UnauthorizedAccessException or DbException or InvalidDataException)
         {
             throw new RaftConfigurationException(
-                $"{Place} could not be converted ({failed.Message.TrimEnd('.')}); nothing is lost: run the command again, "
-                + "or start the server",
+                $"{Place} could not be converted ({failed.Message.TrimEnd('.')}); no data was lost: run the command again, or "
+                + $"start the server",
                 failed);
         }
     }

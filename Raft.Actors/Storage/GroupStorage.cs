@@ -68,7 +68,7 @@ internal abstract class GroupStorage(string group, ServerId server) : IDisposabl
     /// The storage does not support conversion, or an I/O error occurred.
     /// </exception>
     public virtual bool ConvertTo(JournalKind kind) => throw new RaftConfigurationException(
-        $"{Place}: only a journal in a server's own directory can be converted, and not one in PostgreSQL");
+        $"{Place}: only a journal in a server's directory can be converted, not one in PostgreSQL");
 
     /// <inheritdoc />
     public abstract void Dispose();

@@ -114,13 +114,13 @@ internal static class JournalConversion
         {
             if (!written.MoveNext() || !written.Current.IsSameAs(row))
             {
-                throw new InvalidDataException($"{place} does not hold event {row.SequenceNr} as it was: look at the disk");
+                throw new InvalidDataException($"{place} does not contain an identical copy of event {row.SequenceNr}: check the disk");
             }
         }
 
         if (written.MoveNext())
         {
-            throw new InvalidDataException($"{place} holds event {written.Current.SequenceNr}, which nobody wrote");
+            throw new InvalidDataException($"{place} contains event {written.Current.SequenceNr}, which is not in the original journal");
         }
     }
 }

@@ -25,16 +25,16 @@ internal static class KeptJournal
         if (hasSql && hasSegments)
         {
             throw new RaftConfigurationException(
-                $"{directory} holds two journals, {Database} and {Segment.Pattern}, and only the one that this server wrote last "
-                + "has all that it has confirmed: take the other one away; if you do not know which, empty the directory, and "
-                + "the group fills the server up");
+                $"{directory} contains two journals, {Database} and {Segment.Pattern}, and only the one that this server "
+                + $"wrote last has everything it acknowledged: remove the other one; if you do not know which, empty the "
+                + $"directory and let the server catch up from the group");
         }
 
         var kept = hasSql ? JournalKind.Sql : hasSegments ? JournalKind.Segments : JournalKind.Auto;
         RaftSettings.Check(
             wanted == JournalKind.Auto || kept == JournalKind.Auto || kept == wanted, "raft.storage.journal", NameOf(wanted),
-            $"{directory} holds a journal of the other kind, which the server would forget; set it to auto or {NameOf(kept)}, "
-            + $"or convert the journal first (Raft.Host convert --to {NameOf(wanted)})");
+            $"{directory} contains a journal of the other kind, which the server would ignore; set it to auto or "
+            + $"{NameOf(kept)}, or convert the journal first (Raft.Host convert --to {NameOf(wanted)})");
         return wanted != JournalKind.Auto ? wanted : kept != JournalKind.Auto ? kept : JournalKind.Segments;
     }
 

@@ -26,9 +26,9 @@ internal static class KindMark
         if (In(Path.Combine(root, server.Group, server.ServerId.Value)) is { } kept && kept != server.Kind)
         {
             throw new RaftConfigurationException(
-                $"raft.storage.directory = '{root}': its '{server.Group}' is {kept.InWords()}, and this server runs "
-                + $"{server.Kind.InWords()}; give this one another name, and copy the data. "
-                + "Move that directory away only if the start that made it was the mistake");
+                $"raft.storage.directory = '{root}': the stored group '{server.Group}' is {kept.InWords()}, but this server "
+                + $"runs {server.Kind.InWords()}; give this group another name and copy the data. Move the directory away "
+                + $"only if it was created by mistake");
         }
     }
 }

@@ -101,7 +101,7 @@ public sealed class RaftStorage : IDisposable
             var server = own.WithFallback(RaftSettings.DefaultConfig()).GetString("raft.server-id") ?? string.Empty;
             RaftSettings.Check(
                 ServerId.IsValid(server), "raft.server-id", server,
-                $"give each server of the group an id of its own, 1 to {ServerId.MaxLength} characters out of A-Z a-z 0-9 . _ -");
+                $"give each server of the group a unique id of 1 to {ServerId.MaxLength} characters from A-Z a-z 0-9 . _ -");
             var settings = RaftStorageSettings.Read(own);
             return Open(settings, databases, group, new ServerId(server));
         }));
@@ -123,12 +123,12 @@ public sealed class RaftStorage : IDisposable
         ArgumentNullException.ThrowIfNull(settings);
         ArgumentNullException.ThrowIfNull(groups);
         settings.Validate();
-        RaftSettings.Check(!server.IsNone, "raft.server-id", string.Empty, "give each server an id of its own");
+        RaftSettings.Check(!server.IsNone, "raft.server-id", string.Empty, "give each server a unique id");
         return OpenAll(groups, (databases, group) =>
         {
             RaftSettings.Check(
                 ServerId.IsValid(group), "raft.group", group,
-                $"use 1 to {ServerId.MaxLength} characters out of A-Z a-z 0-9 . _ -");
+                $"use 1 to {ServerId.MaxLength} characters from A-Z a-z 0-9 . _ -");
             return Open(settings, databases, group, server);
         });
     }
@@ -138,9 +138,9 @@ public sealed class RaftStorage : IDisposable
         RaftStorageSettings settings, ServerId server, string group, bool isReadOnly, out GroupStorage opened)
     {
         settings.Validate();
-        RaftSettings.Check(!server.IsNone, "raft.server-id", string.Empty, "name the server");
+        RaftSettings.Check(!server.IsNone, "raft.server-id", string.Empty, "specify the server's id");
         RaftSettings.Check(
-            ServerId.IsValid(group), "raft.group", group, $"use 1 to {ServerId.MaxLength} characters out of A-Z a-z 0-9 . _ -");
+            ServerId.IsValid(group), "raft.group", group, $"use 1 to {ServerId.MaxLength} characters from A-Z a-z 0-9 . _ -");
         var databases = new Databases();
         opened = settings.Provider == StorageProvider.Postgres
             ? databases.For(Postgres).OpenPostgres(settings, group, server, isToExist: true)
@@ -279,7 +279,7 @@ public sealed class RaftStorage : IDisposable
 
             return opened.Count > 0
                 ? new RaftStorage(opened, databases)
-                : throw new ArgumentException("Name at least one group.", nameof(groups));
+                : throw new ArgumentException("Specify at least one group.", nameof(groups));
         }
         catch
         {

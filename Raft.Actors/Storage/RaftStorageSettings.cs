@@ -123,16 +123,16 @@ public sealed record RaftStorageSettings
             "raft.storage.journal", Journal, "use auto, sql or segments");
         RaftSettings.Check(
             Journal != JournalKind.Segments || Provider != StorageProvider.Postgres, "raft.storage.journal", "segments",
-            "they are files, and not in PostgreSQL; use them with raft.storage.provider = files");
+            "segment files cannot be stored in PostgreSQL; use them with raft.storage.provider = files");
         RaftSettings.Check(
             SegmentSize is >= 64 * 1024 and <= 1024 * 1024 * 1024, "raft.storage.segment-size", SegmentSize, "use 64KiB to 1GiB");
         RaftSettings.Check(
             Provider == StorageProvider.Postgres || !string.IsNullOrWhiteSpace(Directory), "raft.storage.directory", Directory,
-            "name a directory of a local disk that this process may write to");
+            "specify a directory on a local disk that this process can write to");
         RaftSettings.Check(
             Provider != StorageProvider.Postgres || !string.IsNullOrWhiteSpace(ConnectionString),
             "raft.storage.connection-string", string.Empty,
-            "the provider postgres needs one, such as Host=db;Database=raft;Username=raft;Password=secret");
+            "the postgres provider requires a connection string, such as Host=db;Database=raft;Username=raft;Password=secret");
         return this;
     }
 }

@@ -30,64 +30,65 @@ internal static class Instruments
     };
 
     public static Counter<long> LeaderChanges { get; } = Meter.CreateCounter<long>(
-        "raft.leader.changes", "{change}", "How often this server learned of a new leader, or became one.");
+        "raft.leader.changes", "{change}", "The number of leader changes that this server has seen, including its own election.");
 
     public static Counter<long> Elections { get; } = Meter.CreateCounter<long>(
-        "raft.elections", "{election}", "Elections that this server stood in, by result: won or lost.");
+        "raft.elections", "{election}", "The number of elections in which this server was a candidate, by result: won or lost.");
 
     public static Counter<long> NodeRestarts { get; } = Meter.CreateCounter<long>(
-        "raft.node.restarts", "{restart}", "How often the server's node failed and was started again in this process.");
+        "raft.node.restarts", "{restart}", "The number of times that the server's node failed and was restarted in this process.");
 
     public static Counter<long> ProposalsCommitted { get; } = Meter.CreateCounter<long>(
-        "raft.proposals.committed", "{proposal}", "Clients' proposals that this server committed as the leader.");
+        "raft.proposals.committed", "{proposal}", "The number of client proposals that this server committed as the leader.");
 
     public static Counter<long> ProposalsRefused { get; } = Meter.CreateCounter<long>(
-        "raft.proposals.refused", "{proposal}", "Clients' proposals that this server refused, by reason. They are not applied.");
+        "raft.proposals.refused", "{proposal}", "The number of client proposals that this server refused, by reason. They were not applied.");
 
     public static Counter<long> ProposalsLost { get; } = Meter.CreateCounter<long>(
         "raft.proposals.lost", "{proposal}",
-        "Clients' proposals whose outcome is unknown, because the leadership or the node ended before they were committed.");
+        "The number of client proposals whose outcome is unknown, because the leader stepped down or stopped before they were "
+            + "committed.");
 
     public static Histogram<double> CommitDuration { get; } = Meter.CreateHistogram(
-        "raft.commit.duration", "s", "From appending a proposal until it is committed: the oldest of each batch.",
+        "raft.commit.duration", "s", "The time from appending a proposal to committing it, for the oldest proposal of each batch.",
         advice: Moments);
 
     public static Histogram<double> JournalWriteDuration { get; } = Meter.CreateHistogram(
-        "raft.journal.write.duration", "s", "How long the journal takes to make a write durable.", advice: Moments);
+        "raft.journal.write.duration", "s", "The time that the journal takes to make a write durable.", advice: Moments);
 
     public static Histogram<int> JournalWriteBatch { get; } = Meter.CreateHistogram(
-        "raft.journal.write.batch", "{entry}", "Log entries in one write to the journal.", advice: Batches);
+        "raft.journal.write.batch", "{entry}", "The number of log entries per journal write.", advice: Batches);
 
     public static Histogram<double> ApplyDuration { get; } = Meter.CreateHistogram(
-        "raft.apply.duration", "s", "How long the state machine takes to apply a batch of commands.", advice: Moments);
+        "raft.apply.duration", "s", "The time that the state machine takes to apply a batch of commands.", advice: Moments);
 
     public static Histogram<int> ApplyBatch { get; } = Meter.CreateHistogram(
-        "raft.apply.batch", "{command}", "Commands in one batch for the state machine.", advice: Batches);
+        "raft.apply.batch", "{command}", "The number of commands per batch applied to the state machine.", advice: Batches);
 
     public static Histogram<double> RoundTrip { get; } = Meter.CreateHistogram(
-        "raft.replication.rtt", "s", "From sending a heartbeat to a follower until the leader handles the answer.",
+        "raft.replication.rtt", "s", "The time from sending a heartbeat to a follower until the leader handles the response.",
         advice: Moments);
 
     public static Histogram<double> SnapshotDuration { get; } = Meter.CreateHistogram(
-        "raft.snapshot.duration", "s", "How long a snapshot takes, by activity: taken here, or installed from the leader.",
+        "raft.snapshot.duration", "s", "The time to take a snapshot or to install one from the leader, by activity.",
         advice: LongWork);
 
     public static Counter<long> SnapshotFailures { get; } = Meter.CreateCounter<long>(
-        "raft.snapshot.failures", "{snapshot}", "Snapshots that could not be taken, sent or received. They are tried again.");
+        "raft.snapshot.failures", "{snapshot}", "The number of snapshots that could not be taken, sent or received. They are retried.");
 
     public static Counter<long> Repairs { get; } = Meter.CreateCounter<long>(
-        "raft.integrity.repairs", "{repair}", "How often this server replaced a damaged or outvoted state, snapshot or segment.");
+        "raft.integrity.repairs", "{repair}", "The number of times that this server replaced a damaged or diverged state, snapshot or segment.");
 
     public static ObservableGauge<int> IntegrityProblem { get; } = Gauge<int>(
-        "raft.integrity.problem", null, "1 if this server knows of damage or divergence that is not repaired yet, otherwise 0.",
+        "raft.integrity.problem", null, "1 if this server has detected damage or divergence that is not repaired yet, otherwise 0.",
         static server => server.Integrity.Problem is null ? 0 : 1);
 
     public static ObservableGauge<int> Isolated { get; } = Gauge<int>(
-        "raft.integrity.isolated", null, "1 if this server serves no client because its state is not trusted, otherwise 0.",
+        "raft.integrity.isolated", null, "1 if this server refuses clients because its state is not trusted, otherwise 0.",
         static server => server.Integrity.IsIsolated ? 1 : 0);
 
     public static ObservableGauge<long> CheckIndex { get; } = Gauge<long>(
-        "raft.integrity.check.index", null, "The log index of the last consistency check; 0 if there was none since the start.",
+        "raft.integrity.check.index", null, "The log index of the last consistency check, or 0 if there was none since startup.",
         static server => server.Integrity.LastCheck?.Index ?? 0);
 
     public static ObservableGauge<int> HasLeader { get; } = Gauge<int>(
@@ -95,54 +96,54 @@ internal static class Instruments
         static server => server.State.LeaderId.IsNone ? 0 : 1);
 
     public static ObservableGauge<int> IsLeader { get; } = Gauge<int>(
-        "raft.is_leader", null, "1 if this server leads, otherwise 0.", static server => server.IsLeader ? 1 : 0);
+        "raft.is_leader", null, "1 if this server is the leader, otherwise 0.", static server => server.IsLeader ? 1 : 0);
 
     public static ObservableGauge<long> Term { get; } = Gauge<long>(
-        "raft.term", null, "The server's term.", static server => server.State.Term);
+        "raft.term", null, "The server's current term.", static server => server.State.Term);
 
     public static ObservableGauge<long> CommitIndex { get; } = Gauge<long>(
-        "raft.commit.index", null, "The last log entry that this server knows to be committed.",
+        "raft.commit.index", null, "The index of the last log entry that this server knows to be committed.",
         static server => server.CommitIndex);
 
     public static ObservableGauge<long> ApplyIndex { get; } = Gauge<long>(
-        "raft.apply.index", null, "The last log entry that the server's state machine has applied.",
+        "raft.apply.index", null, "The index of the last log entry that the server's state machine has applied.",
         static server => server.LastApplied);
 
     public static ObservableGauge<int> ProposalsPending { get; } = Gauge<int>(
-        "raft.proposals.pending", "{proposal}", "Proposals that this server took in as the leader and has not applied yet.",
+        "raft.proposals.pending", "{proposal}", "The number of proposals that this server accepted as the leader and has not applied yet.",
         static server => server.ProposalsPending);
 
     public static ObservableGauge<int> MailboxLength { get; } = Gauge<int>(
-        "raft.mailbox.length", "{message}", "Messages that wait for the server's node.",
+        "raft.mailbox.length", "{message}", "The number of messages in the mailbox of the server's node.",
         static server => server.MailboxLength);
 
     public static ObservableGauge<int> Voters { get; } = Gauge<int>(
-        "raft.voters.configured", "{server}", "On the leader: the servers that vote.",
+        "raft.voters.configured", "{server}", "The number of voters in the configuration. Reported by the leader only.",
         static server => server.IsLeader ? server.State.Configuration.Voters.Length : null);
 
     public static ObservableGauge<int> ReachableVoters { get; } = Gauge<int>(
-        "raft.voters.reachable", "{server}", "On the leader: the voters that answer it, itself included.",
+        "raft.voters.reachable", "{server}", "The number of voters that respond to the leader, including the leader. Reported by the leader only.",
         static server => server.IsLeader ? server.ReachableVoters : null);
 
     public static ObservableGauge<long> SnapshotSize { get; } = Gauge<long>(
         "raft.snapshot.size", "By", "The size of the server's newest snapshot.", static server => server.Snapshot?.Bytes);
 
     public static ObservableGauge<double> SnapshotAge { get; } = Gauge<double>(
-        "raft.snapshot.age", "s", "The time since the newest snapshot was complete, or since the node read of it in its journal.",
+        "raft.snapshot.age", "s", "The time since the newest snapshot was completed, or since the node recovered it from its journal.",
         static server => server.AgeOf(server.Snapshot?.At));
 
     public static ObservableGauge<long> FollowerLag { get; } = Meter.CreateObservableGauge(
         "raft.follower.lag",
         static () => MeasuredServers.All.SelectMany(static server => server.Followers.Select(
             follower => new Measurement<long>(follower.Lag, server.TagsWith("peer", follower.Id.Value)))),
-        "{entry}", "On the leader: the log entries that a follower does not hold durably yet.");
+        "{entry}", "The number of log entries that a follower has not yet stored durably. Reported by the leader only.");
 
     public static ObservableGauge<double> LastContact { get; } = Meter.CreateObservableGauge(
         "raft.follower.last_contact",
         static () => MeasuredServers.All.SelectMany(static server => server.Followers.Select(
             follower => new Measurement<double>(
                 server.AgeOf(follower.LastContact) ?? 0, server.TagsWith("peer", follower.Id.Value)))),
-        "s", "On the leader: the time since the latest heartbeat was sent that a follower has answered.");
+        "s", "The time since the leader sent the last heartbeat that a follower acknowledged. Reported by the leader only.");
 
     /// <summary>The counters whose only tags are the group and the server.</summary>
     public static ImmutableArray<Counter<long>> Counters { get; } =

@@ -74,7 +74,7 @@ internal sealed class ChangesActor(ChangeFeed feed, WatchSettings settings) : Un
     {
         if (read.From <= 0)
         {
-            Sender.Tell(new InvalidRequest($"{read.From} is no log index"), Self);
+            Sender.Tell(new InvalidRequest($"{read.From} is not a valid log index"), Self);
             return;
         }
 

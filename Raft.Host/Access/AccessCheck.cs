@@ -31,13 +31,13 @@ internal sealed class AccessCheck(UserList users)
             : null;
         return user is null
             ? new Refusal(IsKnown: false, hasToken
-                ? "this token is no user's (host.http.users)"
-                : "say who you are: Authorization: Bearer TOKEN, or a client certificate (host.http.users)")
+                ? "the token does not match any user (host.http.users)"
+                : "authentication required: send Authorization: Bearer TOKEN, or a client certificate (host.http.users)")
             : user.Role < needed
                 ? new Refusal(
                     IsKnown: true,
-                    $"'{user.Name}' has the role {Word(user.Role)} (host.http.users.{user.Name}.role), "
-                        + $"and this takes {Word(needed)}")
+                    $"'{user.Name}' has the role {Word(user.Role)} (host.http.users.{user.Name}.role), but this request "
+                        + $"requires {Word(needed)}")
                 : null;
     }
 

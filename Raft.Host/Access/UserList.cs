@@ -61,7 +61,7 @@ internal sealed class UserList(ImmutableArray<User> users)
         if (!ServerId.IsValid(name) || !value.IsObject())
         {
             throw new RaftConfigurationException(
-                $"{Section}.{name}: use a name out of A-Z a-z 0-9 . _ - and {{ role = read, token = \"…\" }}");
+                $"{Section}.{name}: use a name made of A-Z a-z 0-9 . _ - and {{ role = read, token = \"…\" }}");
         }
 
         var parts = value.GetObject().Items;
@@ -95,7 +95,8 @@ internal sealed class UserList(ImmutableArray<User> users)
             catch (Exception unreadable) when (unreadable is IOException or UnauthorizedAccessException)
             {
                 throw new RaftConfigurationException(
-                    $"{Section}.{name}.token-file = '{file.GetString()}': it cannot be read: {unreadable.Message}", unreadable);
+                    $"{Section}.{name}.token-file = '{file.GetString()}': failed to read the file: "
+                        + $"{unreadable.Message}", unreadable);
             }
         }
 
@@ -112,14 +113,14 @@ internal sealed class UserList(ImmutableArray<User> users)
                 && written == hash.Length && hex.Length == 2 * hash.Length
                     ? [.. hash]
                     : throw new RaftConfigurationException(
-                        $"{Section}.{name}: after '{HashPrefix}' a token has 64 digits, as sha256sum prints them");
+                        $"{Section}.{name}: '{HashPrefix}' must be followed by 64 hexadecimal digits, as printed by sha256sum");
         }
 
         return token.Length >= ShortestToken
             ? Hash(token)
             : throw new RaftConfigurationException(
-                $"{Section}.{name}: the token has {token.Length} characters; use {ShortestToken} or more that nobody guesses, "
-                + "as from: openssl rand -hex 32");
+                $"{Section}.{name}: the token has {token.Length} characters; use at least {ShortestToken} random characters, "
+                + $"for example from: openssl rand -hex 32");
     }
 
     private static ImmutableArray<byte> Hash(string token) => [.. SHA256.HashData(Encoding.UTF8.GetBytes(token))];

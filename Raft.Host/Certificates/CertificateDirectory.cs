@@ -36,16 +36,16 @@ internal sealed class CertificateDirectory(string directory, string authorityDir
         if (isNew && File.Exists(AuthorityFile))
         {
             throw new HostStartException(
-                $"'{AuthorityFile}' exists, but its key '{AuthorityKey}' is missing; say where it is (--authority), "
-                + "or use another --out");
+                $"'{AuthorityFile}' exists, but its key '{AuthorityKey}' is missing; pass the key's directory with "
+                + $"--authority, or use another --out");
         }
 
         if (hasKey != hasCertificate)
         {
             throw new HostStartException(
-                $"'{(hasKey ? AuthorityCertificate : AuthorityKey)}' is missing, "
-                + $"but '{(hasKey ? AuthorityKey : AuthorityCertificate)}' exists; bring the missing file back, "
-                + "or use another --authority");
+                $"'{(hasKey ? AuthorityCertificate : AuthorityKey)}' is missing, but "
+                + $"'{(hasKey ? AuthorityKey : AuthorityCertificate)}' exists; restore the missing file, or use another "
+                + $"--authority");
         }
 
         X509Certificate2 authority;
@@ -70,7 +70,8 @@ internal sealed class CertificateDirectory(string directory, string authorityDir
         else if (!File.ReadAllText(AuthorityFile).Contains(pem.Trim(), StringComparison.Ordinal))
         {
             throw new HostStartException(
-                $"'{AuthorityFile}' does not hold the authority '{AuthorityCertificate}'; use another --out or --authority");
+                $"'{AuthorityFile}' does not contain the CA certificate '{AuthorityCertificate}'; use another --out or "
+                    + $"--authority");
         }
 
         return authority;
@@ -104,7 +105,8 @@ internal sealed class CertificateDirectory(string directory, string authorityDir
         catch (CryptographicException malformed)
         {
             throw new HostStartException(
-                $"'{AuthorityCertificate}' and '{AuthorityKey}' are not an authority made by this command: {malformed.Message}",
+                $"'{AuthorityCertificate}' and '{AuthorityKey}' are not a certificate authority created by this command: "
+                    + $"{malformed.Message}",
                 malformed);
         }
     }

@@ -31,8 +31,8 @@ internal sealed record CertificateOwner(string Name, bool IsServer, ImmutableArr
         if (!ServerId.IsValid(name) || name is "authority" or "." or "..")
         {
             throw new FormatException(
-                $"{option}: '{name}' is not a name; "
-                + $"use 1 to {ServerId.MaxLength} characters out of A-Z a-z 0-9 . _ -, not 'authority'");
+                $"{option}: '{name}' is not a valid name; use 1 to {ServerId.MaxLength} characters from A-Z a-z 0-9 . _ -, "
+                + $"other than 'authority'");
         }
 
         return hosts.FirstOrDefault(static host => !IsHost(host)) is { } wrong

@@ -53,12 +53,12 @@ internal sealed class AllGroups(ImmutableArray<Uri> urls, TimeSpan patience) : I
         var open = outcomes.Count(static group => group.Value!["error"] is not null);
         if (open > 0)
         {
-            await parsed.Error().WriteLineAsync($"{open} of {groups.Length} groups are not done; repeat the command");
+            await parsed.Error().WriteLineAsync($"the change is incomplete in {open} of {groups.Length} groups; repeat the command");
         }
 
         if (outcomes.All(static group => (string?)group.Value!["outcome"] == NoMember))
         {
-            await parsed.Error().WriteLineAsync("no group had such a member; unless you have removed it before, check its id");
+            await parsed.Error().WriteLineAsync("the server is not a member of any group; unless it was removed earlier, check its id");
         }
 
         return open > 0 ? ExitCode.Failure : ExitCode.Success;
@@ -85,7 +85,7 @@ internal sealed class AllGroups(ImmutableArray<Uri> urls, TimeSpan patience) : I
     private async Task<string[]> GroupsAsync(CancellationToken cancellation)
     {
         var (isSuccess, status) = await AskAsync(HttpMethod.Get, "status", cancellation);
-        return !isSuccess ? throw new HttpRequestException($"the server does not name its groups: {status["error"]}")
+        return !isSuccess ? throw new HttpRequestException($"the server failed to list its groups: {status["error"]}")
             : status["groups"] is JsonArray several ? [.. several.GetValues<string>()]
             : [(string)status["group"]!];
     }
@@ -96,6 +96,6 @@ internal sealed class AllGroups(ImmutableArray<Uri> urls, TimeSpan patience) : I
         var text = await answer.Content.ReadAsStringAsync(cancellation);
         return answer.Content.Headers.ContentType?.MediaType == "application/json" && JsonNode.Parse(text) is JsonObject body
             ? (answer.IsSuccessStatusCode, body)
-            : throw new HttpRequestException($"{answer.RequestMessage?.RequestUri} gives {(int)answer.StatusCode}: {text}");
+            : throw new HttpRequestException($"{answer.RequestMessage?.RequestUri} returned {(int)answer.StatusCode}: {text}");
     }
 }

@@ -19,14 +19,14 @@ internal static class CertificatesCommand
 
     public static Command Create()
     {
-        var into = CommandParts.Filled<string>("--out", "The directory to write to");
-        var authority = CommandParts.Filled<string>("--authority", "Keep the authority's key in this other directory");
+        var into = CommandParts.Filled<string>("--out", "The output directory");
+        var authority = CommandParts.Filled<string>("--authority", "Store the certificate authority's private key in this separate directory");
         var servers = CommandParts.Filled<string[]>("--servers", "n1=HOST,n2=HOST+ADDRESS,...");
         var clients = CommandParts.Filled<string[]>("--clients", "app=HOST,...");
-        var groups = CommandParts.Filled<string[]>("--group", "The groups in which they are: kv,locks,... Default: kv");
-        var days = CommandParts.Number("--days", $"For how many days they are valid. Default: {DefaultDays}", 1, 3650);
-        var renew = new Option<bool>("--renew") { Description = "Replace the certificates that you name" };
-        var command = new Command("certificates", "Make the group's authority, and the certificates that are missing")
+        var groups = CommandParts.Filled<string[]>("--group", "The groups that they belong to: kv,locks,... Default: kv");
+        var days = CommandParts.Number("--days", $"Validity period in days. Default: {DefaultDays}", 1, 3650);
+        var renew = new Option<bool>("--renew") { Description = "Replace the existing certificates of the named servers and clients" };
+        var command = new Command("certificates", "Create the group's certificate authority and any missing certificates")
         {
             into, authority, servers, clients, groups, days, renew,
         };
@@ -36,8 +36,8 @@ internal static class CertificatesCommand
             if (parsed.GetValue(into) is not { } directory || owners.IsEmpty)
             {
                 throw new UsageException(
-                    "certificates needs --out DIR, and --servers n1=host1,n2=host2,… or --clients app=host,…; "
-                    + "the hosts are the names or addresses by which the others reach them");
+                    "certificates needs --out DIR, and --servers n1=host1,n2=host2,… or --clients app=host,…; each host is a "
+                    + "name or address at which peers reach that server or client");
             }
 
             var arguments = new Arguments(
@@ -55,7 +55,7 @@ internal static class CertificatesCommand
     [
         .. lists.SelectMany(static list => list.Split(',', StringSplitOptions.TrimEntries)).Distinct().DefaultIfEmpty("kv")
             .Select(static name => ServerId.IsValid(name) ? name : throw new UsageException(
-                $"--group '{name}' is not a group's name; use 1 to {ServerId.MaxLength} characters out of A-Z a-z 0-9 . _ -")),
+                $"--group '{name}' is not a valid group name; use 1 to {ServerId.MaxLength} characters from A-Z a-z 0-9 . _ -")),
     ];
 
     private static ImmutableArray<CertificateOwner> Owners(string[] servers, string[] clients)
@@ -69,7 +69,7 @@ internal static class CertificatesCommand
             ];
             var names = owners.GroupBy(static owner => owner.Name, StringComparer.OrdinalIgnoreCase);
             return names.FirstOrDefault(static same => same.Count() > 1) is { } twice
-                ? throw new UsageException($"'{twice.Key}' is named twice; give each server and client a name of its own")
+                ? throw new UsageException($"'{twice.Key}' is named twice; give each server and client a unique name")
                 : owners;
         }
         catch (FormatException wrong)
@@ -89,8 +89,8 @@ internal static class CertificatesCommand
             if (isNew)
             {
                 await output.WriteLineAsync(
-                    $"made the authority of group {string.Join(" and ", arguments.Groups)}; "
-                    + $"keep {arguments.AuthorityDirectory} away from the servers, and back it up");
+                    $"created the certificate authority of group {string.Join(" and ", arguments.Groups)}; back up "
+                    + $"{arguments.AuthorityDirectory}, and do not copy it to the servers");
             }
 
             foreach (var owner in arguments.Owners)
@@ -99,9 +99,9 @@ internal static class CertificatesCommand
                 {
                     var missing = string.Join(", ", arguments.Groups.Where(group => !Names(directory.Pfx(owner), group, owner)));
                     await output.WriteLineAsync(
-                        $"{owner.Name} already has a certificate ({directory.Pfx(owner)}), which stays"
-                        + (missing.Length > 0 ? $" and does not name it in {missing}" : "")
-                        + "; --renew makes a new one");
+                        $"{owner.Name} already has a certificate ({directory.Pfx(owner)}), which was kept"
+                        + (missing.Length > 0 ? $" and is not valid for {missing}" : "")
+                        + "; --renew replaces it");
                     continue;
                 }
 
@@ -109,14 +109,13 @@ internal static class CertificatesCommand
                 directory.Write(owner, certificate);
                 await output.WriteLineAsync(string.Create(
                     CultureInfo.InvariantCulture,
-                    $"made {directory.Pfx(owner)}: {string.Join(", ", arguments.Groups.Select(owner.Uri))}, "
-                    + $"for {string.Join(", ", owner.Hosts)}, "
-                    + $"until {certificate.NotAfter.ToUniversalTime():yyyy-MM-dd}"));
+                    $"created {directory.Pfx(owner)}: {string.Join(", ", arguments.Groups.Select(owner.Uri))}, for "
+                    + $"{string.Join(", ", owner.Hosts)}, valid until {certificate.NotAfter.ToUniversalTime():yyyy-MM-dd}"));
             }
 
             await output.WriteLineAsync(
-                $"give each its own directory and {directory.AuthorityFile}: "
-                + "RAFT_TLS_CERTIFICATE=…/n1.pfx RAFT_TLS_AUTHORITY=…/authority.pem (docs/protect.md, Certificates)");
+                $"give each server and client its own directory and {directory.AuthorityFile}: RAFT_TLS_CERTIFICATE=…/n1.pfx "
+                + $"RAFT_TLS_AUTHORITY=…/authority.pem (docs/protect.md, Certificates)");
             return ExitCode.Success;
         }
         catch (CryptographicException refused)

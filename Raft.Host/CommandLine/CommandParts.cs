@@ -10,9 +10,9 @@ internal sealed class UsageException(string message, Exception? cause = null) : 
 internal static class CommandParts
 {
     public static Option<string[]> ConfigFiles() =>
-        Filled<string[]>("--config", "A HOCON file; you may give several, and a later one wins");
+        Filled<string[]>("--config", "A HOCON file; may be repeated, and later files override earlier ones");
 
-    public static Option<bool> Yes() => new("--yes") { Description = "Do it; without it, only say what it would do" };
+    public static Option<bool> Yes() => new("--yes") { Description = "Apply the change; without this option, only print what would be done" };
 
     /// <summary>Creates an option that rejects an empty value, which is what an unset shell variable expands to.</summary>
     public static Option<T> Filled<T>(string name, string description)
@@ -37,7 +37,7 @@ internal static class CommandParts
             var text = result.Tokens[0].Value;
             if (!long.TryParse(text, CultureInfo.InvariantCulture, out var number) || number < least || number > most)
             {
-                result.AddError($"{name} '{text}' is not a number from {least} {(most == long.MaxValue ? "on" : $"to {most}")}");
+                result.AddError($"{name} '{text}' is not a number from {least} {(most == long.MaxValue ? "upward" : $"to {most}")}");
             }
 
             return number;

@@ -98,7 +98,7 @@ internal sealed class CommandSet
 
         if (_root.Options.OfType<VersionOption>().Any(version => parsed.GetResult(version) is { Implicit: false }))
         {
-            throw new UsageException("--version goes with nothing else");
+            throw new UsageException("--version cannot be combined with other arguments");
         }
 
         // The parser treats an unknown option as an argument, so "snapshot export --yes" would write a file of that name.
@@ -111,7 +111,7 @@ internal sealed class CommandSet
             unknown = _options.Urls.Name;
         }
 
-        return unknown is null ? parsed : throw new UsageException($"the option '{unknown}' is unknown here");
+        return unknown is null ? parsed : throw new UsageException($"the option '{unknown}' is unknown for this command");
     }
 
     private async Task<int> InvokeAsync(ParseResult parsed, TextWriter output, TextWriter error)
@@ -129,8 +129,8 @@ internal sealed class CommandSet
         if (parsed.Action is HelpAction && command == _root)
         {
             await output.WriteLineAsync($"""
-                Commands that ask a running server show RAFT_HTTP_TOKEN or the certificate RAFT_TLS_CERTIFICATE, and trust
-                RAFT_TLS_AUTHORITY. Exit codes: 0 done as asked, 1 could not start or failed, 2 the command line makes no sense.
+                Commands that contact a running server authenticate with RAFT_HTTP_TOKEN or the certificate RAFT_TLS_CERTIFICATE,
+                and trust RAFT_TLS_AUTHORITY. Exit codes: 0 success, 1 failure, 2 invalid command line.
                 {string.Join(Environment.NewLine, MoreHelp)}
                 """);
         }

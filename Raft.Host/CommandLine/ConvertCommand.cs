@@ -15,7 +15,7 @@ internal static class ConvertCommand
         var kind = new Option<string>("--to") { Description = "segments (append-only files) or sql (SQLite)", Required = true };
         kind.AcceptOnlyFromAmong("segments", "sql");
         return StoppedServerCommand.Create(
-            new("convert", "Have a stopped server keep its journal in another way, with all that is in it") { kind },
+            new("convert", "Convert a stopped server's journal to another storage format") { kind },
             environment,
             (parsed, config) => RunAsync(config, parsed.GetRequiredValue(kind), parsed.Output()));
     }
@@ -28,13 +28,14 @@ internal static class ConvertCommand
         var isConverted = server.ConvertTo(kind, report);
         await output.WriteLineAsync(string.Create(
             CultureInfo.InvariantCulture,
-            $"{server.Server} of group {server.Group} {(isConverted ? "now has" : "already has")} a journal of the kind "
-            + $"{name}: {report.Events} events, the log up to entry {report.LastIndex}"));
+            $"{server.Server} of group {server.Group} {(isConverted ? "now has" : "already has")} a journal in the format "
+            + $"{name}: {report.Events} events, last log index {report.LastIndex}"));
         var configured = RaftStorageSettings.Create(config).Journal;
         if (configured != JournalKind.Auto && configured != kind)
         {
             await output.WriteLineAsync(
-                $"before you start it, set raft.storage.journal to {name} or auto: its configuration asks for the other");
+                $"before you start the server, set raft.storage.journal to {name} or auto: it is configured for the other "
+                    + $"format");
         }
 
         return ExitCode.Success;

@@ -14,7 +14,7 @@ internal static class HealthCheckCommand
     {
         var server = new Argument<string?>("url")
         {
-            Description = "The server; without it, the one that this environment starts",
+            Description = "The server's URL. Default: the server configured by the environment variables",
             Arity = ArgumentArity.ZeroOrOne,
         };
         return new Command("healthcheck", "Exit with 0 if a server is ready, otherwise with 1") { server }
@@ -44,11 +44,11 @@ internal static class HealthCheckCommand
             }
 
             var body = await response.Content.ReadAsStringAsync();
-            await error.WriteLineAsync(OneLine.Of($"{target} answers {(int)response.StatusCode}: {body}"));
+            await error.WriteLineAsync(OneLine.Of($"{target} returned {(int)response.StatusCode}: {body}"));
         }
         catch (Exception failure) when (failure is HttpRequestException or TaskCanceledException)
         {
-            await error.WriteLineAsync(OneLine.Of($"{target} does not answer: {failure.GetBaseException().Message}"));
+            await error.WriteLineAsync(OneLine.Of($"{target} did not respond: {failure.GetBaseException().Message}"));
         }
 
         return ExitCode.Failure;

@@ -17,10 +17,10 @@ internal static class HostCommand
         var files = CommandParts.ConfigFiles();
         var insecure = new Option<bool>("--insecure")
         {
-            Description = "Allow listening beyond this machine without TLS. Everyone who reaches the ports can then read and "
-                + "change all data (host.insecure = on)",
+            Description = "Allow listening on non-loopback addresses without TLS. Anyone who can reach the ports can then "
+                + "read and change all data (host.insecure = on)",
         };
-        var dev = new Command("dev", "Run three servers in this process: HTTP at 127.0.0.1:8080 to 8082, data below ./data")
+        var dev = new Command("dev", "Run three servers in this process: HTTP on 127.0.0.1:8080 to 8082, data in ./data")
         {
             files, insecure,
         };
@@ -34,7 +34,7 @@ internal static class HostCommand
         foreach (var unknown in EnvironmentOverrides.Unknown(environment))
         {
             await Console.Error.WriteLineAsync(
-                $"the environment variable {unknown} is unknown and ignored (--help lists those that are known)");
+                $"ignored the unknown environment variable {unknown} (--help lists the supported ones)");
         }
 
         var config = NodeConfiguration.WithFiles(NodeConfiguration.Defaults(), files);
@@ -109,8 +109,8 @@ internal static class HostCommand
             if (patience.IsCompleted)
             {
                 await Console.Error.WriteLineAsync(
-                    $"there is no leader after {LeaderPatience.TotalSeconds:0} s; "
-                    + "is a majority of the servers running? Still waiting.");
+                    $"no leader was elected within {LeaderPatience.TotalSeconds:0} s; is a majority of the servers running? "
+                    + $"Still waiting.");
                 patience = Task.Delay(Timeout.InfiniteTimeSpan);
             }
 

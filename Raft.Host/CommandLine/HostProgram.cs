@@ -15,7 +15,7 @@ internal static class HostProgram
         string[] arguments, IReadOnlyDictionary<string, string> environment, TextWriter output, TextWriter error)
     {
         var commands = new CommandSet(
-            "A key-value store that is replicated by Raft over Akka.NET and served over HTTP. Without a command: dev.",
+            "A key-value store that is replicated by Raft over Akka.NET and served over HTTP. The default command is dev.",
             environment,
             [.. HostCommand.Create(environment), HealthCheckCommand.Create(environment)])
         {

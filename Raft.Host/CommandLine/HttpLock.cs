@@ -68,7 +68,7 @@ internal sealed class HttpLock(HttpClient client, ImmutableArray<Uri> urls, stri
                 || (isOver && (status == HttpStatusCode.Conflict || round >= urls.Length)))
             {
                 await ReleaseAsync();
-                return status == HttpStatusCode.OK ? $"the group gave '{name}' too late to be of use" : body;
+                return status == HttpStatusCode.OK ? $"the lock '{name}' was granted too late to be usable" : body;
             }
 
             await Task.Delay(status == HttpStatusCode.Conflict ? TimeSpan.Zero : Pause);
@@ -81,7 +81,7 @@ internal sealed class HttpLock(HttpClient client, ImmutableArray<Uri> urls, stri
     public async Task<string> RenewAsync(CancellationToken ended)
     {
         var pause = _settings.RenewEvery;
-        var reason = "nobody answered in time";
+        var reason = "no server responded in time";
         while (Left > TimeSpan.Zero && !ended.IsCancellationRequested)
         {
             // WhenAny completes without throwing if the delay is cancelled.
@@ -100,7 +100,7 @@ internal sealed class HttpLock(HttpClient client, ImmutableArray<Uri> urls, stri
             (pause, reason) = status == HttpStatusCode.OK ? (_settings.RenewEvery, reason) : (Pause, body);
         }
 
-        return $"the lock '{name}' could not be renewed: {reason}";
+        return $"failed to renew the lock '{name}': {reason}";
     }
 
     /// <summary>
@@ -160,7 +160,7 @@ internal sealed class HttpLock(HttpClient client, ImmutableArray<Uri> urls, stri
         catch (Exception failure) when (failure is HttpRequestException or OperationCanceledException)
         {
             _next++;
-            return (null, $"{urls[(_next - 1) % urls.Length]} does not answer: {failure.GetBaseException().Message}");
+            return (null, $"{urls[(_next - 1) % urls.Length]} did not respond: {failure.GetBaseException().Message}");
         }
     }
 

@@ -12,9 +12,9 @@ internal static class InspectCommand
     {
         var from = CommandParts.Number("--from", "The first index to list", least: 1);
         var to = CommandParts.Number("--to", "The last index to list", least: 1);
-        var last = CommandParts.Number("--last", "List only so many entries, the last ones", least: 1);
+        var last = CommandParts.Number("--last", "List only this many entries, from the end", least: 1);
         return StoppedServerCommand.Create(
-            new("inspect", "Print term, vote, configuration and log of a stopped server") { from, to, last, asJson },
+            new("inspect", "Print the term, vote, configuration and log of a stopped server") { from, to, last, asJson },
             environment,
             (parsed, config) => RunAsync(
                 config,
@@ -47,8 +47,8 @@ internal static class InspectCommand
         {
             await error.WriteLineAsync(string.Create(
                 CultureInfo.InvariantCulture,
-                $"the journal is damaged ({report.Problems.Length} problems): "
-                + $"a server that starts from it takes no part in its group"));
+                $"the journal is damaged ({report.Problems.Length} problems): a server that starts from it will not "
+                + $"participate in its group"));
             return ExitCode.Failure;
         }
 

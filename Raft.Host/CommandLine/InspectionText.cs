@@ -29,7 +29,7 @@ internal static class InspectionText
         }
         else
         {
-            Line(output, $"log             {report.Entries[0].Index} to {report.LastIndex}, the last of term {report.LastTerm}");
+            Line(output, $"log             {report.Entries[0].Index} to {report.LastIndex}, last term {report.LastTerm}");
         }
 
         foreach (var configuration in report.Configurations)
@@ -41,7 +41,7 @@ internal static class InspectionText
         {
             Line(
                 output,
-                $"STAYS OUT       {broken.Reason}; up to entry {broken.CommitIndex} was known to be committed (readmit)");
+                $"SAFETY VIOLATED {broken.Reason}; the known commit index was {broken.CommitIndex} (see readmit)");
         }
 
         foreach (var problem in report.Problems)
@@ -61,7 +61,7 @@ internal static class InspectionText
         }
 
         output.WriteLine();
-        const string Appended = "appended (by its leader's clock)";
+        const string Appended = "appended (leader's clock)";
         Line(output, $"{"index",10} {"term",10} {"kind",-13} {"bytes",8} {"event",8}  {Appended,-33}command");
         foreach (var entry in entries)
         {

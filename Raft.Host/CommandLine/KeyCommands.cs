@@ -18,17 +18,17 @@ internal static class KeyCommands
         var key = new Argument<string>("key");
         var value = new Argument<string?>("value")
         {
-            Description = "Without it, standard input",
+            Description = "The value. Default: read from standard input",
             Arity = ArgumentArity.ZeroOrOne,
         };
         var expected = new Option<string?>("--expect") { Description = "Only if the key has this value" };
         var prefix = new Argument<string>("prefix")
         {
-            Description = "What the keys begin with",
+            Description = "The key prefix",
             DefaultValueFactory = static _ => string.Empty,
         };
 
-        var get = new Command("get", "Print a key's value, as it is") { key };
+        var get = new Command("get", "Print a key's raw value") { key };
         get.SetAction((parsed, cancellation) => CopyAsync(options, parsed, $"kv?key={parsed.Escaped(key)}", cancellation));
         yield return get;
 
@@ -51,11 +51,11 @@ internal static class KeyCommands
         list.SetAction((parsed, cancellation) => ListAsync(options, parsed, parsed.Escaped(prefix), cancellation));
         yield return list;
 
-        var watch = new Command("watch", "Print each change from now on, until Ctrl-C; --json: values in base64") { prefix };
+        var watch = new Command("watch", "Print changes as they happen, until Ctrl-C; --json: values in base64") { prefix };
         watch.SetAction((parsed, cancellation) => WatchAsync(options, parsed, parsed.Escaped(prefix), cancellation));
         yield return watch;
 
-        yield return options.Requesting(new("locks", "Show who has a lock, and who waits for it") { key }, parsed =>
+        yield return options.Requesting(new("locks", "Show a lock's holders and waiters") { key }, parsed =>
             (HttpMethod.Get, $"locks/{parsed.Escaped(key)}"));
     }
 
@@ -158,7 +158,7 @@ internal static class KeyCommands
             return ExitCode.Success;
         }
 
-        await error.WriteLineAsync("the server ended the watch; changes from now on are missed until you watch again");
+        await error.WriteLineAsync("the server closed the watch; further changes are missed until you watch again");
         return ExitCode.Failure;
     }
 

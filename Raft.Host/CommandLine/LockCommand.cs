@@ -14,16 +14,16 @@ internal static class LockCommand
 
     public static Command Create(ServerOptions options)
     {
-        var name = new Argument<string>("name") { Description = "The lock, in a group that gives out locks (host.lock-groups)" };
+        var name = new Argument<string>("name") { Description = "The lock's name, in a lock group (host.lock-groups)" };
         var guarded = new Argument<string[]>("command")
         {
-            Description = "After --: the command with its arguments. RAFT_LOCK_TOKEN has the fencing token",
+            Description = "After --: the command and its arguments. RAFT_LOCK_TOKEN contains the fencing token",
             Arity = ArgumentArity.OneOrMore,
         };
-        var wait = CommandParts.Number("--wait", "For how many seconds to wait for the lock. Default: 0", 0, int.MaxValue);
+        var wait = CommandParts.Number("--wait", "Seconds to wait for the lock. Default: 0", 0, int.MaxValue);
         var ttl = CommandParts.Number(
-            "--ttl", $"After how many seconds others get it if this machine dies. Default: {DefaultTimeToLive}", 1, int.MaxValue);
-        var command = new Command(Name, "NAME -- COMMAND: run a command while this machine has a lock; kill it if that is lost")
+            "--ttl", $"Seconds until the lock expires if this machine fails. Default: {DefaultTimeToLive}", 1, int.MaxValue);
+        var command = new Command(Name, "NAME -- COMMAND: run a command while holding a lock; kill it if the lock is lost")
         {
             name, guarded, wait, ttl,
         };
@@ -62,7 +62,7 @@ internal static class LockCommand
         }
         catch (System.ComponentModel.Win32Exception failure)
         {
-            await error.WriteLineAsync(OneLine.Of($"{command[0]} cannot be started: {failure.Message}"));
+            await error.WriteLineAsync(OneLine.Of($"failed to start {command[0]}: {failure.Message}"));
             return ExitCode.Failure;
         }
 

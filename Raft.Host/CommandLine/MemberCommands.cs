@@ -10,26 +10,26 @@ internal static class MemberCommands
     {
         var force = new Option<bool>("--force")
         {
-            Description = "Even if nobody answers at the address, if the remaining servers could commit nothing, "
-                + "or if the server still holds replicas of partitions",
+            Description = "Proceed even if the address is unreachable, the remaining servers would have no quorum, or the "
+                + "server still holds partition replicas",
         };
-        var previous = CommandParts.Number("--previous", "Only if the configuration of this index is in force", least: 0);
+        var previous = CommandParts.Number("--previous", "Only if the current configuration has this index", least: 0);
         var id = new Argument<string>("id") { Description = "A server's id, such as n4" };
-        var address = new Argument<string>("address") { Description = "Where the others reach it, HOST:PORT" };
-        var isNonvoter = new Option<bool>("--nonvoter") { Description = "Without a vote" };
-        var inAllGroups = new Option<bool>("--all-groups") { Description = "In each group of the process; you may repeat it" };
+        var address = new Argument<string>("address") { Description = "The address at which peers reach the server, HOST:PORT" };
+        var isNonvoter = new Option<bool>("--nonvoter") { Description = "Add the server as a nonvoter" };
+        var inAllGroups = new Option<bool>("--all-groups") { Description = "Apply the change to every group of the process; safe to repeat" };
         var member = new Command("member", "Show and change the members")
         {
             options.Requesting(new("list", "Show the members"), List),
-            Changing(new("add", "Add a server that runs") { id, address, isNonvoter, previous, force }, parsed => (
+            Changing(new("add", "Add a running server") { id, address, isNonvoter, previous, force }, parsed => (
                 HttpMethod.Put,
                 $"members/{parsed.Escaped(id)}?address={parsed.Escaped(address)}"
                     + (parsed.GetValue(isNonvoter) ? "&suffrage=nonvoter" : string.Empty) + Conditions(parsed))),
             Changing(new("remove", "Remove a server") { id, previous, force }, parsed =>
                 (HttpMethod.Delete, $"members/{parsed.Escaped(id)}?{Conditions(parsed)}")),
-            Changing(new("promote", "Give a server a vote") { id, previous }, parsed =>
+            Changing(new("promote", "Promote a nonvoter to a voter") { id, previous }, parsed =>
                 (HttpMethod.Post, $"members/{parsed.Escaped(id)}/promote?{Conditions(parsed)}")),
-            Changing(new("demote", "Take a server's vote") { id, previous, force }, parsed =>
+            Changing(new("demote", "Demote a voter to a nonvoter") { id, previous, force }, parsed =>
                 (HttpMethod.Post, $"members/{parsed.Escaped(id)}/demote?{Conditions(parsed)}")),
             Transfer(options),
         };
@@ -49,7 +49,7 @@ internal static class MemberCommands
 
                 if (parsed.GetValue(previous) is not null)
                 {
-                    throw new UsageException("--previous names an entry of one group; leave it or --all-groups out");
+                    throw new UsageException("--previous refers to one group's log, so it cannot be combined with --all-groups");
                 }
 
                 var (change, gone) = (request(parsed), ConfigurationRules.NoMember(parsed.GetRequiredValue(id)));
@@ -73,10 +73,10 @@ internal static class MemberCommands
     {
         var successor = new Argument<string?>("id")
         {
-            Description = "To whom; without it, the most advanced follower",
+            Description = "The new leader. Default: the most up-to-date follower",
             Arity = ArgumentArity.ZeroOrOne,
         };
-        return options.Requesting(new("transfer", "Hand leadership over") { successor }, parsed =>
+        return options.Requesting(new("transfer", "Transfer leadership to another server") { successor }, parsed =>
             (HttpMethod.Post, parsed.GetValue(successor) is { } to ? $"leader?to={Uri.EscapeDataString(to)}" : "leader"));
     }
 }

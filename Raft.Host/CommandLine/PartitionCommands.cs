@@ -11,19 +11,19 @@ internal static class PartitionCommands
     public static Command Create(ServerOptions options)
     {
         var id = new Argument<int>("id") { Description = "A partition's id, such as 7" };
-        var target = new Argument<int>("into") { Description = "The partition that takes its slots" };
+        var target = new Argument<int>("into") { Description = "The partition that receives the slots" };
         var server = new Argument<string>("server") { Description = "A server's id, such as n2" };
-        var use = new Argument<string>("use") { Description = "The work that it may have" };
+        var use = new Argument<string>("use") { Description = "What the server may host" };
         use.AcceptOnlyFromAmong(PartitionEndpoints.Uses);
         var command = new Command("partitions", "Show and change an application's partitions")
         {
-            options.Requesting(new("split", "Order half of a partition's slots to a new one") { id }, parsed =>
+            options.Requesting(new("split", "Move half of a partition's slots to a new partition") { id }, parsed =>
                 (HttpMethod.Post, $"partitions/{parsed.GetValue(id)}/split")),
-            options.Requesting(new("merge", "Order all of a partition's slots to another one") { id, target }, parsed =>
+            options.Requesting(new("merge", "Move all of a partition's slots to another partition") { id, target }, parsed =>
                 (HttpMethod.Post, $"partitions/{parsed.GetValue(id)}/merge?into={parsed.GetValue(target)}")),
-            options.Requesting(new("cancel", "End a split or a merge; the slots that have moved stay"), static _ =>
+            options.Requesting(new("cancel", "Cancel a split or merge; slots that have already moved are not moved back"), static _ =>
                 (HttpMethod.Post, "partitions/cancel")),
-            options.Requesting(new("use", "Empty a server of leaders or of replicas, or fill it") { server, use }, parsed =>
+            options.Requesting(new("use", "Drain a server of leaders or replicas, or return it to full use") { server, use }, parsed =>
                 (HttpMethod.Put, $"partitions/servers/{parsed.Escaped(server)}?use={parsed.Escaped(use)}")),
         };
         command.SetAction(async (parsed, cancellation) =>

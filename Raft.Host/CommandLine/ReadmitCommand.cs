@@ -9,20 +9,20 @@ namespace Raft.Host.CommandLine;
 internal static class ReadmitCommand
 {
     private const string Warning = """
-        This server has found that its group contradicts what the server knows to be committed. One of the two has lost
-        or changed what it had confirmed.
-          - First find out which of them is right: compare inspect of this server with that of the others, and look for
-            a lost, restored or foreign disk.
-          - Once readmitted, this server follows the group's leader. Where the two differ, the leader's log replaces
-            the server's own, even what was committed here.
-          - If this server is right, stop the others, and see the command recover.
+        This server detected that the group contradicts entries that it knows to be committed. Either the server or the
+        group has lost or changed acknowledged entries.
+        - First find out which side is right: compare the output of inspect on this server and on the others, and look for
+          a disk that was lost, restored from a backup or taken from another server.
+        - Once readmitted, this server follows the group's leader. Where their logs differ, the leader's log replaces
+          this server's, including entries that were committed here.
+        - If this server is right, stop the others and see the recover command.
         """;
 
     public static Command Create(IReadOnlyDictionary<string, string> environment)
     {
         var yes = CommandParts.Yes();
         return StoppedServerCommand.Create(
-            new("readmit", "Readmit a stopped server that has found the group's safety broken") { yes },
+            new("readmit", "Readmit a stopped server that detected a safety violation") { yes },
             environment,
             (parsed, config) => RunAsync(config, parsed.GetValue(yes), parsed.Output(), parsed.Error()));
     }
@@ -33,17 +33,17 @@ internal static class ReadmitCommand
         var report = server.Read();
         if (report.BrokenSafety is not { } broken)
         {
-            await error.WriteLineAsync($"{server.Server} of group {server.Group} takes part; there is nothing to decide");
+            await error.WriteLineAsync($"{server.Server} of group {server.Group} has not recorded a safety violation; there is nothing to readmit");
             return ExitCode.Failure;
         }
 
         await output.WriteLineAsync(
-            $"{server.Server} of group {server.Group} stays out: {broken.Reason} "
-            + $"(it knew entries up to {broken.CommitIndex} to be committed)");
+            $"{server.Server} of group {server.Group} does not participate because of a safety violation: {broken.Reason} "
+            + $"(its known commit index was {broken.CommitIndex})");
         if (!isConfirmed)
         {
             await output.WriteLineAsync(Warning);
-            await error.WriteLineAsync("nothing was changed; add --yes to do it");
+            await error.WriteLineAsync("nothing was changed; add --yes to proceed");
             return ExitCode.Failure;
         }
 

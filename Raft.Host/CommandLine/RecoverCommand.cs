@@ -17,22 +17,22 @@ namespace Raft.Host.CommandLine;
 internal static class RecoverCommand
 {
     private const string Warning = """
-        This makes the log of this one server the group's log, because nobody can ask the lost servers any more:
-          - Entries of this log that were never committed will be. Entries that are not in it are lost, even acknowledged
-            ones.
-          - Run it on exactly one server: of those that are left, the one whose log ends with the highest term and, among
-            these, the highest index (inspect --last 1). Start the others that are left again, as they are.
-          - List only servers that still have their data: an empty one cannot vote before it has a leader. Add those
-            afterwards.
-          - The lost servers must never come back with the data that they had.
+        This makes this server's log the group's log, because the lost servers can no longer be consulted:
+        - Uncommitted entries in this log become committed. Entries that are missing from it are lost, even acknowledged
+          ones.
+        - Run it on exactly one server: the survivor whose last log entry has the highest term and, within that term,
+          the highest index (inspect --last 1). Restart the other survivors unchanged.
+        - List only servers that still have their data: an empty server cannot vote before it has a leader. Add empty
+          servers afterwards.
+        - The lost servers must never be restarted with their old data.
         """;
 
     public static Command Create(IReadOnlyDictionary<string, string> environment)
     {
         var servers = CommandParts.Filled<string>("--servers", "The new configuration: n1@host:port,...");
-        var peers = CommandParts.Filled<string>("--peers", "Or a JSON file that has it");
+        var peers = CommandParts.Filled<string>("--peers", "A JSON file with the new configuration, instead of --servers");
         var yes = CommandParts.Yes();
-        var command = new Command("recover", "Give a stopped server another configuration, when a majority was lost for good")
+        var command = new Command("recover", "Force a new configuration on a stopped server after the permanent loss of a majority")
         {
             servers, peers, yes,
         };
@@ -59,7 +59,7 @@ internal static class RecoverCommand
         if (!isConfirmed)
         {
             await output.WriteLineAsync(Warning);
-            await error.WriteLineAsync("nothing was changed; add --yes to do it");
+            await error.WriteLineAsync("nothing was changed; add --yes to proceed");
             return ExitCode.Failure;
         }
 

@@ -83,8 +83,9 @@ internal static class ServerClient
             using (answer)
             {
                 throw new HttpRequestException(
-                    $"{request.RequestUri} gives {(int)answer.StatusCode} with {(type is null ? "no text" : "a web page")}, "
-                    + "which is not Raft's answer; an application's URL includes the prefix of MapRaft, such as /raft",
+                    $"{request.RequestUri} returned {(int)answer.StatusCode} with "
+                    + $"{(type is null ? "no content" : "a web page")}, which is not a response of the Raft endpoints; an "
+                    + $"application's URL must include the MapRaft prefix, such as /raft",
                     inner: null,
                     answer.StatusCode);
             }

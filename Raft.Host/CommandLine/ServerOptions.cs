@@ -19,12 +19,12 @@ internal sealed class ServerOptions(IReadOnlyDictionary<string, string> environm
 
     public Option<string[]> Urls { get; } = new("--url", "-u")
     {
-        Description = "A server, or a group of it: http://10.0.0.1:8080/groups/locks. Give several, and the next one is asked if "
-            + $"one is down. Default: {Variable} (several separated by spaces), or {Here}",
+        Description = $"The URL of a server, or of one of its groups: http://10.0.0.1:8080/groups/locks. Give several to fail "
+            + $"over if a server is down. Default: {Variable} (separated by spaces), or {Here}",
         Arity = ArgumentArity.OneOrMore,
     };
 
-    public Option<bool> AsJson { get; } = new("--json") { Description = "Print JSON, for programs" };
+    public Option<bool> AsJson { get; } = new("--json") { Description = "Print machine-readable JSON" };
 
     /// <summary>Adds the options to a command and to its existing subcommands.</summary>
     public void AddTo(Command command)

@@ -39,11 +39,11 @@ internal sealed class Servers(ImmutableArray<Uri> urls, TimeSpan? patience = nul
                 when (method == HttpMethod.Get || failure.HttpRequestError is HttpRequestError.ConnectionError
                     or HttpRequestError.NameResolutionError or HttpRequestError.SecureConnectionError)
             {
-                reasons.Add($"{url} does not answer: {failure.GetBaseException().Message}");
+                reasons.Add($"{url} did not respond: {failure.GetBaseException().Message}");
             }
             catch (TaskCanceledException late) when (late.InnerException is TimeoutException)
             {
-                throw new HttpRequestException($"{url} does not answer within {_client.Timeout.TotalSeconds:0} s", late);
+                throw new HttpRequestException($"{url} did not respond within {_client.Timeout.TotalSeconds:0} s", late);
             }
         }
 

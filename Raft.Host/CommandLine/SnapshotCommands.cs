@@ -16,7 +16,7 @@ internal static class SnapshotCommands
 
     public static Command Create(ServerOptions options)
     {
-        var from = new Option<string?>("--from") { Description = "The group that the file belongs to, if that is another one" };
+        var from = new Option<string?>("--from") { Description = "The group that the file was exported from, if it is a different one" };
         var yes = CommandParts.Yes();
         var stale = new Option<bool>("--stale")
         {
@@ -25,16 +25,16 @@ internal static class SnapshotCommands
         return new Command("snapshot", "Take, export, import and check snapshots")
         {
             options.Requesting(
-                new("take", "Have the server take a snapshot"),
+                new("take", "Take a snapshot on the server"),
                 static _ => (HttpMethod.Post, "snapshots"),
                 SnapshotEndpoints.Patience),
-            WithFile(new("export", "Write the group's state to a file") { stale }, (parsed, name) =>
+            WithFile(new("export", "Export the group's state to a file") { stale }, (parsed, name) =>
                 CopyAsync(options, parsed, (client, progress) =>
                     ExportAsync(client, name, parsed.GetValue(stale), parsed, progress))),
-            WithFile(new("import", "Replace the group's state by a file's") { from, yes }, (parsed, name) =>
+            WithFile(new("import", "Replace the group's state with the contents of a file") { from, yes }, (parsed, name) =>
                 CopyAsync(options, parsed, (client, progress) =>
                     ImportAsync(client, name, parsed.GetValue(from), parsed.GetValue(yes), parsed, progress))),
-            WithFile(new("verify", "Check a file from end to end; no server is asked"), VerifyAsync),
+            WithFile(new("verify", "Verify a file's checksums without contacting a server"), VerifyAsync),
         };
     }
 
@@ -45,7 +45,7 @@ internal static class SnapshotCommands
         command.Add(file);
         return command.Does(async parsed =>
         {
-            var name = parsed.GetValue(file) is { Length: > 0 } given ? given : throw new UsageException("name a file");
+            var name = parsed.GetValue(file) is { Length: > 0 } given ? given : throw new UsageException("a file name is required");
             try
             {
                 return await run(parsed, name);
@@ -62,7 +62,7 @@ internal static class SnapshotCommands
         await using var stream = File.OpenRead(file);
         var head = await VerifyBackupAsync(stream);
         await parsed.Output().WriteLineAsync(
-            $"{file}: whole; group {head.Group} at entry {head.Content.Index}, {head.Content.Bytes} bytes");
+            $"{file}: valid; group {head.Group} at entry {head.Content.Index}, {head.Content.Bytes} bytes");
         return ExitCode.Success;
     }
 
@@ -124,7 +124,7 @@ internal static class SnapshotCommands
     {
         if (File.Exists(file))
         {
-            throw new IOException("the file exists already; name another one");
+            throw new IOException("the file already exists; choose another name");
         }
 
         using var response = await (allowsStale ? RequestLatestAsync(client) : RequestCurrentAsync(client));
@@ -212,9 +212,9 @@ internal static class SnapshotCommands
         {
             await parsed.Output().WriteLineAsync(
                 $"{name}: the state of group {head.Group} at entry {head.Content.Index}, {head.Content.Bytes} bytes. "
-                + $"It would replace the state of the group at {client.BaseAddress} on all of its servers. All writes since "
-                + "the file was made, and until the import ends, would be gone. Export the present state first.");
-            await parsed.Error().WriteLineAsync("nothing was changed; add --yes to do it");
+                + $"Importing it would replace the state of the group at {client.BaseAddress} on all of its servers. All "
+                + $"writes between the export and the end of the import would be lost. Export the current state first.");
+            await parsed.Error().WriteLineAsync("nothing was changed; add --yes to proceed");
             return ExitCode.Failure;
         }
 

@@ -12,8 +12,8 @@ internal static class StatusCommand
 
     public static Command Create(ServerOptions options)
     {
-        var watch = new Option<bool>("--watch", "-w") { Description = "Go on until Ctrl-C" };
-        var command = new Command("status", "Show the group's servers: who leads, and how far each is") { watch };
+        var watch = new Option<bool>("--watch", "-w") { Description = "Refresh until Ctrl-C" };
+        var command = new Command("status", "Show the group's servers, its leader and the replication progress") { watch };
         command.SetAction(async (parsed, cancellation) =>
         {
             using var servers = options.ServersOf(parsed);
@@ -76,8 +76,8 @@ internal static class StatusCommand
         var commit = Number(status, "commitIndex") ?? 0;
         var table = new Table().Border(TableBorder.Simple).Title(Markup.Escape(leader is null
             ? $"{Text(status, "group")}: no leader is known in term {Number(status, "term")}"
-            : $"{Text(status, "group")}: {leader} leads term {Number(status, "term")}, {commit} entries are committed"));
-        table.AddColumns("server", "role", "has up to", "behind", "last contact", "address");
+            : $"{Text(status, "group")}: {leader} is the leader in term {Number(status, "term")}, commit index {commit}"));
+        table.AddColumns("server", "role", "match index", "behind", "last contact", "address");
         foreach (var member in status.TryGetProperty("members", out var members) ? members.EnumerateArray() : [])
         {
             var match = Number(member, "matchIndex");
@@ -101,8 +101,8 @@ internal static class StatusCommand
 
     private static string? InWords(string? role, bool votes) => role switch
     {
-        "silent" => "does not answer",
-        "follower" when !votes => "no vote",
+        "silent" => "not responding",
+        "follower" when !votes => "nonvoter",
         _ => role,
     };
 

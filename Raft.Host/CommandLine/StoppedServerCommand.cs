@@ -55,6 +55,6 @@ internal static class StoppedServerCommand
         return ServerId.IsValid(server)
             ? new ServerId(server)
             : throw new RaftConfigurationException(
-                $"raft.server-id = '{server}': name the server whose journal you mean (RAFT_SERVER_ID)");
+                $"raft.server-id = '{server}': specify the server whose journal to open (RAFT_SERVER_ID)");
     }
 }

@@ -18,29 +18,30 @@ internal static class SupportCommands
 
     public static IEnumerable<Command> Create(ServerOptions options)
     {
-        var level = new Option<string?>("--level") { Description = "Write from now on what is at least as important" };
+        var level = new Option<string?>("--level") { Description = "Set the minimum log level" };
         level.AcceptOnlyFromAmong("debug", "info", "warning", "error");
         yield return options.Requesting(
             new("log", "Print the last lines of a server's log, or set its level") { level }, parsed =>
                 parsed.GetValue(level) is { } wanted ? (HttpMethod.Put, $"/log?level={wanted}") : (HttpMethod.Get, "/log"));
         yield return options.Requesting(
-            new("settings", "Print a server's settings, without those that are secret"), static _ =>
+            new("settings", "Print a server's settings, with secrets hidden"), static _ =>
                 (HttpMethod.Get, "/settings"));
 
         var file = new Argument<string>("file") { Description = "A new zip file" };
         var bundle = new Command(
-            "bundle", "Collect state, log, settings and metrics of each --url in a file, for a bug report; no keys and values")
+            "bundle", "Collect the status, log, settings and metrics of each --url in a zip file for a bug report; excludes "
+                + "keys and values")
         {
             file,
         };
         bundle.SetAction((parsed, cancellation) => BundleAsync(options, parsed, parsed.GetRequiredValue(file), cancellation));
         yield return bundle;
 
-        var index = new Argument<long>("index") { Description = "Its index, as status names it" };
-        var term = new Argument<long>("term") { Description = "Its term" };
+        var index = new Argument<long>("index") { Description = "The entry's index, as reported by status" };
+        var term = new Argument<long>("term") { Description = "The entry's term" };
         yield return new Command("entry", "Repair a group whose state machines cannot apply a command")
         {
-            options.Requesting(new("skip", "Have the group skip that command") { index, term }, parsed =>
+            options.Requesting(new("skip", "Skip the command on all replicas") { index, term }, parsed =>
                 (HttpMethod.Post, $"entries/{parsed.GetValue(index)}/skip?term={parsed.GetValue(term)}")),
         };
     }

@@ -11,7 +11,7 @@ internal static class VerifyCommand
     public static Command Create(ServerOptions options)
     {
         var source = CommandParts.Filled<string?>(
-            "--source", "After a check without a majority: the server whose state replaces all that differ from it");
+            "--source", "If no majority of replicas agrees: the server whose state replaces that of the differing replicas");
         var partition = CommandParts.Number("--partition", "Only this partition", 1, int.MaxValue);
         var command = new Command("verify", "Compare the replicas' states; fails unless all are equal") { source, partition };
         command.SetAction(async (parsed, cancellation) =>
@@ -123,6 +123,6 @@ internal static class VerifyCommand
         var text = await response.Content.ReadAsStringAsync(cancellation);
         return response.Content.Headers.ContentType?.MediaType == "application/json" && JsonNode.Parse(text) is JsonObject body
             ? body
-            : throw new HttpRequestException($"{response.RequestMessage?.RequestUri} gives {(int)response.StatusCode}: {text}");
+            : throw new HttpRequestException($"{response.RequestMessage?.RequestUri} returned {(int)response.StatusCode}: {text}");
     }
 }

@@ -23,10 +23,10 @@ internal static class EnvironmentOverrides
 
     private const string Prefix = "RAFT_";
     private const string Tcp = "akka.remote.dot-netty.tcp";
-    private const string CertificateHelp = "this server's certificate, a .pfx file; turns mutual TLS on";
-    private const string SeedsHelp = "with discovery: where to look for the others, host:port,host:port,...";
-    private const string BootstrapHelp = "with discovery: begin with exactly this many servers; 0: wait to be added";
-    private const string HostHelp = "where this server listens and is known; default: its entry in the servers";
+    private const string CertificateHelp = "this server's certificate, a .pfx file; enables mutual TLS";
+    private const string SeedsHelp = "with discovery: the seed nodes, host:port,host:port,...";
+    private const string BootstrapHelp = "with discovery: bootstrap with exactly this many servers; 0: wait to be added";
+    private const string HostHelp = "the host to listen on and advertise; default: this server's entry in RAFT_SERVERS";
 
     /// <summary>All supported variables, in the order in which <c>--help</c> lists them.</summary>
     public static readonly ImmutableArray<EnvironmentVariable> Table =
@@ -34,23 +34,23 @@ internal static class EnvironmentOverrides
         TextOf("RAFT_SERVER_ID", "raft.server-id", "this server's id, such as n1"),
         TextOf("RAFT_GROUP", "raft.group", "the group's name"),
         new("RAFT_TLS_CERTIFICATE", $"{Tcp}: enable-ssl, ssl", CertificateHelp, Certificate),
-        TextOf("RAFT_TLS_PASSWORD", $"{Tcp}.ssl.certificate.password", "its password, if it has one"),
-        TextOf("RAFT_TLS_AUTHORITY", "raft.tls.authority", "the group's authority, a .pem file; turns identities on"),
+        TextOf("RAFT_TLS_PASSWORD", $"{Tcp}.ssl.certificate.password", "the certificate's password, if it has one"),
+        TextOf("RAFT_TLS_AUTHORITY", "raft.tls.authority", "the group's CA certificate, a .pem file; enables identity checks"),
         TextOf("RAFT_TLS_IDENTITIES", "raft.tls.identities", "auto, off, log or on"),
-        TextOf("RAFT_INSECURE", "host.insecure", "http or on: may listen beyond this machine without protection"),
-        new("RAFT_SERVERS", "raft.servers", "the first configuration, n1@host:port,n2@host:port,...", Servers),
+        TextOf("RAFT_INSECURE", "host.insecure", "http or on: allow unprotected listening on non-loopback addresses"),
+        new("RAFT_SERVERS", "raft.servers", "the initial configuration, n1@host:port,n2@host:port,...", Servers),
         new("RAFT_SEEDS", "akka.cluster.seed-nodes", SeedsHelp, Seeds),
         new("RAFT_BOOTSTRAP_EXPECT", "raft.discovery.bootstrap-expect", BootstrapHelp, Expect),
         new("RAFT_HOST", $"{Tcp}.hostname, public-hostname", HostHelp, Host),
-        TextOf("RAFT_BIND_HOST", $"{Tcp}.hostname", "where it listens, if that is elsewhere, such as 0.0.0.0"),
-        new("RAFT_PORT", $"{Tcp}.port", "its port for the other servers; default: its entry in the servers", Port),
-        TextOf("RAFT_HTTP_URL", "host.http-url", "where HTTP is served, such as http://*:8080"),
-        new("RAFT_HTTP_PORT", "host.http-url", "only the port of that", HttpPort),
+        TextOf("RAFT_BIND_HOST", $"{Tcp}.hostname", "the address to bind to, if it differs, such as 0.0.0.0"),
+        new("RAFT_PORT", $"{Tcp}.port", "the port for peer traffic; default: this server's entry in RAFT_SERVERS", Port),
+        TextOf("RAFT_HTTP_URL", "host.http-url", "the HTTP listen URL, such as http://*:8080"),
+        new("RAFT_HTTP_PORT", "host.http-url", "overrides only the port of the HTTP listen URL", HttpPort),
         new("RAFT_HTTP_ADDRESSES", "host.http-addresses", "with redirect: n1=http://host:port,n2=...", HttpAddresses),
-        new("RAFT_HTTP_ALLOWED_HOSTS", "host.http.allowed-hosts", "names that clients reach HTTP by, name,*.domain,...", Names),
-        new("RAFT_HTTP_USERS", "host.http.users", "who may do what over HTTP, name:role:token,...", Users),
+        new("RAFT_HTTP_ALLOWED_HOSTS", "host.http.allowed-hosts", "the allowed values of the Host header, name,*.domain,...", Names),
+        new("RAFT_HTTP_USERS", "host.http.users", "the HTTP users, name:role:token,...", Users),
         TextOf("RAFT_WRITES_ON_FOLLOWER", "host.writes-on-follower", "forward or redirect"),
-        TextOf("RAFT_DATA", "raft.storage.directory", "where the journal and the snapshots are kept"),
+        TextOf("RAFT_DATA", "raft.storage.directory", "the directory for the journal and snapshots"),
         TextOf("RAFT_STORAGE_PROVIDER", "raft.storage.provider", "files, sqlite or postgres"),
         TextOf("RAFT_STORAGE_JOURNAL", "raft.storage.journal", "auto, segments or sql"),
         TextOf("RAFT_STORAGE_CONNECTION_STRING", "raft.storage.connection-string", "for postgres"),

@@ -36,15 +36,15 @@ internal static class Exposure
         {
             var word = refused.Max(static one => one.Place.Needs) == Insecurity.On ? "on" : "http";
             throw new HostStartException(
-                $"{Text(refused)}: everyone who reaches it can read and change all data. Listen at 127.0.0.1, "
+                $"{Text(refused)}: anyone who can reach it can read and change all data. Listen on 127.0.0.1, "
                 + (word == "on"
                     ? "give each server a certificate (Raft.Host certificates; docs/protect.md, Certificates), "
                     : string.Empty)
-                + $"or say that the network is yours alone: host.insecure = {word}, RAFT_INSECURE={word} or --insecure");
+                + $"or, if the network is trusted, set host.insecure = {word}, RAFT_INSECURE={word} or --insecure");
         }
 
         return open.Length == 0 ? null
-            : $"INSECURE, as host.insecure says: {Text(open)}. Everyone who reaches it can read and change all data";
+            : $"INSECURE, allowed by host.insecure: {Text(open)}. Anyone who can reach it can read and change all data";
     }
 
     private static string Text((Place Place, Insecurity)[] places) =>
@@ -63,7 +63,7 @@ internal static class Exposure
             (true, false) => null,
             (true, true) => "no users (host.http.users)",
             (false, true) => "no TLS (https://) and no users (host.http.users)",
-            _ => "no TLS (https://), so that others can read its users' tokens",
+            _ => "no TLS (https://), so its users' tokens are sent in clear text",
         };
         if (lacks is not null && (http.Address is not { } address || !IPAddress.IsLoopback(address)))
         {

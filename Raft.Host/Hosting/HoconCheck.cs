@@ -40,7 +40,7 @@ internal sealed class HoconCheck
             check.SkipSpace();
             if (!check.IsAtEnd)
             {
-                throw check.Wrong(check._line, $"'{check.Next}' comes after the end");
+                throw check.Wrong(check._line, $"unexpected '{check.Next}' after the closing brace");
             }
         }
         else
@@ -75,7 +75,7 @@ internal sealed class HoconCheck
 
             if (Next is '}' or ']')
             {
-                throw Wrong(_line, $"this '{Next}' closes nothing");
+                throw Wrong(_line, $"this '{Next}' has no matching opening bracket");
             }
 
             Member();
@@ -115,7 +115,7 @@ internal sealed class HoconCheck
         {
             if (Next == '+')
             {
-                throw Wrong(line, $"Akka.NET passes '+=' over; write {Excerpt(name)} = and the whole list");
+                throw Wrong(line, $"Akka.NET ignores '+='; write {Excerpt(name)} = followed by the whole list");
             }
 
             _at++;
@@ -131,7 +131,7 @@ internal sealed class HoconCheck
         _names.RemoveAt(_names.Count - 1);
         if (isSection && !IsAtEnd && Next == ',')
         {
-            throw Wrong(_line, $"Akka.NET takes no comma there; leave it out, or write {Excerpt(name)} = {{ … }}");
+            throw Wrong(_line, $"Akka.NET does not accept a comma here; remove it, or write {Excerpt(name)} = {{ … }}");
         }
     }
 
@@ -204,7 +204,7 @@ internal sealed class HoconCheck
         var path = _text[(_at + 2)..end].Trim();
         if (path.StartsWith('?'))
         {
-            throw Wrong(_line, $"Akka.NET empties a setting that has '${{{path}}}'; write its value, or leave the line out");
+            throw Wrong(_line, $"Akka.NET clears a setting that contains '${{{path}}}'; write the value itself, or remove the line");
         }
 
         // A self-reference is allowed when it extends an object.
@@ -270,5 +270,5 @@ internal sealed class HoconCheck
     }
 
     private RaftConfigurationException Wrong(int line, string what) =>
-        new($"the configuration file '{_file}' is not HOCON: line {line}: {what}");
+        new($"the configuration file '{_file}' is not valid HOCON: line {line}: {what}");
 }

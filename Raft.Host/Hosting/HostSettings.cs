@@ -59,7 +59,7 @@ internal sealed record HostSettings
             SystemName = IsSystemName(systemName)
                 ? systemName
                 : throw Wrong(
-                    "host.system-name", systemName, "use 1 to 64 characters out of A-Z a-z 0-9 _ -, a letter or digit first"),
+                    "host.system-name", systemName, "use 1 to 64 characters from A-Z a-z 0-9 _ -, starting with a letter or digit"),
             Http = HttpEndpoint.TryParse(httpUrl, out var http)
                 ? http
                 : throw Wrong(
@@ -95,8 +95,8 @@ internal sealed record HostSettings
         {
             throw Wrong(
                 "host.http-url", httpUrl,
-                $"with https the server shows the certificate that it shows to other servers; set {Tcp}.enable-ssl and "
-                + "ssl.certificate (RAFT_TLS_CERTIFICATE)");
+                $"https uses the same certificate as peer traffic; set {Tcp}.enable-ssl and ssl.certificate "
+                + $"(RAFT_TLS_CERTIFICATE)");
         }
 
         if (settings.Users.TakesCertificates
@@ -109,8 +109,7 @@ internal sealed record HostSettings
 
         return settings.WritesOnFollower == WritesOnFollower.Redirect && settings.HttpAddresses.IsEmpty
             ? throw new RaftConfigurationException(
-                "host.writes-on-follower = 'redirect' needs host.http-addresses { n1 = \"http://…\", … } "
-                + "to know where to redirect to")
+                "host.writes-on-follower = 'redirect' needs the redirect targets in host.http-addresses { n1 = \"http://…\", … }")
             : settings;
     }
 
@@ -142,7 +141,8 @@ internal sealed record HostSettings
         return names.FirstOrDefault(static name => !NamePattern.IsName(name)) is { } wrong
             ? throw Wrong(
                 setting, wrong,
-                "is not a name; use names without scheme and port, or *. and a name (you need not list addresses)")
+                "is not a valid host name; use a name without scheme and port, optionally prefixed with *. (IP addresses are "
+                    + "always allowed)")
             : names;
     }
 

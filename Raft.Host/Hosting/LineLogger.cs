@@ -30,7 +30,7 @@ internal sealed class LineLogger : ReceiveActor, IRequiresMessageQueue<ILoggerMe
         {
             if (_remoteWarnings.IsWorthALine(log, out var leftOut))
             {
-                var others = leftOut == 0 ? string.Empty : $" ({leftOut} more of this kind were left out)";
+                var others = leftOut == 0 ? string.Empty : $" ({leftOut} similar messages were suppressed)";
                 var line = _isJson ? JsonLine.Of(log, _server) : Line(log, _server) + others;
                 Console.Out.WriteLine(line);
                 tail.Add(line);

@@ -53,12 +53,13 @@ internal sealed record NodeConfiguration(
             catch (Exception unreadable) when (unreadable is IOException or UnauthorizedAccessException)
             {
                 throw new RaftConfigurationException(
-                    $"the configuration file '{file}' cannot be read: {unreadable.Message}", unreadable);
+                    $"failed to read the configuration file '{file}': {unreadable.Message}", unreadable);
             }
             catch (Exception malformed) when (malformed is not RaftConfigurationException)
             {
                 throw new RaftConfigurationException(
-                    $"the configuration file '{file}' is not HOCON: {Place(text, malformed)}{malformed.Message}", malformed);
+                    $"the configuration file '{file}' is not valid HOCON: "
+                        + $"{Place(text, malformed)}{malformed.Message}", malformed);
             }
         }
 
@@ -210,8 +211,8 @@ internal sealed record NodeConfiguration(
         if (groups.FirstOrDefault(group => OwnAddress(group) is { } other && other != advertised) is { } wrong)
         {
             throw new RaftConfigurationException(
-                $"raft.servers says that '{wrong.ServerId}' is at {OwnAddress(wrong)}, but this node would be at {advertised} "
-                + $"(host.system-name, {Tcp}: hostname, public-hostname, port, public-port, enable-ssl); make them the same");
+                $"raft.servers lists '{wrong.ServerId}' at {OwnAddress(wrong)}, but this node would advertise {advertised} "
+                + $"(host.system-name, {Tcp}: hostname, public-hostname, port, public-port, enable-ssl); the two must match");
         }
 
         RequireReachableSeeds(config, advertised);

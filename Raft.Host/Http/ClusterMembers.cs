@@ -57,11 +57,11 @@ internal sealed class ClusterMembers
         public ChangeLog()
         {
             Receive<ClusterEvent.IMemberEvent>(change =>
-                _log.Info("cluster member {0} is {1}", change.Member.Address, change.Member.Status));
+                _log.Info("cluster member {Address} changed its status to {Status}", change.Member.Address, change.Member.Status));
             Receive<ClusterEvent.UnreachableMember>(change =>
-                _log.Warning("cluster member {0} is unreachable", change.Member.Address));
+                _log.Warning("cluster member {Address} became unreachable", change.Member.Address));
             Receive<ClusterEvent.ReachableMember>(change =>
-                _log.Info("cluster member {0} is reachable again", change.Member.Address));
+                _log.Info("cluster member {Address} became reachable again", change.Member.Address));
         }
 
         protected override void PreStart() => AkkaCluster.Get(Context.System).Subscribe(

@@ -27,8 +27,8 @@ internal static class Conditions
             found.Add(headers.IfNoneMatch is [{ } only] && only.Trim() == "*"
                 ? KeyValueCondition.Absent
                 : throw Refused(
-                    $"If-None-Match: {Shown(headers.IfNoneMatch)} is not supported; "
-                    + "use *, which means: only if the key does not exist"));
+                    $"If-None-Match: {Shown(headers.IfNoneMatch)} is not supported; use * to require that the key does not "
+                    + $"exist"));
         }
 
         if (target.Parameter(ExpectParameter) is { } expected)
@@ -58,8 +58,8 @@ internal static class Conditions
             && version > 0
                 ? KeyValueCondition.VersionIs(version)
                 : throw Refused(
-                    $"If-Match: {Shown(header)} is not supported; use \"<version>\" with its quotes, as ETag gives it, "
-                    + "or *, which means: only if the key exists");
+                    $"If-Match: {Shown(header)} is not supported; use \"<version>\" including the quotes, as returned in "
+                    + $"ETag, or * to require that the key exists");
     }
 
     private static string Shown(StringValues header) => RequestTarget.Shortened(header.ToString());

@@ -17,7 +17,7 @@ internal sealed class ConnectionGate(int maxConnections, MemoryBudget budget, Li
         if (Interlocked.Increment(ref _open) > maxConnections)
         {
             Interlocked.Decrement(ref _open);
-            log.Warn($"{maxConnections} connections are open (host.http.max-connections): closed another one");
+            log.Warn($"closed a new connection: {maxConnections} connections are already open (host.http.max-connections)");
             connection.Abort(new ConnectionAbortedException("too many connections"));
             return;
         }

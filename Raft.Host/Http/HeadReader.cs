@@ -81,7 +81,7 @@ internal sealed class HeadReader(PipeReader connection, MemoryBudget budget) : P
             if (!budget.TryTake(needed - _held))
             {
                 throw new ConnectionAbortedException(
-                    $"there is no room for a request's line of {result.Buffer.Length} bytes or more (host.http.max-memory)");
+                    $"not enough memory for a request line of {result.Buffer.Length} bytes or more (host.http.max-memory)");
             }
 
             _held = needed;

@@ -85,8 +85,8 @@ internal sealed class KeyValueEndpoints(RaftGateway gateway, HttpFrontSettings s
             ? TimeSpan.FromMilliseconds(milliseconds)
             : throw new RequestRefusedException(
                 StatusCodes.Status400BadRequest,
-                $"{MaxStalenessParameter} '{RequestTarget.Shortened(text)}' must be a number of milliseconds, "
-                + "and goes only with consistency=bounded");
+                $"{MaxStalenessParameter} '{RequestTarget.Shortened(text)}' must be a number of milliseconds, and requires "
+                + $"consistency=bounded");
     }
 
     private static void ShowState(HttpContext context, GatewayAnswer.Carried carried)
@@ -266,8 +266,8 @@ internal sealed class KeyValueEndpoints(RaftGateway gateway, HttpFrontSettings s
                     StatusCodes.Status412PreconditionFailed,
                     new ErrorBody(
                         result.Existed
-                            ? $"the condition does not hold: the key exists in version {result.Version}"
-                            : "the condition does not hold: the key does not exist",
+                            ? $"the condition failed: the key exists with version {result.Version}"
+                            : "the condition failed: the key does not exist",
                         JsonAnswer.Text(Outcome.NotDone))
                     { Version = result.Version });
                 break;
@@ -275,7 +275,7 @@ internal sealed class KeyValueEndpoints(RaftGateway gateway, HttpFrontSettings s
                 await JsonAnswer.ErrorAsync(
                     context,
                     StatusCodes.Status500InternalServerError,
-                    $"the state machine could not read the command: {result.Reason}; do the servers run different versions?",
+                    $"the state machine failed to decode the command: {result.Reason}; do the servers run different versions?",
                     Outcome.NotDone);
                 break;
             default:
@@ -287,6 +287,6 @@ internal sealed class KeyValueEndpoints(RaftGateway gateway, HttpFrontSettings s
     private static Task UnreadableAsync(HttpContext context, Outcome outcome) => JsonAnswer.ErrorAsync(
         context,
         StatusCodes.Status500InternalServerError,
-        "the state machine's answer cannot be read here; do the servers run different versions?",
+        "failed to decode the state machine's result; do the servers run different versions?",
         outcome);
 }

@@ -17,6 +17,6 @@ internal sealed partial class LimitedLog(ILogger logger)
 
     [LoggerMessage(
         Level = Microsoft.Extensions.Logging.LogLevel.Warning,
-        Message = "{Warning} ({LeftOut} such lines were left out since the last)")]
+        Message = "{Warning} ({Suppressed} similar messages were suppressed)")]
     private static partial void Log(ILogger logger, string warning, long leftOut);
 }

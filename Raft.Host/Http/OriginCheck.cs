@@ -35,8 +35,8 @@ internal sealed class OriginCheck(IEnumerable<string> names)
     {
         if (!IsOwn(NameOf(source.Host)) && (source.Changes || !IsHealth(source.Path)))
         {
-            return $"'{RequestTarget.Shortened(source.Host)}' (Host) is not a name of this server; "
-                + "if clients reach it by this name, add it to host.http.allowed-hosts";
+            return $"'{RequestTarget.Shortened(source.Host)}' (Host) is not an allowed host name; if clients reach this "
+                + $"server by that name, add it to host.http.allowed-hosts";
         }
 
         return source.ForeignChange();

@@ -30,7 +30,7 @@ internal sealed class ReadTurns
             ? new Turn(turns)
             : throw new RequestRefusedException(
                 StatusCodes.Status503ServiceUnavailable,
-                $"{Count} reads of this consistency were in progress during all of the request's time; try again");
+                $"the request timed out waiting behind {Count} concurrent reads of this consistency level; try again");
     }
 
     /// <summary>A permit for one read.</summary>

@@ -51,7 +51,7 @@ internal sealed class SessionEndpoints(RaftGateway gateway, HttpFrontSettings se
     {
         [] => null,
         [{ } text] when Number(text) is { } number => number,
-        var other => throw Refused($"{name}: {RequestTarget.Shortened(other.ToString())} is not a number, 1 or more"),
+        var other => throw Refused($"{name}: {RequestTarget.Shortened(other.ToString())} is not a positive integer"),
     };
 
     private static long? Number(string text) =>
@@ -60,7 +60,7 @@ internal sealed class SessionEndpoints(RaftGateway gateway, HttpFrontSettings se
     private static long Id(HttpContext context) =>
         (string?)context.Request.RouteValues["id"] is { } text && Number(text) is { } id
             ? id
-            : throw Refused("a session's id must be a number, 1 or more");
+            : throw Refused("the session id must be a positive integer");
 
     private static RequestRefusedException Refused(string reason) => new(StatusCodes.Status400BadRequest, reason);
 
@@ -72,8 +72,8 @@ internal sealed class SessionEndpoints(RaftGateway gateway, HttpFrontSettings se
         context.Features.GetRequired<RequestTargetFeature>().Target.Allow();
         var share = shares.Take(context.Connection.RemoteIpAddress) ?? throw new RequestRefusedException(
             StatusCodes.Status429TooManyRequests,
-            $"your address has {settings.Limits.MaxSessionsPerClient} sessions here (host.http.max-sessions-per-client): "
-            + "end some, or let them expire");
+            $"your address already has {settings.Limits.MaxSessionsPerClient} sessions on this server "
+            + $"(host.http.max-sessions-per-client): close some, or let them expire");
         var deadline = Deadline.After(settings.RequestTimeout);
         var answer = await gateway.AdministerAsync(new RegisterSession(), deadline, context.RequestAborted);
         switch (answer)

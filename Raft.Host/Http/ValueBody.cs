@@ -68,7 +68,7 @@ internal static class ValueBody
         catch (OperationCanceledException) when (!context.RequestAborted.IsCancellationRequested)
         {
             throw new RequestRefusedException(
-                StatusCodes.Status408RequestTimeout, "the request's body did not arrive within the request's time");
+                StatusCodes.Status408RequestTimeout, "the request body did not arrive within the request timeout");
         }
     }
 

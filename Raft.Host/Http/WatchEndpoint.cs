@@ -70,7 +70,7 @@ internal sealed class WatchEndpoint(
             default:
                 throw Refused(
                     StatusCodes.Status504GatewayTimeout,
-                    "the group did not say in time at which index new changes begin; try again");
+                    "timed out while querying the group for the index of the next change; try again");
         }
     }
 
@@ -78,7 +78,7 @@ internal sealed class WatchEndpoint(
         long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) && number is > 0 and < long.MaxValue
             ? number
             : throw Refused(
-                StatusCodes.Status400BadRequest, $"{name} '{RequestTarget.Shortened(text)}' is not a log index, 1 or more");
+                StatusCodes.Status400BadRequest, $"{name} '{RequestTarget.Shortened(text)}' is not a valid log index (1 or more)");
 
     private async Task WatchAsync(HttpContext context)
     {
@@ -106,7 +106,7 @@ internal sealed class WatchEndpoint(
         {
             throw Refused(
                 StatusCodes.Status410Gone,
-                (isBeyond ? $"the log ends before {from}" : $"changes up to {feed.Forgotten} are not remembered here any more")
+                (isBeyond ? $"the log ends before {from}" : $"changes up to {feed.Forgotten} are no longer retained on this server")
                 + $"; list the keys, and watch from the list's {KeyValueEndpoints.AppliedHeader} + 1");
         }
 
@@ -115,7 +115,7 @@ internal sealed class WatchEndpoint(
             Interlocked.Decrement(ref _watchers);
             throw Refused(
                 StatusCodes.Status503ServiceUnavailable,
-                $"this server already has {settings.Limits.MaxWatchers} watchers (host.http.max-watchers); ask another server");
+                $"this server already has {settings.Limits.MaxWatchers} watchers (host.http.max-watchers); try another server");
         }
 
         using var end = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted, stopping);
@@ -135,8 +135,8 @@ internal sealed class WatchEndpoint(
         catch (TimeoutException)
         {
             log.Warn(
-                $"a watcher at {context.Connection.RemoteIpAddress} took nothing for {WriteTimeout.TotalSeconds:0} s "
-                + "and is cut off");
+                $"disconnected a watcher at {context.Connection.RemoteIpAddress} that read nothing for "
+                + $"{WriteTimeout.TotalSeconds:0} s");
             context.Abort();
         }
         finally
@@ -223,15 +223,15 @@ internal sealed class WatchEndpoint(
     {
         if (watcher.Event.IsInside)
         {
-            log.Warn($"a watcher at {context.Connection.RemoteIpAddress} was too slow for a large change and is cut off");
+            log.Warn($"disconnected a watcher at {context.Connection.RemoteIpAddress} that was too slow to read a large change");
             context.Abort();
             return;
         }
 
         var forgotten = feed.Forgotten;
-        Text(context, $"event: gone\ndata: {{\"reason\":\"changes up to {forgotten} are not remembered here any more, "
-            + $"but you are at {watcher.From}: you were too slow, or this server was sent a snapshot\","
-            + $"\"forgotten\":{forgotten}}}\n\n");
+        Text(context, $"event: gone\ndata: {{\"reason\":\"changes up to {forgotten} are no longer retained on this server, "
+            + $"but the watch is at {watcher.From}: the client was too slow, or this server installed a "
+            + $"snapshot\",\"forgotten\":{forgotten}}}\n\n");
         await FlushAsync(context, end);
     }
 

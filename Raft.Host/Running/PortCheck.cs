@@ -49,7 +49,7 @@ internal static class PortCheck
         catch (SocketException taken) when (taken.SocketErrorCode == SocketError.AddressAlreadyInUse)
         {
             throw new HostStartException(
-                $"port {port} on {address} is in use ({setting}); stop what listens there or set another port", taken);
+                $"port {port} on {address} is in use ({setting}); stop the process that uses it, or set another port", taken);
         }
         catch (SocketException refused)
         {

@@ -67,7 +67,7 @@ internal sealed class RunningNode
             catch (IOException refused)
             {
                 throw new HostStartException(
-                    $"HTTP cannot be served at {configuration.Host.Http} (host.http-url): {refused.Message}", refused);
+                    $"failed to serve HTTP on {configuration.Host.Http} (host.http-url): {refused.Message}", refused);
             }
 
             CoordinatedShutdown.Get(system).AddTask(
@@ -142,7 +142,7 @@ internal sealed class RunningNode
         catch (Exception failure) when (failure is not RaftConfigurationException)
         {
             throw new HostStartException(
-                $"the actor system at {configuration.RemoteHost}:{configuration.RemotePort} cannot start: "
+                $"failed to start the actor system at {configuration.RemoteHost}:{configuration.RemotePort}: "
                 + failure.GetBaseException().Message,
                 failure);
         }

@@ -167,7 +167,7 @@ public sealed class CanonicalSnapshotTests
 
         var format = ((ICanonicalSnapshot)create().TakeSnapshot()).Format;
         var actual = $"{format} {CanonicalHash.Of([Encoding.UTF8.GetBytes(all.ToString())])}";
-        Assert.True(actual == pinned, $"Expected '{pinned}', but got '{actual}'. Another hash needs another format.");
+        Assert.True(actual == pinned, $"Expected '{pinned}', but got '{actual}'. A changed hash requires a new format version.");
 
         static string StoredBy(IStateMachine machine) => CanonicalHash.Of(machine.TakeSnapshot().Blocks());
     }

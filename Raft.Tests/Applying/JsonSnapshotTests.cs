@@ -33,7 +33,7 @@ public sealed class JsonSnapshotTests
     [Fact]
     public void Bytes_that_are_no_state_are_refused_before_anything_is_changed()
     {
-        using var restore = JsonSnapshot.Restore<Before>(static _ => Assert.Fail("it was taken"));
+        using var restore = JsonSnapshot.Restore<Before>(static _ => Assert.Fail("the invalid state was restored"));
         restore.Add(Encoding.UTF8.GetBytes("{\"Items\":3}"));
         Assert.ThrowsAny<Exception>(restore.Check);
     }

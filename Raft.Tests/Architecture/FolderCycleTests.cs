@@ -35,12 +35,12 @@ public sealed partial class FolderCycleTests
         Assert.True(
             cycles.SequenceEqual(standing),
             $"""
-            The folders of {project} form other cycles than those that are listed in {nameof(FolderCycleTests)}.
+            The folder cycles of {project} differ from those listed in {nameof(FolderCycleTests)}.
             Found:
             {string.Join('\n', cycles.Select(cycle => Explain(cycle, references)))}
             Listed:
             {string.Join('\n', standing)}
-            Cut a new cycle by a move; take a cycle that is gone, or the folder that has left one, off the list.
+            Break a new cycle by moving a type. If a cycle is gone, or a folder has left one, remove it from the list.
             """);
     }
 

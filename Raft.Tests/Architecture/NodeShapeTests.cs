@@ -62,13 +62,13 @@ public sealed class NodeShapeTests
         Assert.True(
             scattered.Select(static field => field.Key).Order(StringComparer.Ordinal).SequenceEqual(Scattered),
             $"""
-            Other fields of RaftNode are assigned in more than {MaxFilesThatAssign} of its files than those that are listed in
+            The fields of RaftNode that are assigned in more than {MaxFilesThatAssign} of its files differ from those listed in
             {nameof(NodeShapeTests)}.
             Found:
             {string.Join('\n', scattered.Select(static field => $"{field.Key}: {string.Join(", ", field)}"))}
             Listed:
             {string.Join('\n', Scattered)}
-            Let a part of the node own a new one; take one that is assigned in fewer now off the list.
+            Move a newly found field into a component of the node. Remove a field that is now assigned in fewer files from the list.
             """);
     }
 

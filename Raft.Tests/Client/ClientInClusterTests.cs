@@ -33,7 +33,7 @@ public sealed class ClientInClusterTests : IAsyncLifetime
         var nobody = await Assert.ThrowsAsync<RaftRequestException>(
             () => client.RequestAsync<LeaderInfo>(new GetLeader(), TimeSpan.FromMilliseconds(200)));
         Assert.Equal(Outcome.NotDone, nobody.Outcome);
-        Assert.Contains("no server of the group is known", nobody.Message, StringComparison.Ordinal);
+        Assert.Contains("no server of the group is currently known", nobody.Message, StringComparison.Ordinal);
 
         await Akka.Cluster.Cluster.Get(_system).JoinAsync(Akka.Cluster.Cluster.Get(_system).SelfAddress);
         Assert.Equal(leader, await asked);

@@ -42,7 +42,7 @@ public sealed class RaftClientTests : Akka.TestKit.Xunit2.TestKit
         var client = Start(exactlyOnce: false);
         client.Tell(new ClientRequest(Command("a")), _user);
         var first = await Asked();
-        first.Answer(new Unavailable("it reads its journal"));
+        first.Answer(new Unavailable("it is recovering from its journal"));
         var second = await Asked();
         Assert.NotEqual(first.Address, second.Address);
         second.Answer(new NotLeader(default, null));
@@ -90,7 +90,7 @@ public sealed class RaftClientTests : Akka.TestKit.Xunit2.TestKit
     public async Task A_failure_is_thrown_whatever_answer_is_asked_for()
     {
         var answer = new RaftClient(Start(exactlyOnce: false)).RequestAsync<IRaftReply>(new CompleteRestore(7));
-        (await Asked()).Answer(new RestoreRefused("restore 7 is not under way", Outcome.NotDone));
+        (await Asked()).Answer(new RestoreRefused("restore 7 is not in progress", Outcome.NotDone));
         Assert.IsType<RestoreRefused>((await Assert.ThrowsAsync<RaftRequestException>(() => answer)).Failure);
     }
 
@@ -410,12 +410,12 @@ public sealed class RaftClientTests : Akka.TestKit.Xunit2.TestKit
         Assert.Equal(Outcome.Done, wrong.Outcome);
         Assert.True(wrong.IsPermanent);
         Assert.Equal(
-            "the answer is a System.String, and the caller expects a System.Int64; the command was applied", wrong.Message);
+            "the result is a System.String, but the caller expects a System.Int64; the command was applied", wrong.Message);
 
         apply = group.ApplyAsync([1]);
         (await Asked()).Answer(new Applied(2, 1, null));
         Assert.Contains(
-            "the answer is null",
+            "the result is null",
             (await Assert.ThrowsAsync<RaftRequestException>(() => apply)).Message,
             StringComparison.Ordinal);
 

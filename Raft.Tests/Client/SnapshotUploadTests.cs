@@ -41,7 +41,7 @@ public sealed class SnapshotUploadTests
     [Fact]
     public async Task The_first_step_that_is_refused_is_the_last()
     {
-        var refusal = new RestoreRefused("another is under way", Outcome.NotDone);
+        var refusal = new RestoreRefused("another restore is in progress", Outcome.NotDone);
 
         Assert.Same(refusal, await SendAsync(new GroupStub { Refusal = (0, refusal) }));
         Assert.Single(_steps);

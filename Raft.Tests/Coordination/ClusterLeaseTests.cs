@@ -138,7 +138,7 @@ public sealed class ClusterLeaseTests : IAsyncLifetime, IDisposable
 
         Assert.Contains("raft-lease raft", report.Entries.Keys);
         Assert.Contains("raft-lease raft-split-brain-resolver", report.Entries.Keys);
-        Assert.All(report.Entries, static entry => Assert.Equal("The group gives leases", entry.Value.Description));
+        Assert.All(report.Entries, static entry => Assert.Equal("Acquired and released a lease", entry.Value.Description));
     }
 
     /// <summary>A paused process may resume after the split brain resolver's lease has become free again.</summary>

@@ -24,13 +24,13 @@ public sealed class AnswerTaskTests : Akka.TestKit.Xunit2.TestKit
     {
         var asker = CreateTestProbe();
         var task = new AnswerTask(asker, static answer => answer is not RaftFailure);
-        var answers = new AnswerRef(asker, "a question", AnswerRef.NameClient(asker, "client"), task);
+        var answers = new AnswerRef(asker, "a request", AnswerRef.NameClient(asker, "client"), task);
         answers.Tell(new ShuttingDown(Outcome.NotDone), asker);
         Assert.False(task.Answer.IsCompleted);
-        answers.Tell("an answer", asker);
-        Assert.Equal("an answer", await task.Answer.WaitAsync(TimeSpan.FromSeconds(10)));
+        answers.Tell("a response", asker);
+        Assert.Equal("a response", await task.Answer.WaitAsync(TimeSpan.FromSeconds(10)));
 
-        await asker.ExpectMsgAsync(new Answered("a question", new ShuttingDown(Outcome.NotDone)));
-        await asker.ExpectMsgAsync(new Answered("a question", "an answer"));
+        await asker.ExpectMsgAsync(new Answered("a request", new ShuttingDown(Outcome.NotDone)));
+        await asker.ExpectMsgAsync(new Answered("a request", "a response"));
     }
 }

@@ -77,7 +77,7 @@ public sealed class DedicatedThreadSchedulerTests : IDisposable
         Assert.All(Enumerable.Range(0, 100), _ =>
         {
             Assert.True(fired.TryTake(out var late, Patience));
-            Assert.True(late >= TimeSpan.Zero, $"{-late} before the end of its step");
+            Assert.True(late >= TimeSpan.Zero, $"fired {-late} before the end of its tick");
         });
     }
 

@@ -51,7 +51,7 @@ public sealed class DedicatedThreadsExecutorTests : IAsyncLifetime
         first.Tell(thread);
         var ended = await thread.Task.WaitAsync(Patience);
         await first.GracefulStop(Patience);
-        Assert.True(ended.Join(Patience), "the thread of a dispatcher without actors has not ended");
+        Assert.True(ended.Join(Patience), "the thread of a dispatcher without actors did not exit");
         Assert.StartsWith("two-threads-", await Start().Ask<string>("where", Patience), StringComparison.Ordinal);
     }
 

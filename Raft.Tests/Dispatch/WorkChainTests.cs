@@ -89,7 +89,7 @@ public sealed class WorkChainTests : IAsyncLifetime
             Assert.True(writes.Wait(Patience));
         }
 
-        Assert.True(isLast, "it was woken before the others had their turn");
+        Assert.True(isLast, "the journal thread was woken before the rest of the chain had run");
     }
 
     private Runner Start(string dispatcher) =>

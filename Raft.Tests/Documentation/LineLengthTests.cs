@@ -11,7 +11,7 @@ public sealed class LineLengthTests
     {
         var files = RepositoryFiles.Documents.Concat(RepositoryFiles.All.Where(IsConfiguration)).ToArray();
 
-        Assert.True(files.Length > 10, $"only {files.Length} files of docs were found");
+        Assert.True(files.Length > 10, $"only {files.Length} documentation files were found");
         AssertShort(files, LongestOfDocs, MayBeLong);
     }
 
@@ -20,7 +20,7 @@ public sealed class LineLengthTests
     {
         var files = RepositoryFiles.Code;
 
-        Assert.True(files.Count > 500, $"only {files.Count} files of code were found");
+        Assert.True(files.Count > 500, $"only {files.Count} source files were found");
         AssertShort(files, LongestOfCode, static _ => false);
     }
 
@@ -35,7 +35,7 @@ public sealed class LineLengthTests
 
         Assert.True(
             tooLong.Length == 0,
-            $"{tooLong.Length} lines are over {longest} columns; break them:\n{string.Join('\n', tooLong.Take(50))}");
+            $"{tooLong.Length} lines exceed {longest} columns; wrap them:\n{string.Join('\n', tooLong.Take(50))}");
     }
 
     /// <summary>

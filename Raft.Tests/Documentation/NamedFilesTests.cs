@@ -71,10 +71,10 @@ public sealed partial class NamedFilesTests
     {
         var missing = named
             .Where(name => !exists(name.Text))
-            .Select(name => $"{document}:{name.Line} names {name.Text}")
+            .Select(name => $"{document}:{name.Line} refers to {name.Text}")
             .ToArray();
 
-        Assert.True(missing.Length == 0, $"{missing.Length} names lead nowhere; mend them:\n{string.Join('\n', missing)}");
+        Assert.True(missing.Length == 0, $"{missing.Length} references are broken; fix them:\n{string.Join('\n', missing)}");
     }
 
     /// <summary>

@@ -50,7 +50,7 @@ public sealed class StateOnDiskTests : IDisposable
         Directory.CreateDirectory(Path.GetDirectoryName(State)!);
         Directory.Move(_directory["old", "g", "n1", "state"], State);
 
-        await RunAsync(server => UntilAsync<Unavailable>(server, new GetStatus(), down => down.Message.Contains("is of group")));
+        await RunAsync(server => UntilAsync<Unavailable>(server, new GetStatus(), down => down.Message.Contains("belongs to group")));
 
         using var visits = new Visits();
         visits.Open(State);
@@ -101,7 +101,7 @@ public sealed class StateOnDiskTests : IDisposable
 
         await RecoverAsync();
 
-        await RunAsync(server => UntilNotServingAsync(server, "does not fit its log"));
+        await RunAsync(server => UntilNotServingAsync(server, "does not match its log"));
     }
 
     private static async Task VisitAsync(IActorRef server, long count)

@@ -44,7 +44,7 @@ public sealed class StateStreamTests
     {
         using var one = Outgoing(new byte[40]);
         using var other = Outgoing([1, .. new byte[39]]);
-        using var incoming = new IncomingState(_ => throw new InvalidOperationException("no block may get through"));
+        using var incoming = new IncomingState(_ => throw new InvalidOperationException("no block may reach the state machine"));
         Assert.All(one.PiecesFor(Wanted(0)).Take(2), piece => Assert.True(incoming.Take(piece)));
 
         Assert.Throws<MalformedMessageException>(() => incoming.Take(other.PiecesFor(Wanted(0)).ElementAt(2)));

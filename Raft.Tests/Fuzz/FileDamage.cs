@@ -22,14 +22,14 @@ internal static class FileDamage
         {
             case 0:
                 bytes[at] ^= (byte)(1 << random.Next(8));
-                words = $"a bit of byte {at} turned";
+                words = $"flipped a bit in byte {at}";
                 break;
             case 1:
                 for (var flip = random.Next(2, 9); flip > 0; flip--)
                 {
                     at = Place(random, bytes);
                     bytes[at] ^= (byte)(1 << random.Next(8));
-                    words += $"a bit of byte {at} turned; ";
+                    words += $"flipped a bit in byte {at}; ";
                 }
 
                 break;
@@ -37,36 +37,36 @@ internal static class FileDamage
                 var unit = random.Next(2) == 0 ? Sector : Page;
                 (at, var zeroed) = (at / unit * unit, unit * random.Next(1, 4));
                 bytes.AsSpan(at, Math.Min(zeroed, bytes.Length - at)).Clear();
-                words = $"{zeroed} bytes from {at} are zero";
+                words = $"zeroed {zeroed} bytes at offset {at}";
                 break;
             case 3:
                 bytes = bytes[..at];
-                words = $"cut to {at} bytes";
+                words = $"truncated to {at} bytes";
                 break;
             case 4:
                 var (from, to) = (Place(random, bytes) / Sector * Sector, at / Sector * Sector);
                 var length = Math.Min(Sector, bytes.Length - Math.Max(from, to));
                 bytes.AsSpan(from, length).CopyTo(bytes.AsSpan(to));
-                words = $"the sector at {from} is at {to} too";
+                words = $"copied the sector at {from} to {to}";
                 break;
             case 5:
                 var tail = new byte[random.Next(1, 2 * Page)];
                 random.NextBytes(tail);
                 bytes = [.. bytes, .. tail];
-                words = $"{tail.Length} bytes of garbage behind it";
+                words = $"appended {tail.Length} bytes of garbage";
                 break;
             case 6:
                 random.NextBytes(bytes.AsSpan(at, Math.Min(random.Next(1, Page), bytes.Length - at)));
-                words = $"garbage from {at} on";
+                words = $"wrote garbage at offset {at}";
                 break;
             case 7:
                 var other = names[random.Next(names.Length)];
                 return (
                     files.SetItem(name, files[other]).SetItem(other, files[name]),
                     name + " " + other,
-                    $"{name} and {other} have changed places");
+                    $"swapped {name} and {other}");
             default:
-                return (files.Remove(name), name, $"{name} is gone");
+                return (files.Remove(name), name, $"deleted {name}");
         }
 
         return (files.SetItem(name, bytes), name, string.Create(CultureInfo.InvariantCulture, $"{name}: {words}"));

@@ -75,7 +75,7 @@ internal sealed class FileFuzz(Action<string> report)
             var read = Read(kind, root);
             if (!Same(files, StoredFiles.Take(root)))
             {
-                return ("WRONG: reading has changed a file", words);
+                return ("WRONG: inspection changed a file", words);
             }
 
             var started = Open(kind, root);
@@ -84,9 +84,9 @@ internal sealed class FileFuzz(Action<string> report)
             started ??= ReadRows(kind, root, out rows);
             var allocated = GC.GetAllocatedBytesForCurrentThread() - before;
             return (allocated > MostBytes ? $"WRONG: {allocated} bytes were allocated"
-                : !isKept ? $"WRONG: a file was changed and the start refused: {started}"
-                : started is null && rows.IsEmpty && IsGone(files) ? "begins anew, for nothing is left"
-                : (read is null) != (started is null) ? $"WRONG: who reads says '{read}', who starts '{started}'"
+                : !isKept ? $"WRONG: a refused start changed a file: {started}"
+                : started is null && rows.IsEmpty && IsGone(files) ? "starts empty, because no journal file is left"
+                : (read is null) != (started is null) ? $"WRONG: inspection reported '{read}', but the start reported '{started}'"
                 : started is not null ? "refused"
                 : Judge(kind, hit, rows), words);
         }
@@ -159,16 +159,16 @@ internal sealed class FileFuzz(Action<string> report)
                 || rows[at].SequenceNr != kind.Rows[at].SequenceNr
                 || !rows[at].Bytes.Span.SequenceEqual(kind.Rows[at].Bytes.Span))
             {
-                return $"WRONG: event {rows[at].SequenceNr} at place {at} is not what was written";
+                return $"WRONG: event {rows[at].SequenceNr} at position {at} differs from what was written";
             }
         }
 
         // If the mark is damaged too, lost events cannot be detected.
         var isKnown = !hit.Contains(ConfirmedMark.FileName, StringComparison.Ordinal);
         return rows.Length < kind.Confirmed
-            && isKnown ? $"WRONG: {rows.Length} events of {kind.Confirmed} that are known to be confirmed"
-            : rows.Length < kind.Rows.Length ? "shorter, and nobody could know"
-            : "all there";
+            && isKnown ? $"WRONG: read {rows.Length} events, but {kind.Confirmed} are known to be acknowledged"
+            : rows.Length < kind.Rows.Length ? "undetectably truncated"
+            : "intact";
     }
 
     private static async Task<byte[]> SnapshotAsync()
@@ -191,7 +191,7 @@ internal sealed class FileFuzz(Action<string> report)
         {
             var bytes = damaged.GetValueOrDefault("snapshot", []);
             await SnapshotFile.VerifyAsync(new MemoryStream(bytes));
-            return (bytes.AsSpan().SequenceEqual(whole) ? "all there" : "WRONG: a damaged snapshot file is taken", words);
+            return (bytes.AsSpan().SequenceEqual(whole) ? "intact" : "WRONG: a damaged snapshot file was accepted", words);
         }
         catch (InvalidDataException)
         {

@@ -23,7 +23,7 @@ public sealed class FileFuzzTests(ITestOutputHelper output)
 
         await fuzz.RunAsync(seed, count);
 
-        output.WriteLine($"{count} damages from seed {seed} on: {fuzz.Summary}");
+        output.WriteLine($"{count} iterations starting at seed {seed}: {fuzz.Summary}");
         Assert.True(wrong.Count == 0, string.Join('\n', wrong.Take(20)));
     }
 }

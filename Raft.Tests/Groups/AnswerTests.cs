@@ -58,7 +58,7 @@ public sealed class AnswerTests(ITestOutputHelper output) : GroupTest(output, Te
         var writes = leader.Journal.Writes;
         await Eventually(() =>
         {
-            Assert.True(leader.Journal.Writes > writes, "the node has not come back");
+            Assert.True(leader.Journal.Writes > writes, "the node has not restarted");
             return Task.CompletedTask;
         });
         Assert.DoesNotContain(inquiries, static inquiry => inquiry.Answers.Length != 1);

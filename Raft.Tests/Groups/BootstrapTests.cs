@@ -19,7 +19,7 @@ public sealed class BootstrapTests(ITestOutputHelper output) : MembershipTest(ou
         await EveryoneApplied("a");
         foreach (var server in Servers)
         {
-            Assert.Contains("has state already", ReasonOf(await Ask<object>(server, bootstrap)), StringComparison.Ordinal);
+            Assert.Contains("already has state", ReasonOf(await Ask<object>(server, bootstrap)), StringComparison.Ordinal);
         }
     }
 
@@ -37,7 +37,7 @@ public sealed class BootstrapTests(ITestOutputHelper output) : MembershipTest(ou
         Assert.Contains(answers, static answer => answer is ConfigurationChanged { Index: 1 });
         Assert.All(
             answers.Where(static answer => answer is not ConfigurationChanged),
-            static answer => Assert.Contains("has state already", ReasonOf(answer), StringComparison.Ordinal));
+            static answer => Assert.Contains("already has state", ReasonOf(answer), StringComparison.Ordinal));
         await Apply(await Leader(), "a");
         await EveryoneApplied("a");
     }
@@ -49,9 +49,9 @@ public sealed class BootstrapTests(ITestOutputHelper output) : MembershipTest(ou
         var configuration = new Configuration(
             [new Server(Id(1), AddressOf(1), Suffrage.Nonvoter), new Server(Id(2), AddressOf(2))]);
         Assert.Contains(
-            "would not vote", ReasonOf(await Ask<object>(server, new Bootstrap(configuration))), StringComparison.Ordinal);
+            "is not a voter in it", ReasonOf(await Ask<object>(server, new Bootstrap(configuration))), StringComparison.Ordinal);
         Assert.Contains(
-            "would not vote", ReasonOf(await Ask<object>(server, new Bootstrap(Configuration.Empty))), StringComparison.Ordinal);
+            "is not a voter in it", ReasonOf(await Ask<object>(server, new Bootstrap(Configuration.Empty))), StringComparison.Ordinal);
         Assert.Equal((0, true), ((await ConfigurationAt(server)).Index, (await ConfigurationAt(server)).Configuration.IsEmpty));
     }
 
@@ -87,13 +87,13 @@ public sealed class BootstrapTests(ITestOutputHelper output) : MembershipTest(ou
         await StopAsync(this[2]);
         await Waiting(2);
         Assert.Contains(
-            "pledged itself to n1",
+            "already cast its bootstrap vote for n1",
             ReasonOf(await Ask<object>(this[2], new PledgeBootstrap(Id(2), other))),
             StringComparison.Ordinal);
         Assert.Contains(
-            "pledged itself to n1", ReasonOf(await Ask<object>(this[2], new Bootstrap(other))), StringComparison.Ordinal);
+            "already cast its bootstrap vote for n1", ReasonOf(await Ask<object>(this[2], new Bootstrap(other))), StringComparison.Ordinal);
         Assert.Contains(
-            "would not vote",
+            "is not a voter in it",
             ReasonOf(await Ask<object>(this[4], new PledgeBootstrap(Id(1), configuration))),
             StringComparison.Ordinal);
 
@@ -105,7 +105,7 @@ public sealed class BootstrapTests(ITestOutputHelper output) : MembershipTest(ou
         await Apply(await Leader(), "a");
         await EveryoneApplied("a");
         Assert.Contains(
-            "has state already",
+            "already has state",
             ReasonOf(await Ask<object>(this[2], new PledgeBootstrap(Id(1), configuration))),
             StringComparison.Ordinal);
     }

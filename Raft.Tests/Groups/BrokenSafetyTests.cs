@@ -10,11 +10,11 @@ public sealed class BrokenSafetyTests(ITestOutputHelper output) : GroupTest(outp
 {
     public static TheoryData<string, string> Breaks => new()
     {
-        { "a committed entry is to be replaced", "asks to replace entry 3" },
-        { "a committed entry has another term", "entry 3 of term" },
-        { "a second leader in one term", "claims to lead term" },
-        { "a second leader in one term, when the first has fallen silent", "claims to lead term" },
-        { "a snapshot of another history", "entry 3 of term" },
+        { "a committed entry is to be replaced", "tried to replace entry 3" },
+        { "a committed entry has another term", "entry 3 with term" },
+        { "a second leader in one term", "claims to be the leader of term" },
+        { "a second leader in one term, when the first has fallen silent", "claims to be the leader of term" },
+        { "a snapshot of another history", "entry 3 with term" },
     };
 
     protected override bool ArePeersProven => true;
@@ -87,10 +87,10 @@ public sealed class BrokenSafetyTests(ITestOutputHelper output) : GroupTest(outp
         await Eventually(async () => Assert.IsType<Unavailable>(await Ask<object>(server, new GetStatus())));
         server.Journal.Heal();
 
-        await StaysOut(server, "claims to lead term");
+        await StaysOut(server, "claims to be the leader of term");
         await StopAsync(server);
         server = StartServer(server.Settings);
-        await StaysOut(server, "claims to lead term");
+        await StaysOut(server, "claims to be the leader of term");
     }
 
     private async Task BreakAsync(TestServer server, TestServer leader, string what)

@@ -34,7 +34,7 @@ public sealed class CommandVersionTests(ITestOutputHelper output) : MembershipTe
         var refused = Assert.IsType<Unavailable>(await Ask<object>(await Leader(), NewCommand(1, "too early")));
         Assert.Equal((Outcome.NotDone, false), (refused.Outcome, refused.IsPermanent));
         Assert.Contains(
-            "the command needs version 1 of the state machine, and the group is at 0: n1 supports 0",
+            "the command requires state machine version 1, but the group is at version 0: n1 supports 0",
             refused.Message,
             StringComparison.Ordinal);
 
@@ -72,7 +72,7 @@ public sealed class CommandVersionTests(ITestOutputHelper output) : MembershipTe
         await Eventually(async () => Assert.Equal(
             [2, 2], (await Members(leader)).Take(2).Select(static member => member.StateMachineVersion)));
         var refused = Assert.IsType<Unavailable>(await Ask<object>(leader, NewCommand(2, "x")));
-        Assert.Contains("n3 has not announced any", refused.Message, StringComparison.Ordinal);
+        Assert.Contains("n3 has not announced a version", refused.Message, StringComparison.Ordinal);
         Assert.Equal(1, (await ConfigurationAt(leader)).Configuration.StateMachineVersion);
 
         await Change(new RemoveServer(Id(3)));
@@ -90,20 +90,20 @@ public sealed class CommandVersionTests(ITestOutputHelper output) : MembershipTe
         var back = Other(await Leader());
         await Logs<Error>(
             1,
-            "applies nothing and serves nobody: the group's commands are of version 1, "
-                + "and this server's state machine supports version 0",
+            "cannot apply entries or serve clients: the group's command version is 1, but this server's state machine "
+                + "supports version 0",
             () => RestartAs(NumberOf(back.Id), software: 0));
         back = this[NumberOf(back.Id)];
         var leader = await LeaderAmong([.. Servers.Where(server => server != back)]);
         await Apply(leader, "b");
         await Eventually(async () => Assert.Equal((await StatusOf(leader)).CommitIndex, (await StatusOf(back)).CommitIndex));
         Assert.Empty(back.Applied);
-        Assert.Contains("version 1", (await StatusOf(back)).NotServing, StringComparison.Ordinal);
+        Assert.Contains("command version is 1", (await StatusOf(back)).NotServing, StringComparison.Ordinal);
         Assert.IsType<Unavailable>(await Ask<object>(back, new Read(Bytes("?"), ReadConsistency.Stale)));
         Assert.IsType<Unavailable>(await Ask<object>(back, new Read(Bytes("?"), ReadConsistency.Follower)));
         await Eventually(
             async () => Assert.Contains(
-                "version 1",
+                "command version is 1",
                 (await Members(leader)).Single(member => member.ServerId == back.Id).NotServing,
                 StringComparison.Ordinal));
 
@@ -188,7 +188,7 @@ public sealed class CommandVersionTests(ITestOutputHelper output) : MembershipTe
         StartEmpty(2);
         var refused = ReasonOf(
             await Ask<object>(first, new AddVoter(Id(2), AddressOf(2)) { CatchUpTimeout = TimeSpan.FromSeconds(4) }));
-        Assert.Contains("it did not become fit to vote: it serves nobody: it has no state", refused, StringComparison.Ordinal);
+        Assert.Contains("it did not become eligible to vote within 4 s: it is not serving clients: it has no state", refused, StringComparison.Ordinal);
         _broken.Clear();
         await RestartAs(2, software: 1);
         await Change(new AddVoter(Id(2), AddressOf(2)));
@@ -265,6 +265,6 @@ public sealed class CommandVersionTests(ITestOutputHelper output) : MembershipTe
         public IStateMachineSnapshot TakeSnapshot() => _machine.TakeSnapshot();
 
         public IStateMachineRestore BeginRestore() =>
-            isBroken ? throw new InvalidDataException("the test's state machine refuses each state") : _machine.BeginRestore();
+            isBroken ? throw new InvalidDataException("the test's state machine rejects every snapshot") : _machine.BeginRestore();
     }
 }

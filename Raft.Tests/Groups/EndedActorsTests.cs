@@ -21,7 +21,7 @@ public sealed class EndedActorsTests(ITestOutputHelper output) : GroupTest(outpu
         {
             var answer = Assert.IsType<Unavailable>(await Ask<object>(leader, new GetStatus()));
             Assert.True(answer.OnlyRestartHelps);
-            Assert.Contains("only a restart of the process", answer.Reason, StringComparison.Ordinal);
+            Assert.Contains("only a process restart", answer.Reason, StringComparison.Ordinal);
         });
         var others = Servers.Where(server => server != leader).ToArray();
         await Apply(await LeaderAmong(others), "b");

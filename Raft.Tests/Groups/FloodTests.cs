@@ -52,20 +52,19 @@ public sealed class FloodTests(ITestOutputHelper output) : GroupTest(output, Tes
             return Task.CompletedTask;
         });
         Output.WriteLine(
-            $"{string.Join(", ", counting.Select(static pair => $"{pair.Key.Name} {pair.Value}"))}; the other had "
-                + $"{taken.Refused} of {taken.Refused + 50} refused");
+            $"{string.Join(", ", counting.Select(static pair => $"{pair.Key.Name} {pair.Value}"))}; the other sender had "
+                + $"{taken.Refused} of {taken.Refused + 50} commands rejected");
         Assert.Equal([nameof(Applied), nameof(Overloaded)], counting.Keys.Select(static type => type.Name).Order());
-        Assert.True(taken.Refused <= 5, $"{taken.Refused} refused");
+        Assert.True(taken.Refused <= 5, $"{taken.Refused} commands were rejected");
 
         await watching.CancelAsync();
         Output.WriteLine(
-            $"at most {most} messages waited; the followers did not hear their leader for "
-                + $"{(await longest).TotalMilliseconds:0} ms at most");
+            $"peak mailbox size: {most} messages; longest time without leader contact: {(await longest).TotalMilliseconds:0} ms");
         Assert.InRange(most, 1, 16384 + 1000);
         leader.Journal.WriteTime = TimeSpan.Zero;
         await Apply(leader, "after");
         var held = GC.GetTotalMemory(forceFullCollection: true) - before;
-        Assert.True(held < 200_000_000, $"{held} bytes are held");
+        Assert.True(held < 200_000_000, $"{held} bytes are retained");
         Assert.Equal((leader.Id, term), ((await Leader()).Id, (await StatusOf(leader)).Term));
         Assert.Equal(0, (await StatusOf(leader)).InFlight);
     }

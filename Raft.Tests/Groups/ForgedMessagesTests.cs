@@ -11,7 +11,7 @@ public sealed class ForgedMessagesTests(ITestOutputHelper output) : ScenarioTest
 {
     private const string TheLeader = "the leader";
     private const string Member = "another member";
-    private const string Stranger = "a stranger";
+    private const string Stranger = "a non-member";
 
     private static readonly long[] Numbers = [0, 1, 2, 3, 4, 1000, long.MaxValue - 1, long.MaxValue];
 
@@ -93,7 +93,7 @@ public sealed class ForgedMessagesTests(ITestOutputHelper output) : ScenarioTest
         var alone = StartServer(SettingsOf(1, 3));
         var asked = ProbeAs(2);
         await Next<RequestPreVote>(asked);
-        await Logs<Warning>(2, "asked nobody to answer there", async () =>
+        await Logs<Warning>(2, "it is an unsolicited response", async () =>
         {
             for (var round = 0; round < 50; round++)
             {
@@ -191,7 +191,7 @@ public sealed class ForgedMessagesTests(ITestOutputHelper output) : ScenarioTest
         var before = await StatusOf(server);
         await WithoutRestarts(async () =>
         {
-            await Logs<Warning>(1, "refused AppendEntries", () =>
+            await Logs<Warning>(1, "rejected AppendEntries", () =>
             {
                 foreach (var message in Senseless(header))
                 {
@@ -211,7 +211,7 @@ public sealed class ForgedMessagesTests(ITestOutputHelper output) : ScenarioTest
         Sys.EventStream.Subscribe(warnings, typeof(Warning));
         await action();
         Sys.EventStream.Unsubscribe(warnings);
-        Assert.DoesNotContain(warnings.Messages, static line => $"{line}".Contains("starts again in", StringComparison.Ordinal));
+        Assert.DoesNotContain(warnings.Messages, static line => $"{line}".Contains("will restart in", StringComparison.Ordinal));
     }
 
     private async Task<(long LastLogIndex, long Term, ServerId LeaderId)> Where(TestServer server)

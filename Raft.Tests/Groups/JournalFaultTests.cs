@@ -122,7 +122,7 @@ public sealed class JournalFaultTests(ITestOutputHelper output) : GroupTest(outp
         await AnswerTo(Send(server, "x"));
         await Eventually(() =>
         {
-            Assert.True(server.Journal.Reads.Length >= 8, $"{server.Journal.Reads.Length} lives");
+            Assert.True(server.Journal.Reads.Length >= 8, $"{server.Journal.Reads.Length} incarnations");
             return Task.CompletedTask;
         });
 

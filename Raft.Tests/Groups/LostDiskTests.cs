@@ -81,7 +81,7 @@ public sealed class LostDiskTests(ITestOutputHelper output) : MembershipTest(out
         var left = Other(leader);
         await StopAsync(leader);
         StartServer(WithEmptyDisk(leader.Settings));
-        await Logs<Warning>(1, $"{left.Id} does not count what {leader.Id} says", () => Task.CompletedTask);
+        await Logs<Warning>(1, $"{left.Id} does not count {leader.Id} toward a quorum", () => Task.CompletedTask);
         Assert.Equal((RaftRole.PreCandidate, 3), ((await StatusOf(left)).Role, (await StatusOf(left)).LastLogIndex));
         Assert.Equal(0, (await StatusOf(this[NumberOf(leader.Id)])).LastLogIndex);
     }
@@ -101,7 +101,7 @@ public sealed class LostDiskTests(ITestOutputHelper output) : MembershipTest(out
         Network.Drop(message => message is AppendEntries { Entries.IsEmpty: false } && message.Header.To == behind.Id);
         await Apply(leader, "acknowledged");
         await StopAsync(lost);
-        await Logs<Error>(1, "has lost its journal", async () =>
+        await Logs<Error>(1, "lost all or the tail of its journal", async () =>
         {
             lost = StartServer(WithEmptyDisk(lost.Settings));
             await Eventually(
@@ -140,8 +140,8 @@ public sealed class LostDiskTests(ITestOutputHelper output) : MembershipTest(out
         StartServer(SettingsOf(1, 3));
         StartServer(SettingsOf(2, 3));
         await Eventually(
-            async () => Assert.Contains("n3 has not answered", (await StatusOf(this[1])).NotServing, StringComparison.Ordinal));
-        Assert.Contains("n1 is to begin", (await StatusOf(this[2])).NotServing, StringComparison.Ordinal);
+            async () => Assert.Contains("n3 has not responded", (await StatusOf(this[1])).NotServing, StringComparison.Ordinal));
+        Assert.Contains("n1 will bootstrap", (await StatusOf(this[2])).NotServing, StringComparison.Ordinal);
         Assert.Equal((0, 0), ((await StatusOf(this[1])).LastLogIndex, (await StatusOf(this[2])).LastLogIndex));
         StartServer(SettingsOf(3, 3));
         await Apply(await Leader(), "a");
@@ -165,7 +165,7 @@ public sealed class LostDiskTests(ITestOutputHelper output) : MembershipTest(out
         StartServer(WithEmptyDisk(SettingsOf(2, 3), 7));
         var third = StartServer(SettingsOf(3, 3));
         await Eventually(
-            async () => Assert.Contains("has state already", (await StatusOf(this[1])).NotServing, StringComparison.Ordinal));
+            async () => Assert.Contains("already has state", (await StatusOf(this[1])).NotServing, StringComparison.Ordinal));
         await Eventually(async () => Assert.Equal(RaftRole.PreCandidate, (await StatusOf(third)).Role));
         Assert.Equal((0, 0), ((await StatusOf(this[1])).LastLogIndex, (await StatusOf(this[2])).LastLogIndex));
         Assert.Equal(3, (await StatusOf(third)).LastLogIndex);
@@ -186,7 +186,7 @@ public sealed class LostDiskTests(ITestOutputHelper output) : MembershipTest(out
         await Leader();
         StartEmpty(2);
         Assert.Contains(
-            "raft.servers names this server alone",
+            "raft.servers lists only this server",
             ReasonOf(await Ask<object>(this[1], new AddVoter(Id(2), AddressOf(2)))),
             StringComparison.Ordinal);
 
@@ -202,14 +202,14 @@ public sealed class LostDiskTests(ITestOutputHelper output) : MembershipTest(out
         await StopAsync(this[1]);
         await Logs<Warning>(
             1,
-            "if it lost its disk, it would begin another group by itself",
+            "if it lost its disk, it would bootstrap a second group by itself",
             () => Task.FromResult(StartServer(SettingsOf(1, 1))));
 
         // After losing its disk, it requests a bootstrap vote from the other server, which already has the group's state.
         await StopAsync(this[1]);
         StartServer(WithEmptyDisk(SettingsOf(1, 2)));
         await Eventually(
-            async () => Assert.Contains("has state already", (await StatusOf(this[1])).NotServing, StringComparison.Ordinal));
+            async () => Assert.Contains("already has state", (await StatusOf(this[1])).NotServing, StringComparison.Ordinal));
         Assert.Equal(0, (await StatusOf(this[1])).LastLogIndex);
     }
 
@@ -225,7 +225,7 @@ public sealed class LostDiskTests(ITestOutputHelper output) : MembershipTest(out
         }
 
         // Logged by n1 and n2, which have this list; the other servers have none.
-        await Logs<Warning>(2, "raft.servers lists the voters n1, n2, but the group has n3, n4", async () =>
+        await Logs<Warning>(2, "raft.servers lists the voters n1, n2, but the group's voters are n3, n4", async () =>
         {
             await Change(new DemoteVoter(Id(1)));
             await Change(new DemoteVoter(Id(2)));

@@ -133,7 +133,7 @@ public sealed class MembershipTests(ITestOutputHelper output) : MembershipTest(o
         Assert.Contains(
             "not an address", ReasonOf(await Ask<object>(leader, new AddVoter(Id(7), "n7"))), StringComparison.Ordinal);
         Assert.Contains(
-            "on top of",
+            "is based on the configuration at entry",
             ReasonOf(await Ask<object>(leader, new RemoveServer(follower.Id) { PreviousIndex = index + 1 })),
             StringComparison.Ordinal);
         await Eventually(async () => Assert.Equal(
@@ -191,7 +191,7 @@ public sealed class MembershipTests(ITestOutputHelper output) : MembershipTest(o
             "has to catch up first",
             ReasonOf(await Ask<object>(leader, new AddNonvoter(Id(3), AddressOf(3)))),
             StringComparison.Ordinal);
-        Assert.Contains("not caught up", ReasonOf(await AnswerTo(adding)), StringComparison.Ordinal);
+        Assert.Contains("did not catch up", ReasonOf(await AnswerTo(adding)), StringComparison.Ordinal);
         await EveryoneKnows("n1 n2?");
         await Apply(leader, "b");
 
@@ -288,7 +288,7 @@ public sealed class MembershipTests(ITestOutputHelper output) : MembershipTest(o
         })
         {
             Assert.Contains(
-                $"nobody answers at {AddressOf(2)} as server n2",
+                $"no response at {AddressOf(2)} from server n2",
                 ReasonOf(await Ask<object>(first, request)),
                 StringComparison.Ordinal);
             await EveryoneKnows("n1");
@@ -297,11 +297,11 @@ public sealed class MembershipTests(ITestOutputHelper output) : MembershipTest(o
         // Only one change runs at a time. This one is still probing the server, and a removal abandons it.
         var asked = Send(first, string.Empty, new AddVoter(Id(2), AddressOf(2)));
         Assert.Contains(
-            "waits for an answer of n2",
+            "is waiting for a response from n2",
             ReasonOf(await Ask<object>(first, new AddNonvoter(Id(3), AddressOf(3)))),
             StringComparison.Ordinal);
         Assert.Contains("not a member", ReasonOf(await Ask<object>(first, new RemoveServer(Id(2)))), StringComparison.Ordinal);
-        Assert.Contains("before it had answered", ReasonOf(await AnswerTo(asked)), StringComparison.Ordinal);
+        Assert.Contains("was requested before it responded", ReasonOf(await AnswerTo(asked)), StringComparison.Ordinal);
 
         await Change(new AddNonvoter(Id(2), AddressOf(2)) { Force = true });
         await EveryoneKnows("n1 n2?");
@@ -309,7 +309,7 @@ public sealed class MembershipTests(ITestOutputHelper output) : MembershipTest(o
         Network.Move(Id(2), AddressOf(2));
         await Change(new AddVoter(Id(2), AddressOf(2)));
         Assert.Contains(
-            "nobody answers at akka.test://raft@elsewhere:2",
+            "no response at akka.test://raft@elsewhere:2",
             ReasonOf(await Ask<object>(first, new AddVoter(Id(2), "akka.test://raft@elsewhere:2"))),
             StringComparison.Ordinal);
     }

@@ -63,9 +63,9 @@ public sealed class PoisonTests(ITestOutputHelper output) : GroupTest(output)
 
         var noSnapshot = Assert.IsType<SnapshotNotTaken>(await Ask<object>(leader, new TakeSnapshot()));
         Assert.Contains(place, noSnapshot.Message, StringComparison.Ordinal);
-        Assert.Contains("has applied the entries up to", await WhyRefused(leader, new SkipEntry(1, 1)), StringComparison.Ordinal);
+        Assert.Contains("has already applied the entries up to", await WhyRefused(leader, new SkipEntry(1, 1)), StringComparison.Ordinal);
         Assert.Contains(
-            $"is of term {poison.Term}, not", await WhyRefused(leader, poison with { Term = 99 }), StringComparison.Ordinal);
+            $"has term {poison.Term}, not", await WhyRefused(leader, poison with { Term = 99 }), StringComparison.Ordinal);
         Assert.Contains("is not committed", await WhyRefused(leader, poison with { Index = 99 }), StringComparison.Ordinal);
         var skipped = await SkipEventually(poison);
         Assert.Equal((poison.Index, poison.Term), (skipped.Index, skipped.Term));
@@ -114,7 +114,7 @@ public sealed class PoisonTests(ITestOutputHelper output) : GroupTest(output)
         await ApplyEventually("b");
         await Eventually(async () => Assert.Equal(poison.Index, (await StatusOf(sick)).Failure?.Index));
         var well = await LeaderAmong([.. Servers.Where(server => server.Id != sick.Id)]);
-        Assert.Contains("has applied the entries up to", await WhyRefused(well, poison), StringComparison.Ordinal);
+        Assert.Contains("has already applied the entries up to", await WhyRefused(well, poison), StringComparison.Ordinal);
 
         // If it becomes the leader anyway, it transfers leadership again.
         Assert.IsType<LeadershipTransferred>(await Ask<object>(await Leader(), new TransferLeadership(sick.Id)));
@@ -217,7 +217,7 @@ public sealed class PoisonTests(ITestOutputHelper output) : GroupTest(output)
         var poison = await PoisonAsync();
 
         await Eventually(async () => Assert.Contains(
-            "server n4 has not announced what it can read",
+            "server n4 has not announced its capabilities",
             await WhyRefused(await LeaderWithoutState(poison.Index), poison),
             StringComparison.Ordinal));
         Network.Heal();
@@ -227,8 +227,8 @@ public sealed class PoisonTests(ITestOutputHelper output) : GroupTest(output)
     }
 
     [Theory]
-    [InlineData(0, "server {0} has not announced what it can read")]
-    [InlineData(9, "server {0} (version 0.9.9) cannot read a skip")]
+    [InlineData(0, "server {0} has not announced its capabilities")]
+    [InlineData(9, "server {0} (version 0.9.9) does not support skip entries")]
     public async Task A_skip_is_refused_while_a_server_of_an_older_version_is_in_the_group(byte highestEntryKind, string expected)
     {
         // Rewrite the responses from the start, so that no leader ever learns the servers' real capabilities.

@@ -17,11 +17,11 @@ public sealed class RefusalTests(ITestOutputHelper output) : GroupTest(output)
     {
         ["another group"] = (new PeerHeader(ProtocolVersion.Current, "other", Id(2), Id(1), 99), "belongs to group 'other'"),
         ["another version"] = (new PeerHeader(200, "test", Id(2), Id(1), 99), "version 200 is not supported"),
-        ["a server that is no member"] = (Header(9, 1, 99), "is not a member"),
-        ["meant for another"] = (Header(2, 3, 99), "meant for server n3"),
-        ["from itself"] = (Header(1, 1, 99), "from this server itself"),
-        ["a term beyond all"] = (Header(2, 1, long.MaxValue), "is beyond what can be"),
-        ["a term far beyond"] = (Header(2, 1, 1L << 40), "is too far beyond this server's"),
+        ["a non-member"] = (Header(9, 1, 99), "is not a member"),
+        ["addressed to another server"] = (Header(2, 3, 99), "addressed to server n3"),
+        ["from itself"] = (Header(1, 1, 99), "claims to come from this server"),
+        ["a term above the maximum"] = (Header(2, 1, long.MaxValue), "exceeds the highest valid term"),
+        ["a term too far ahead"] = (Header(2, 1, 1L << 40), "is too far ahead of this server's term"),
         ["a negative term"] = (Header(2, 1, -1), "is negative"),
     };
 
@@ -101,7 +101,7 @@ public sealed class RefusalTests(ITestOutputHelper output) : GroupTest(output)
                 Assert.Equal(
                     (leader.Id, $"akka.test://raft@{leader.Id}:1", Outcome.NotDone),
                     (answer.LeaderId, answer.LeaderAddress, answer.Outcome));
-                Assert.Contains($"send to {leader.Id}", answer.Message, StringComparison.Ordinal);
+                Assert.Contains($"send the request to {leader.Id}", answer.Message, StringComparison.Ordinal);
             }
         }
     }

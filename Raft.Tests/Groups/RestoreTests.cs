@@ -159,13 +159,13 @@ public sealed class RestoreTests(ITestOutputHelper output) : GroupTest(output)
         Assert.IsType<InvalidRequest>(await Ask<object>(leader, new BeginRestore(0, 0)));
         Assert.IsType<TooLarge>(await Ask<object>(leader, new BeginRestore(long.MaxValue, 0)));
         Assert.Contains(
-            "not under way",
+            "is not in progress",
             Assert.IsType<RestoreRefused>(await Ask<object>(leader, new RestoreBlock(99, 0, Content))).Reason,
             StringComparison.Ordinal);
 
         var begun = await Ask<RestoreBegun>(leader, new BeginRestore(Content.Length, Crc32C.Of(Content) ^ 1));
         Assert.Contains(
-            "is under way",
+            "is already in progress",
             Assert.IsType<RestoreRefused>(await Ask<object>(leader, new BeginRestore(5, 5))).Reason,
             StringComparison.Ordinal);
         Assert.IsType<InvalidRequest>(await Ask<object>(leader, new RestoreBlock(begun.RestoreId, 0, default)));
@@ -181,14 +181,14 @@ public sealed class RestoreTests(ITestOutputHelper output) : GroupTest(output)
     }
 
     [Theory]
-    [InlineData("it is no snapshot")]
-    [InlineData("the state machine cannot read it")]
+    [InlineData("the data is not a valid snapshot")]
+    [InlineData("the state machine cannot read the snapshot")]
     public async Task Content_that_is_no_state_stops_no_server(string expected)
     {
         StartGroup(3);
         var leader = await Leader();
         await Apply(leader, "before");
-        var content = expected == "it is no snapshot" ? Bytes("this is none") : ContentOf("throw");
+        var content = expected == "the data is not a valid snapshot" ? Bytes("not a snapshot") : ContentOf("throw");
 
         var begun = await Ask<RestoreBegun>(leader, new BeginRestore(content.Length, Crc32C.Of(content)));
         await Ask<RestoreBlockTaken>(leader, new RestoreBlock(begun.RestoreId, 0, content));

@@ -55,7 +55,7 @@ public sealed class StateMachineTests(ITestOutputHelper output) : GroupTest(outp
         // Each replica restarts, replays the log, and fails at the same index until the software is fixed.
         await Eventually(() =>
         {
-            Assert.All(Servers, server => Assert.True(_lives[server.Id] >= 2, $"{server.Id} is in its life {_lives[server.Id]}"));
+            Assert.All(Servers, server => Assert.True(_lives[server.Id] >= 2, $"{server.Id} is in incarnation {_lives[server.Id]}"));
             return Task.CompletedTask;
         });
         foreach (var server in Servers)
@@ -148,7 +148,7 @@ public sealed class StateMachineTests(ITestOutputHelper output) : GroupTest(outp
         Network.Records = static message => message is HeartbeatResponse;
         await Eventually(() =>
         {
-            Assert.True(Network.Delivered.Count > 60, $"{Network.Delivered.Count} answers to heartbeats");
+            Assert.True(Network.Delivered.Count > 60, $"{Network.Delivered.Count} heartbeat responses");
             return Task.CompletedTask;
         });
         var behind = Send(leader, "behind");
@@ -202,7 +202,7 @@ public sealed class StateMachineTests(ITestOutputHelper output) : GroupTest(outp
     private sealed class ThrowsAt(string text, IStateMachine inner) : IStateMachine
     {
         public object? Apply(in Command command) =>
-            Text(command.Bytes) == text ? throw new IOException("the test's replica throws by itself") : inner.Apply(in command);
+            Text(command.Bytes) == text ? throw new IOException("the test's replica has a local fault") : inner.Apply(in command);
 
         public object? Query(object query) => inner.Query(query);
 

@@ -42,16 +42,16 @@ public sealed class TransferTests(ITestOutputHelper output) : MembershipTest(out
         var leader = await Leader();
         var nonvoter = Other(leader);
         await Change(new DemoteVoter(nonvoter.Id));
-        Assert.Contains("leads already", await Failure(leader.Id.Value), StringComparison.Ordinal);
+        Assert.Contains("is already the leader", await Failure(leader.Id.Value), StringComparison.Ordinal);
         Assert.Contains("n7 is not a member", await Failure("n7"), StringComparison.Ordinal);
-        Assert.Contains("does not vote", await Failure(nonvoter.Id.Value), StringComparison.Ordinal);
+        Assert.Contains("is not a voter", await Failure(nonvoter.Id.Value), StringComparison.Ordinal);
         await Eventually(async () => Assert.Equal(
             leader.Id, Assert.IsType<NotLeader>(await Ask<object>(nonvoter, new TransferLeadership())).LeaderId));
 
         // A transfer without a target does not choose a nonvoter either.
         await Change(new RemoveServer(Other(leader, nonvoter).Id));
         var nobody = Assert.IsType<LeadershipTransferFailed>(await Ask<object>(leader, new TransferLeadership()));
-        Assert.Equal((Outcome.NotDone, "no other voter is heard"), (nobody.Outcome, nobody.Reason));
+        Assert.Equal((Outcome.NotDone, "no other voter has responded recently"), (nobody.Outcome, nobody.Reason));
 
         async Task<string> Failure(string to) =>
             Assert.IsType<LeadershipTransferFailed>(
@@ -79,7 +79,7 @@ public sealed class TransferTests(ITestOutputHelper output) : MembershipTest(out
         Assert.IsType<ReadResult>(await Ask<object>(leader, new Read(Bytes("all"))));
         var failed = Assert.IsType<LeadershipTransferFailed>(await AnswerTo(transfer));
         Assert.Equal(Outcome.NotDone, failed.Outcome);
-        Assert.Contains("up to date", failed.Reason, StringComparison.Ordinal);
+        Assert.Contains("did not catch up in time", failed.Reason, StringComparison.Ordinal);
         await Apply(leader, "b");
         Assert.Equal(term, (await StatusOf(leader)).Term);
     }

@@ -13,10 +13,10 @@ public sealed class UnreadableJournalTests(ITestOutputHelper output) : GroupTest
         { "a row of garbage", "" },
         { "an event of a later version", "was written by a later version" },
         { "a kind of event that a later version added", "a later version may have written it" },
-        { "an event of somebody else", "none of this library's events" },
-        { "a row that is missing", "lacks the events" },
-        { "a term that goes back", "goes back" },
-        { "a second vote in one term", "votes twice" },
+        { "an event of somebody else", "is not a RaftAkka event" },
+        { "a row that is missing", "is missing events" },
+        { "a term that goes back", "term decreases" },
+        { "a second vote in one term", "has two votes" },
     };
 
     [Theory]

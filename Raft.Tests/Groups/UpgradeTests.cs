@@ -32,7 +32,7 @@ public sealed class UpgradeTests(ITestOutputHelper output) : GroupTest(output)
 
         var refused = Assert.IsType<Unavailable>(await Typed(leader, new Transfer(5)));
         Assert.Equal((Outcome.NotDone, false), (refused.Outcome, refused.IsPermanent));
-        Assert.Contains($"server {older.Id} does not read the type", refused.Message, StringComparison.Ordinal);
+        Assert.Contains($"server {older.Id} does not support the type", refused.Message, StringComparison.Ordinal);
         Assert.Contains(nameof(Transfer), refused.Message, StringComparison.Ordinal);
 
         // Types that all servers support still work. Once the server is upgraded, the new type is accepted within the same
@@ -73,7 +73,7 @@ public sealed class UpgradeTests(ITestOutputHelper output) : GroupTest(output)
         })
         {
             var refused = Assert.IsType<Unavailable>(await Typed(leader, new Envelope(content)));
-            Assert.Contains($"server {behind.Id} does not read the type", refused.Message, StringComparison.Ordinal);
+            Assert.Contains($"server {behind.Id} does not support the type", refused.Message, StringComparison.Ordinal);
             Assert.Contains(nameof(Transfer), refused.Message, StringComparison.Ordinal);
         }
 
@@ -90,7 +90,7 @@ public sealed class UpgradeTests(ITestOutputHelper output) : GroupTest(output)
 
         var last = await Leader();
         var unread = Assert.IsType<Unavailable>(await Typed(last, newer.Encode(new Envelope(new Transfer(5)))));
-        Assert.Contains("the leader, does not read the type", unread.Message, StringComparison.Ordinal);
+        Assert.Contains("the leader, does not support the type", unread.Message, StringComparison.Ordinal);
         Assert.All(
             Servers,
             static server => Assert.DoesNotContain(

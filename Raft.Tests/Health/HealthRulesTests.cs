@@ -22,7 +22,7 @@ public sealed class HealthRulesTests
         };
 
         Assert.Equal(
-            "n3 is 80 entries behind; 50 committed entries wait for the state machine", HealthRules.WhyBehind(status, 10));
+            "n3 is 80 entries behind; 50 committed entries are waiting to be applied", HealthRules.WhyBehind(status, 10));
         Assert.Null(HealthRules.WhyBehind(status, 80));
     }
 

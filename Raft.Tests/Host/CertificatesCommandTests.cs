@@ -74,7 +74,7 @@ public sealed class CertificatesCommandTests : IDisposable
         await RunAsync("--servers", "n1", "--group", "kv");
         var said = await RunAsync("--servers", "n1,n2", "--clients", "app", "--group", "kv,locks");
         Assert.Contains("n1 already has a certificate", said, StringComparison.Ordinal);
-        Assert.Contains("does not name it in locks; --renew", said, StringComparison.Ordinal);
+        Assert.Contains("is not valid for locks; --renew", said, StringComparison.Ordinal);
         Assert.Equal(["kv", "locks"], GroupsOf("n2").Order(StringComparer.Ordinal));
         Assert.Equal(["kv", "locks"], GroupsOf("app").Order(StringComparer.Ordinal));
         await RunAsync("--servers", "n1", "--group", "kv", "--group", "locks", "--renew");
@@ -113,7 +113,7 @@ public sealed class CertificatesCommandTests : IDisposable
         using var other = new TemporaryDirectory();
         Assert.Equal(ExitCode.Success, (await AnyAsync(other.Path, "--servers", "n1")).Code);
         Assert.Contains(
-            "does not hold the authority",
+            "does not contain the CA certificate",
             await RefusedAsync("--servers", "n3", "--authority", other["authority"]),
             StringComparison.Ordinal);
         Assert.False(Directory.Exists(_directory["n3"]));

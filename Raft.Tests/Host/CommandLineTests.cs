@@ -34,7 +34,7 @@ public sealed class CommandLineTests
         var (code, _, error) = await HostCommands.RunAsync(environment, arguments);
 
         Assert.Equal(ExitCode.Failure, code);
-        Assert.StartsWith($"http://127.0.0.1:{port}/ does not answer", error, StringComparison.Ordinal);
+        Assert.StartsWith($"http://127.0.0.1:{port}/ did not respond", error, StringComparison.Ordinal);
     }
 
     [Theory]

@@ -88,8 +88,8 @@ public sealed class ConfigurationTests
     [InlineData("RAFT_SEEDS", "n1", "RAFT_SEEDS")]
     [InlineData("RAFT_BOOTSTRAP_EXPECT", "three", "RAFT_BOOTSTRAP_EXPECT")]
     [InlineData("RAFT_PORT", "tcp://10.0.0.1:4053", "RAFT_PORT")]
-    [InlineData("RAFT_PORT", "4054", "raft.servers says that 'n2' is at")]
-    [InlineData("RAFT_HOST", "c.example", "raft.servers says that 'n2' is at")]
+    [InlineData("RAFT_PORT", "4054", "raft.servers lists 'n2' at")]
+    [InlineData("RAFT_HOST", "c.example", "raft.servers lists 'n2' at")]
     [InlineData("RAFT_HTTP_PORT", "65536", "RAFT_HTTP_PORT")]
     [InlineData("RAFT_HTTP_URL", "https://127.0.0.1:8080", "host.http-url")]
     [InlineData("RAFT_HTTP_URL", "http://example.com:8080", "host.http-url")]
@@ -202,7 +202,7 @@ public sealed class ConfigurationTests
         var refused = Assert.Throws<RaftConfigurationException>(
             () => NodeConfiguration.WithFiles(Config.Empty, [directory["bad.conf"]]));
 
-        Assert.Contains("bad.conf' is not HOCON: line 2: ", refused.Message, StringComparison.Ordinal);
+        Assert.Contains("bad.conf' is not valid HOCON: line 2: ", refused.Message, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -217,7 +217,7 @@ public sealed class ConfigurationTests
         var refused = Assert.Throws<RaftConfigurationException>(
             () => NodeConfiguration.Create(EnvironmentOverrides.Apply(config, ThreeServers)));
 
-        Assert.Contains($"the nearest is {nearest}", refused.Message, StringComparison.Ordinal);
+        Assert.Contains($"the closest match is {nearest}", refused.Message, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -57,7 +57,7 @@ public sealed class GroupHistoryTests : Akka.TestKit.Xunit2.TestKit
         history.Tell(GetHistory.Instance, TestActor);
         var known = ExpectMsg<GroupHistory>();
         Assert.Equal(("n1", "n2"), (known.Own!.ServerId.Value, known.Leader!.ServerId.Value));
-        Assert.Equal(["n3 does not answer", "n2 leads term 3"], known.Events.Select(static one => one.Text));
+        Assert.Equal(["n3 stopped responding", "n2 became leader in term 3"], known.Events.Select(static one => one.Text));
 
         // The leader's status is dropped once the leader stops responding.
         time.Advance(GroupHistory.Interval * 2);

@@ -12,7 +12,7 @@ public sealed class HoconCheckTests
 {
     [Theory]
     [InlineData("raft {\n group = kv\n", "line 1: this '{' is never closed")]
-    [InlineData("raft {\n a = 1\n}\n}\n", "line 4: this '}' closes nothing")]
+    [InlineData("raft {\n a = 1\n}\n}\n", "line 4: this '}' has no matching opening bracket")]
     [InlineData("raft {\n group = \"kv\n}\n", "line 2: a quote is not closed")]
     [InlineData("hello world\nthis is text\n", "line 1: 'hello world' is not a setting")]
     [InlineData("<xml>\n<a b=\"c\"/>\n</xml>", "line 1: '<xml>' is not a setting")]
@@ -22,19 +22,19 @@ public sealed class HoconCheckTests
     [InlineData("a = ]\n", "line 1: 'a' has no value")]
     [InlineData("a = 1\n= 3\n", "line 2: '= 3' is not a setting")]
     [InlineData("a = \"\"\"x\n\n", "line 1: these three quotes are never closed")]
-    [InlineData("a {\n b = 1 ]\n}\n", "line 2: this ']' closes nothing")]
+    [InlineData("a {\n b = 1 ]\n}\n", "line 2: this ']' has no matching opening bracket")]
     [InlineData("# \u00e4\n\na = ${x\n", "line 3: this '${' is never closed")]
-    [InlineData("{ a = 1 }\nb = 2", "line 2: 'b' comes after the end")]
+    [InlineData("{ a = 1 }\nb = 2", "line 2: unexpected 'b' after the closing brace")]
     [InlineData("raft.group", "line 1: 'raft.group' is not a setting")]
-    [InlineData("a = 1\na = ${?PORT}", "line 2: Akka.NET empties a setting that has '${?PORT}'")]
-    [InlineData("a = [ 1 ]\na += 2", "line 2: Akka.NET passes '+=' over; write a = and the whole list")]
-    [InlineData("raft.groups {\n kv {},\n locks {}\n}", "line 2: Akka.NET takes no comma there; leave it out, or write kv = {")]
+    [InlineData("a = 1\na = ${?PORT}", "line 2: Akka.NET clears a setting that contains '${?PORT}'")]
+    [InlineData("a = [ 1 ]\na += 2", "line 2: Akka.NET ignores '+='; write a = followed by the whole list")]
+    [InlineData("raft.groups {\n kv {},\n locks {}\n}", "line 2: Akka.NET does not accept a comma here; remove it, or write kv = {")]
     [InlineData("a {\n b = ${a.b} [ 2 ]\n}", "line 2: 'a.b' refers to itself")]
     public void A_mistake_is_reported_with_its_line(string text, string expected)
     {
         var wrong = Assert.Throws<RaftConfigurationException>(() => HoconCheck.Require(text, "node.conf"));
         Assert.StartsWith(
-            $"the configuration file 'node.conf' is not HOCON: {expected}", wrong.Message, StringComparison.Ordinal);
+            $"the configuration file 'node.conf' is not valid HOCON: {expected}", wrong.Message, StringComparison.Ordinal);
     }
 
     [Theory]

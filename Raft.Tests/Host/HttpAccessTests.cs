@@ -93,7 +93,7 @@ public sealed class HttpAccessTests
             static _ => HttpFrontFixture.Status, static settings => settings with { Users = UserList.Create(Config(Users)) });
         var (status, body) = await SendAsync(fixture.Client, "GET /status", "stranger");
         Assert.Equal(HttpStatusCode.Unauthorized, status);
-        Assert.Contains("this token is no user's", body, StringComparison.Ordinal);
+        Assert.Contains("the token does not match any user", body, StringComparison.Ordinal);
     }
 
     [Fact]

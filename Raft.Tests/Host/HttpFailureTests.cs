@@ -80,7 +80,7 @@ public sealed class HttpFailureTests
         Assert.Equal(((RaftFailure)failure).Message, body.GetProperty("error").GetString());
         Assert.Equal(retry, response.Headers.RetryAfter is not null);
         Assert.Equal(((RaftFailure)failure).IsPermanent, body.GetProperty("permanent").GetBoolean());
-        Assert.False(retry && ((RaftFailure)failure).IsPermanent, "nobody is told to try again what can never succeed");
+        Assert.False(retry && ((RaftFailure)failure).IsPermanent, "a permanent failure must not have a Retry-After header");
     }
 
     [Theory]
@@ -118,7 +118,7 @@ public sealed class HttpFailureTests
     [InlineData(null)]
     [InlineData("")]
     public void A_leader_whose_address_is_not_known_is_not_named_by_half(string? address) => Assert.Equal(
-        "this node is not the leader; n2 leads, whose address it does not know yet: ask again in a moment",
+        "this node is not the leader; the leader is n2, but its address is not known yet: try again in a moment",
         new NotLeader(new("n2"), address).Message);
 
     [Fact]

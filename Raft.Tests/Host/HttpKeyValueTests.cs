@@ -212,7 +212,7 @@ public sealed class HttpKeyValueTests
     public async Task A_consistency_that_makes_no_sense_is_refused(string target)
     {
         await using var fixture = await HttpFrontFixture.StartAsync(
-            _ => throw new InvalidOperationException("the node was asked"));
+            _ => throw new InvalidOperationException("the request must not reach the node"));
         Assert.Equal(HttpStatusCode.BadRequest, (await fixture.Client.GetAsync(target)).StatusCode);
     }
 
@@ -274,7 +274,7 @@ public sealed class HttpKeyValueTests
 
         Assert.All([withoutLeader, recovering, withoutState, unavailable, silent], static response =>
             Assert.Equal(HttpStatusCode.ServiceUnavailable, response.StatusCode));
-        Assert.Contains("no leader", (await Json(withoutLeader)).GetProperty("reason").GetString(), StringComparison.Ordinal);
+        Assert.Contains("no known leader", (await Json(withoutLeader)).GetProperty("reason").GetString(), StringComparison.Ordinal);
         Assert.Contains(
             "it has no state", (await Json(withoutState)).GetProperty("reason").GetString(), StringComparison.Ordinal);
         Assert.Equal("it has no state", status.GetProperty("notServing").GetString());

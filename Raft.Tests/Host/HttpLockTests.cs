@@ -190,14 +190,14 @@ public sealed class HttpLockTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData("POST", "/locks/l?ttl=3", "the parameter 'ttl' is unknown here")]
-    [InlineData("POST", "/locks/l?ttl-ms=3s", "ttl-ms '3s' must be a whole number")]
+    [InlineData("POST", "/locks/l?ttl=3", "the parameter 'ttl' is unknown for this endpoint")]
+    [InlineData("POST", "/locks/l?ttl-ms=3s", "ttl-ms '3s' must be a non-negative integer")]
     [InlineData("POST", "/locks/l?ttl-ms=0", "timeToLive = 0: use 1 to 86400000 milliseconds")]
     [InlineData("POST", "/locks/l?ttl-ms=90000000", "timeToLive = 90000000: use 1 to 86400000 milliseconds")]
     [InlineData("PUT", "/locks/l", "the parameter 'owner' is missing")]
     [InlineData("PUT", "/locks/l?owner=a", "the parameter 'token' is missing")]
     [InlineData("DELETE", "/locks/l", "the parameter 'owner' is missing")]
-    [InlineData("POST", "/counters/c?add=one", "add 'one' must be a whole number")]
+    [InlineData("POST", "/counters/c?add=one", "add 'one' must be an integer")]
     public async Task A_wrong_request_is_told_why(string method, string path, string error)
     {
         var answer = await SendAsync(new HttpMethod(method), path);
@@ -247,11 +247,11 @@ public sealed class HttpLockTests : IAsyncLifetime
 
         Volatile.Write(ref _logTime, 5_001);
         Assert.Equal(
-            (1, "sleep was killed: this owner's time is over, and another one may have the lock\n"), await running);
+            (1, "sleep was killed: this owner's hold has expired, and another owner may have the lock\n"), await running);
     }
 
     private static bool WaitedInLine((int Exit, string Error) expected, (int Exit, string Error) actual) =>
-        expected.Exit == actual.Exit && actual.Error.Contains("0 ahead of", StringComparison.Ordinal);
+        expected.Exit == actual.Exit && actual.Error.Contains("with 0 waiters ahead of", StringComparison.Ordinal);
 
     private Func<IRaftRequest, object?> Locks()
     {

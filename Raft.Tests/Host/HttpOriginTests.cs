@@ -79,7 +79,7 @@ public sealed class HttpOriginTests
     }
 
     private static Task<HttpFrontFixture> StartAsync() =>
-        HttpFrontFixture.StartAsync(static request => throw new InvalidOperationException($"the node was asked: {request}"));
+        HttpFrontFixture.StartAsync(static request => throw new InvalidOperationException($"the request must not reach the node: {request}"));
 
     private static async Task RefusedAsync(HttpFrontFixture fixture, string method, string target, string header, string value)
     {

@@ -81,7 +81,7 @@ public sealed class HttpSessionTests
     public async Task Half_a_session_is_refused(string header, string value)
     {
         await using var fixture = await HttpFrontFixture.StartAsync(
-            _ => throw new InvalidOperationException("the node was asked"));
+            _ => throw new InvalidOperationException("the request must not reach the node"));
         Assert.Equal(HttpStatusCode.BadRequest, await WriteAsync(fixture, (header, value)));
     }
 

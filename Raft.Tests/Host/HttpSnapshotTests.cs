@@ -206,12 +206,12 @@ public sealed class HttpSnapshotTests : IDisposable
     }
 
     [Theory]
-    [InlineData("nonsense", "this is no snapshot file")]
-    [InlineData("empty", "cut off")]
-    [InlineData("head", "head of the snapshot file is damaged")]
+    [InlineData("nonsense", "this is not a snapshot file")]
+    [InlineData("empty", "truncated")]
+    [InlineData("head", "header of the snapshot file is damaged")]
     [InlineData("content", "the content of the snapshot file is damaged")]
-    [InlineData("short", "cut off")]
-    [InlineData("long", "followed by something else")]
+    [InlineData("short", "truncated")]
+    [InlineData("long", "followed by extra data")]
     public async Task An_incomplete_file_is_refused_with_the_reason(string damage, string expected)
     {
         var group = new RestoringGroup();
@@ -250,11 +250,11 @@ public sealed class HttpSnapshotTests : IDisposable
 
         var (code, error) = await ImportAsync(fixture);
         Assert.Equal(1, code);
-        Assert.Contains("of group 'other'", error, StringComparison.Ordinal);
+        Assert.Contains("belongs to group 'other'", error, StringComparison.Ordinal);
         Assert.Null(group.Restored);
         (code, error) = await ImportAsync(fixture, "--from", "third");
         Assert.Equal(1, code);
-        Assert.Contains("the snapshot is of group 'other', not of 'third'", error, StringComparison.Ordinal);
+        Assert.Contains("the snapshot belongs to group 'other', but 'from' is 'third'", error, StringComparison.Ordinal);
         Assert.Null(group.Restored);
         Assert.Equal((0, string.Empty), await ImportAsync(fixture, "--from", "other"));
 
@@ -274,7 +274,7 @@ public sealed class HttpSnapshotTests : IDisposable
         var (code, error) = await ImportAsync(fixture);
 
         Assert.Equal(1, code);
-        Assert.Contains("the snapshot's state is of version 2, but this group is at version 1", error, StringComparison.Ordinal);
+        Assert.Contains("the snapshot has state machine version 2, but this group is at version 1", error, StringComparison.Ordinal);
         Assert.Null(group.Restored);
         await WriteFileAsync(version: 1);
         Assert.Equal((0, string.Empty), await ImportAsync(fixture));
@@ -290,7 +290,7 @@ public sealed class HttpSnapshotTests : IDisposable
 
         var (code, error) = await ImportAsync(fixture);
         Assert.Equal(1, code);
-        Assert.Contains("another group of the name 'kv'", error, StringComparison.Ordinal);
+        Assert.Contains("a different group that is also named 'kv'", error, StringComparison.Ordinal);
         Assert.Null(group.Restored);
         Assert.Equal((0, string.Empty), await ImportAsync(fixture, "--from", "kv"));
         Assert.Equal(Content, group.Restored);
@@ -311,7 +311,7 @@ public sealed class HttpSnapshotTests : IDisposable
 
         Assert.Equal(1, code);
         Assert.Contains("would replace the state of the group", output, StringComparison.Ordinal);
-        Assert.Contains("add --yes to do it", error, StringComparison.Ordinal);
+        Assert.Contains("add --yes to proceed", error, StringComparison.Ordinal);
         Assert.Null(group.Restored);
     }
 

@@ -109,7 +109,7 @@ public sealed class HttpWatchTests
         using var refused = await fixture.Client.GetAsync("/watch?from=1");
         Assert.Equal(HttpStatusCode.Gone, refused.StatusCode);
         Assert.Contains(
-            $"up to {_feed.Forgotten} are not remembered", await refused.Content.ReadAsStringAsync(), StringComparison.Ordinal);
+            $"up to {_feed.Forgotten} are no longer retained", await refused.Content.ReadAsStringAsync(), StringComparison.Ordinal);
     }
 
     /// <summary>

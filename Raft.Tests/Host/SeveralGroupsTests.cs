@@ -60,7 +60,7 @@ public sealed class SeveralGroupsTests
         var config = ConfigurationFactory.ParseString("raft.group = ledger").WithFallback(ConfigurationFactory.ParseString(Two));
         var wrong = Assert.Throws<RaftConfigurationException>(
             () => NodeConfiguration.Create(config.WithFallback(NodeConfiguration.Defaults())));
-        Assert.StartsWith("raft.group = 'ledger': is none of raft.groups (kv, locks)", wrong.Message, StringComparison.Ordinal);
+        Assert.StartsWith("raft.group = 'ledger': is not listed in raft.groups (kv, locks)", wrong.Message, StringComparison.Ordinal);
     }
 
     [Theory]

@@ -156,7 +156,7 @@ public sealed class MapRaftTests(MapRaftTests.Shop shop) : IClassFixture<MapRaft
         var (code, output, error) = await HostCommands.RunAsync("member", "demote", "n1", "--url", $"{shop.Url}/elsewhere");
 
         Assert.Equal((1, string.Empty), (code, output));
-        Assert.Contains("gives 200 with a web page", error, StringComparison.Ordinal);
+        Assert.Contains("returned 200 with a web page", error, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -36,10 +36,10 @@ public sealed class RaftBuilderTests : IDisposable
         ["call AddLocks too"] = static raft => raft.AddDictionary<int, int>("d").AddAkkaLease(),
         ["the group may need"] =
             static raft => raft.AddLocks().AddAkkaLease(new() { OperationTimeout = TimeSpan.FromSeconds(1) }),
-        ["partitions need segments"] = static raft => raft.AddHocon("raft.storage.journal = sql").AddLocks(partitions: 2),
-        ["partitions need files"] = static raft => raft.AddHocon("raft.storage.provider = sqlite").AddPersistence(partitions: 2),
+        ["partitions require the 'segments' journal"] = static raft => raft.AddHocon("raft.storage.journal = sql").AddLocks(partitions: 2),
+        ["partitions require the 'files' provider"] = static raft => raft.AddHocon("raft.storage.provider = sqlite").AddPersistence(partitions: 2),
         ["on disk"] = static raft => raft.AddPartitionedGroup("visits", 2, static () => new VisitsExample.Visits()),
-        ["is found by Contacts"] =
+        ["can be located only through Contacts"] =
             static raft => raft.AddLocks(partitions: 2).ConfigureClients(static client => client with { ClusterRole = "raft" }),
         ["does not combine with ClusterRole"] =
             static raft => raft.AddPersistence().ConfigureClients(static client => client with { ClusterRole = "raft" }),
@@ -141,7 +141,7 @@ public sealed class RaftBuilderTests : IDisposable
     {
         var raft = new RaftBuilder(services: null).AddGroup("stock", static () => new Counter()).AddDictionary<int, int>("d");
 
-        Assert.Contains("AddGroup has added", Assert.Throws<ArgumentException>(() => raft.AddLocks("Stock")).Message);
+        Assert.Contains("AddGroup has already added", Assert.Throws<ArgumentException>(() => raft.AddLocks("Stock")).Message);
         Assert.Throws<ArgumentException>(() => raft.AddDictionary<int, int>("e", "stock"));
         Assert.Throws<ArgumentException>(() => raft.AddDictionary<int, int>("d", "another"));
         Assert.Throws<ArgumentException>(

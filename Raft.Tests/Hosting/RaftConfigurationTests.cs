@@ -73,7 +73,7 @@ public sealed class RaftConfigurationTests
     }
 
     [Theory]
-    [InlineData("HartbeatTimeout=1s", "Raft:HartbeatTimeout is no setting; the nearest is Raft:HeartbeatTimeout")]
+    [InlineData("HartbeatTimeout=1s", "Raft:HartbeatTimeout is not a known setting; the closest match is Raft:HeartbeatTimeout")]
     [InlineData("HeartbeatTimeout=5", "Raft:HeartbeatTimeout = '5': use a duration")]
     [InlineData("PreVote=maybe", "Raft:PreVote = 'maybe': use true or false")]
     [InlineData("MaxObservers=many", "Raft:MaxObservers = 'many': use a whole number")]
@@ -84,16 +84,16 @@ public sealed class RaftConfigurationTests
     [InlineData("ServerId=n9", "Raft:Servers has no address of server 'n9' to listen at; add it, or set Raft:Address")]
     [InlineData("Servers:n2=host", "Raft:Servers:n2 = 'host': use host and port")]
     [InlineData("Servers:n2=http://host:80", "Raft:Servers:n2 = 'http://host:80': use host and port")]
-    [InlineData("Servers:n2:Adress=a:1", "Raft:Servers:n2:Adress is no setting; the nearest is Raft:Servers:n2:Address")]
+    [InlineData("Servers:n2:Adress=a:1", "Raft:Servers:n2:Adress is not a known setting; the closest match is Raft:Servers:n2:Address")]
     [InlineData("Groups:EU.LOCKS:Snapshots:Retain=0", "Raft:Groups:eu.locks:Snapshots:Retain = '0'")]
-    [InlineData("Groups:eu.locks:Tls:Insecure=true", "Raft:Groups:eu.locks:Tls: all groups share it; move it to Raft:Tls")]
+    [InlineData("Groups:eu.locks:Tls:Insecure=true", "Raft:Groups:eu.locks:Tls: this setting is shared by all groups; move it to Raft:Tls")]
     [InlineData("Groups:lock:PreVote=true", "Raft:Groups:lock: the process has no such group, only eu.locks")]
-    [InlineData("Group=lock", "Raft:Group = 'lock': is none of Raft:Groups (eu.locks)")]
-    [InlineData("Types:0=No.Such, Thing", "Raft:Types: there is no type")]
+    [InlineData("Group=lock", "Raft:Group = 'lock': is not listed in Raft:Groups (eu.locks)")]
+    [InlineData("Types:0=No.Such, Thing", "Raft:Types: the type 'No.Such, Thing' was not found")]
     [InlineData("Tls:Certificate=/no/such.pfx", "Raft:Tls:Certificate = '/no/such.pfx'")]
-    [InlineData("Tls:Authority=authority.pem", "Raft:Tls:Certificate = '': name the .pfx file")]
-    [InlineData("Hocon=raft.prevote = on", "In HOCON, raft.prevote is no setting; the nearest is raft.pre-vote")]
-    [InlineData("ClientOnly=true", "Raft:Address: not set; say where")]
+    [InlineData("Tls:Authority=authority.pem", "Raft:Tls:Certificate = '': set it to this process's .pfx file")]
+    [InlineData("Hocon=raft.prevote = on", "In HOCON, raft.prevote is not a known setting; the closest match is raft.pre-vote")]
+    [InlineData("ClientOnly=true", "Raft:Address: not set; set the address")]
     public void A_wrong_setting_stops_the_start_and_names_its_path(string setting, string expected)
     {
         using var services = new ServiceCollection().AddLogging()

@@ -63,7 +63,7 @@ public sealed class StoppingServerTests(ITestOutputHelper output) : IAsyncLifeti
         await end.CancelAsync();
         foreach (var (longest, answers) in await Task.WhenAll(loads))
         {
-            output.WriteLine($"{answers} answers, the longest gap {longest.TotalMilliseconds:0} ms");
+            output.WriteLine($"{answers} responses, longest gap {longest.TotalMilliseconds:0} ms");
             Assert.True(longest < TimeSpan.FromMilliseconds(1500), $"a client waited for {longest}");
         }
     }
@@ -96,7 +96,7 @@ public sealed class StoppingServerTests(ITestOutputHelper output) : IAsyncLifeti
             }
         }
 
-        throw new InvalidOperationException("nobody leads");
+        throw new InvalidOperationException("no leader was elected");
     }
 
     private static ActorSystem Start(int number, int[] ports)

@@ -23,7 +23,7 @@ internal static class HoconFiles
         }
 
         return Path.Combine(
-            directory?.FullName ?? throw new DirectoryNotFoundException("hocon/ lies in no directory above the tests"),
+            directory?.FullName ?? throw new DirectoryNotFoundException("hocon/ was not found in any parent directory of the tests"),
             "hocon",
             file);
     }

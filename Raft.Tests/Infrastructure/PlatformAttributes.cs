@@ -28,7 +28,7 @@ public sealed class UnixTheoryAttribute : TheoryAttribute
 internal static class SkipReason
 {
     public const string Shell = "it runs sh and other Unix commands";
-    public const string ProcessTree = "it sends signals to a process tree, which the guardian reads from /proc";
+    public const string ProcessTree = "it sends signals to a process tree, which the lock wrapper reads from /proc";
     public const string FileModes = "Windows has no file modes";
     public const string SymbolicLinks = "creating a symbolic link requires a privilege on Windows";
     public const string DeletesOpenDatabase = "Windows refuses to delete an open SQLite database";

@@ -45,7 +45,7 @@ public sealed class Probe : MinimalActorRef
             }
         }
 
-        throw new TimeoutException($"no {typeof(T).Name} that fits came within {_patience}");
+        throw new TimeoutException($"no matching {typeof(T).Name} arrived within {_patience}");
     }
 
     /// <summary>Subscribes the probe to an actor's <see cref="Terminated"/> message.</summary>

@@ -32,7 +32,7 @@ internal static class RandomInputs
             {
                 gen.Sample(check, seed: generator.ToString(state), iter: Attempts, threads: 1);
                 throw new InvalidOperationException(
-                    $"input {input} of seed {TestSeed.Value} failed once, and not again: {value}", failure);
+                    $"input {input} of seed {TestSeed.Value} failed, but the failure could not be reproduced: {value}", failure);
             }
         }
     }
@@ -43,7 +43,7 @@ internal static class RandomInputs
         {
             if (!holds(value))
             {
-                throw new CsCheckException("It does not hold.");
+                throw new CsCheckException("The property does not hold.");
             }
         },
         inputs);

@@ -37,7 +37,7 @@ public sealed class TestSnapshotStore : SnapshotStore
 
     protected override Task DeleteAsync(
         string persistenceId, SnapshotSelectionCriteria criteria, CancellationToken cancellationToken) =>
-        throw new NotSupportedException("nobody deletes by criteria, which would take everything below too");
+        throw new NotSupportedException("deleting by criteria is not expected, because it would also delete all older rows");
 
     /// <summary>A test's handle for inspecting one store and injecting faults into it.</summary>
     public sealed class Control

@@ -38,7 +38,7 @@ internal sealed class VirtualTime : ITestTime
     public Task<T> Await<T>(Task<T> task, TimeSpan patience)
     {
         _world.RunUntil(_world.Elapsed + patience, () => task.IsCompleted);
-        return task.IsCompleted ? task : throw new TimeoutException($"nothing came within {patience} of virtual time");
+        return task.IsCompleted ? task : throw new TimeoutException($"the task did not complete within {patience} of virtual time");
     }
 
     public async Task Eventually(Func<Task> assertion, TimeSpan patience, TimeSpan interval)

@@ -19,7 +19,7 @@ public sealed class StateMachineIdentityTests(ITestOutputHelper output) : Integr
 
         await Pass(TimeSpan.FromSeconds(10));
         Assert.Equal(0, (await StatusOf(this[3])).LastLogIndex);
-        Assert.Contains(log.Messages, static line => $"{line}".Contains("another state machine", StringComparison.Ordinal));
+        Assert.Contains(log.Messages, static line => $"{line}".Contains("a different state machine", StringComparison.Ordinal));
     }
 
     [Fact]

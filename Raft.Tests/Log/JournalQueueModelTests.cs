@@ -81,7 +81,7 @@ public sealed class JournalQueueModelTests
                         _waiting--;
                         Assert.True(
                             _decisionsWritten >= asked,
-                            $"an action of decision {asked} ran when {_decisionsWritten} were written");
+                            $"an action waiting for change {asked} ran when only {_decisionsWritten} changes were written");
                     });
                     break;
                 case Step.Begin when _queue.TryBegin(default, out var events):

@@ -120,7 +120,7 @@ public sealed class LogMatchingTests
             if (!match.IsMatch)
             {
                 var back = LogMatching.NextIndexAfterConflict(leader.View, previous, match.ConflictTerm, match.ConflictIndex);
-                Assert.True(back < next, "each reject moves the leader back");
+                Assert.True(back < next, "each rejection must decrease the leader's next index");
                 next = back;
                 continue;
             }

@@ -32,7 +32,7 @@ public sealed class ConvertTests : IDisposable
         var (code, output, error) = await RunAsync("convert", "--to", name);
 
         Assert.Equal((ExitCode.Success, string.Empty), (code, error));
-        Assert.Contains($"now has a journal of the kind {name}: {stored.Rows.Length} events", output, StringComparison.Ordinal);
+        Assert.Contains($"now has a journal in the format {name}: {stored.Rows.Length} events", output, StringComparison.Ordinal);
         AssertHolds(stored.Rows, to);
         (code, output, error) = await RunAsync("convert", "--to", name);
         Assert.Equal((ExitCode.Success, string.Empty), (code, error));
@@ -132,7 +132,7 @@ public sealed class ConvertTests : IDisposable
         {
             var (code, _, error) = await RunAsync("convert", "--to", "sql");
             Assert.Equal(ExitCode.Failure, code);
-            Assert.Contains("runs server n1 of group kv", error, StringComparison.Ordinal);
+            Assert.Contains("is running server n1 of group kv", error, StringComparison.Ordinal);
         }
 
         var file = KeptJournal.FilesOf(Folder, JournalKind.Segments).First();
@@ -144,7 +144,7 @@ public sealed class ConvertTests : IDisposable
         var (damaged, _, reason) = await RunAsync("convert", "--to", "sql");
 
         Assert.Equal(ExitCode.Failure, damaged);
-        Assert.Contains("is not converted", reason, StringComparison.Ordinal);
+        Assert.Contains("was not converted", reason, StringComparison.Ordinal);
         var after = StoredFiles.Take(Root);
         Assert.All(before.Remove("owner"), file => Assert.Equal(file.Value, after[file.Key]));
         Assert.Empty(KeptJournal.FilesOf(Folder, JournalKind.Sql));

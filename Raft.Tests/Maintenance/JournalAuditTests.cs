@@ -117,14 +117,14 @@ public sealed class JournalAuditTests
     {
         var rows = Rows(Term(1), Term(2), Term(3));
         Assert.Contains("events 2 to 2", Problem(rows[0], rows[2]), StringComparison.Ordinal);
-        Assert.Contains("not this library's", Problem(rows[0] with { Serializer = 4 }), StringComparison.Ordinal);
-        Assert.Contains("not this library's", Problem(rows[0] with { Serializer = null }), StringComparison.Ordinal);
+        Assert.Contains("not RaftAkka's", Problem(rows[0] with { Serializer = 4 }), StringComparison.Ordinal);
+        Assert.Contains("not RaftAkka's", Problem(rows[0] with { Serializer = null }), StringComparison.Ordinal);
         Assert.Contains("'j.zz'", Problem(rows[0] with { Manifest = "j.zz" }), StringComparison.Ordinal);
         Assert.Contains("'p.hb'", Problem(rows[0] with { Manifest = "p.hb" }), StringComparison.Ordinal);
         Assert.NotEmpty(Problem(rows[0] with { Bytes = default }));
-        Assert.Contains("goes back from 2 to 1", Problem([.. Rows(Term(2), Term(1))]), StringComparison.Ordinal);
-        Assert.Contains("votes twice", Problem([.. Rows(Term(2, "n1"), Term(2, "n2"))]), StringComparison.Ordinal);
-        Assert.Contains("falls from 2 to 1", Problem([.. Rows(Appended(Entry(1, 2), Entry(2, 1)))]), StringComparison.Ordinal);
+        Assert.Contains("decreases from 2 to 1", Problem([.. Rows(Term(2), Term(1))]), StringComparison.Ordinal);
+        Assert.Contains("voted twice", Problem([.. Rows(Term(2, "n1"), Term(2, "n2"))]), StringComparison.Ordinal);
+        Assert.Contains("decreases from 2 to 1 at entry", Problem([.. Rows(Appended(Entry(1, 2), Entry(2, 1)))]), StringComparison.Ordinal);
 
         static string Problem(params JournalRow[] rows) => Assert.Single(Audit(rows).Problems).Description;
     }

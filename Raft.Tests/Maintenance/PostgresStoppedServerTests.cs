@@ -35,7 +35,7 @@ public sealed class PostgresStoppedServerTests(PostgresFixture postgres)
         Assert.Equal((0, string.Empty), (code, error));
         Assert.Contains("journal         database ", text, StringComparison.Ordinal);
         Assert.DoesNotContain("assword", text, StringComparison.Ordinal);
-        Assert.Contains("log             1 to 3, the last of term 2", text, StringComparison.Ordinal);
+        Assert.Contains("log             1 to 3, last term 2", text, StringComparison.Ordinal);
     }
 
     [PostgresFact]

@@ -65,11 +65,11 @@ public sealed class RecoveryPlanTests
     [Fact]
     public void A_recovery_that_is_impossible_is_refused_with_the_reason()
     {
-        Assert.Contains("never was in a group", Refusal(Audit(), "n1"), StringComparison.Ordinal);
-        Assert.Contains("no voter n1", Refusal(Journal(), "n2"), StringComparison.Ordinal);
-        Assert.Contains("no voter n1", Refusal(Journal()), StringComparison.Ordinal);
+        Assert.Contains("was never in a group", Refusal(Audit(), "n1"), StringComparison.Ordinal);
+        Assert.Contains("n1 is not a voter", Refusal(Journal(), "n2"), StringComparison.Ordinal);
+        Assert.Contains("n1 is not a voter", Refusal(Journal()), StringComparison.Ordinal);
         Assert.Contains(
-            "damaged (event 2: the term goes back",
+            "damaged (event 2: the term decreases",
             Refusal(Audit(new HardStateChanged(2, default), new HardStateChanged(1, default)), "n1"),
             StringComparison.Ordinal);
 

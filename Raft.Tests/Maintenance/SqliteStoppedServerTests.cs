@@ -50,7 +50,7 @@ public sealed class SqliteStoppedServerTests : IDisposable
         await SeedAsync(settings, "kv", new SafetyBroken(2, "two leaders"));
 
         var (code, output, error) = await RunAsync(settings, "kv", "inspect", "--config", file);
-        Assert.Contains("two leaders; up to entry 2 was known to be committed", output, StringComparison.Ordinal);
+        Assert.Contains("two leaders; the known commit index was 2", output, StringComparison.Ordinal);
 
         (code, output, error) = await RunAsync(settings, "kv", "readmit", "--config", file);
         Assert.Equal(ExitCode.Failure, code);
@@ -66,7 +66,7 @@ public sealed class SqliteStoppedServerTests : IDisposable
 
         (code, _, error) = await RunAsync(settings, "kv", "readmit", "--config", file, "--yes");
         Assert.Equal(ExitCode.Failure, code);
-        Assert.Contains("nothing to decide", error, StringComparison.Ordinal);
+        Assert.Contains("nothing to readmit", error, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -130,7 +130,7 @@ public sealed class SqliteStoppedServerTests : IDisposable
 
         Assert.Equal((0, string.Empty), (code, error));
         Assert.Contains("term            2, voted for n3", text, StringComparison.Ordinal);
-        Assert.Contains("log             1 to 3, the last of term 2", text, StringComparison.Ordinal);
+        Assert.Contains("log             1 to 3, last term 2", text, StringComparison.Ordinal);
         Assert.Contains("entry 1: n1@akka.tcp://raft@127.0.0.1:4053, n2@", text, StringComparison.Ordinal);
         var lines = text.TrimEnd().Split('\n');
         Assert.Matches(@"^ +2 +1 +command +1000 +2  -", lines[^2]);
@@ -186,7 +186,7 @@ public sealed class SqliteStoppedServerTests : IDisposable
 
         Assert.Equal(1, code);
         Assert.Contains("nothing was changed", error, StringComparison.Ordinal);
-        Assert.Contains("never committed", text, StringComparison.Ordinal);
+        Assert.Contains("Uncommitted entries", text, StringComparison.Ordinal);
         Assert.Contains(
             "after    n1@akka.tcp://raft@10.0.0.1:4053, n4@akka.tcp://raft@10.0.0.4:4053 (entry 4)",
             text,
@@ -214,9 +214,9 @@ public sealed class SqliteStoppedServerTests : IDisposable
     [InlineData(
         "[ { \"id\": \"n1\", \"address\": \"akka.tcp://raft@a:1\" }, { \"id\": \"n1\", \"address\": \"akka.tcp://raft@a:2\" } ]",
         "listed twice")]
-    [InlineData("[ { } ]", "is not a server id")]
+    [InlineData("[ { } ]", "is not a valid server id")]
     [InlineData("nonsense", "peers.json")]
-    [InlineData("[]", "has no voter n1")]
+    [InlineData("[]", "n1 is not a voter")]
     public async Task A_malformed_file_of_servers_is_refused(string content, string reason)
     {
         await SeedAsync(Settings, "kv");

@@ -59,7 +59,7 @@ internal static class StoppedServerContract
         using (RaftStorage.Open(settings, N1, group))
         {
             var refusal = Assert.Throws<JournalInUseException>(() => StoppedServer.Open(settings, N1, group));
-            Assert.Contains($"runs server n1 of group {group}", refusal.Message, StringComparison.Ordinal);
+            Assert.Contains($"is running server n1 of group {group}", refusal.Message, StringComparison.Ordinal);
         }
 
         using (StoppedServer.Open(settings, N1, group))

@@ -15,21 +15,21 @@ public sealed class ConfigurationRulesTests
 
     public static TheoryData<string, Configuration, MembershipRequest, string> Steps => new()
     {
-        { "a new voter is a nonvoter first", OneVoter, new AddVoter(Id(2), At(2)), "n1, n2 (nonvoter), then promoted" },
-        { "a voter is a voter", ThreeVoters, new AddVoter(Id(2), At(2)), "nothing to change" },
-        { "a voter moves", ThreeVoters, new AddVoter(Id(2), At(9)), "n1, n2 at 9, n3" },
+        { "a new voter joins as a nonvoter first", OneVoter, new AddVoter(Id(2), At(2)), "n1, n2 (nonvoter), then promoted" },
+        { "AddVoter for an existing voter", ThreeVoters, new AddVoter(Id(2), At(2)), "nothing to change" },
+        { "a voter changes its address", ThreeVoters, new AddVoter(Id(2), At(9)), "n1, n2 at 9, n3" },
         { "a nonvoter is promoted", VoterAndNonvoter, new AddVoter(Id(2), At(2)), "nothing to change, then promoted" },
         {
-            "a nonvoter moves and is promoted",
+            "a nonvoter changes its address and is promoted",
             VoterAndNonvoter,
             new AddVoter(Id(2), At(9)),
             "n1, n2 at 9 (nonvoter), then promoted"
         },
         { "a new nonvoter", OneVoter, new AddNonvoter(Id(2), At(2)), "n1, n2 (nonvoter)" },
-        { "a nonvoter is a nonvoter", VoterAndNonvoter, new AddNonvoter(Id(2), At(2)), "nothing to change" },
-        { "a nonvoter moves", VoterAndNonvoter, new AddNonvoter(Id(2), At(9)), "n1, n2 at 9 (nonvoter)" },
-        { "AddNonvoter takes no vote away", ThreeVoters, new AddNonvoter(Id(2), At(2)), "nothing to change" },
-        { "AddNonvoter moves a voter", ThreeVoters, new AddNonvoter(Id(2), At(9)), "n1, n2 at 9, n3" },
+        { "AddNonvoter for an existing nonvoter", VoterAndNonvoter, new AddNonvoter(Id(2), At(2)), "nothing to change" },
+        { "a nonvoter changes its address", VoterAndNonvoter, new AddNonvoter(Id(2), At(9)), "n1, n2 at 9 (nonvoter)" },
+        { "AddNonvoter does not demote a voter", ThreeVoters, new AddNonvoter(Id(2), At(2)), "nothing to change" },
+        { "AddNonvoter changes a voter's address", ThreeVoters, new AddNonvoter(Id(2), At(9)), "n1, n2 at 9, n3" },
         { "a voter is demoted", ThreeVoters, new DemoteVoter(Id(1)), "n1 (nonvoter), n2, n3" },
         { "a nonvoter is demoted", VoterAndNonvoter, new DemoteVoter(Id(2)), "nothing to change" },
         { "the last voter is demoted", VoterAndNonvoter, new DemoteVoter(Id(1)), "refused: n1 is the last voter" },
@@ -38,28 +38,28 @@ public sealed class ConfigurationRulesTests
         { "a nonvoter is removed", VoterAndNonvoter, new RemoveServer(Id(2)), "n1" },
         { "the last voter is removed", VoterAndNonvoter, new RemoveServer(Id(1)), "refused: n1 is the last voter" },
         { "an unknown server is removed", OneVoter, new RemoveServer(Id(7)), "refused: server n7 is not a member" },
-        { "an address that another has", ThreeVoters, new AddVoter(Id(4), At(2)), "refused: server n2 has the address" },
+        { "a new server with another server's address", ThreeVoters, new AddVoter(Id(4), At(2)), "refused: server n2 already has the address" },
         {
-            "a move to an address that another has",
+            "a change to another server's address",
             ThreeVoters,
             new AddNonvoter(Id(3), At(2)),
-            "refused: server n2 has the address"
+            "refused: server n2 already has the address"
         },
-        { "no address", OneVoter, new AddVoter(Id(2), "somewhere"), "refused: 'somewhere' is not an address" },
+        { "an invalid address", OneVoter, new AddVoter(Id(2), "somewhere"), "refused: 'somewhere' is not an address" },
         {
             "an address without a port",
             OneVoter,
             new AddNonvoter(Id(2), "akka://raft"),
             "refused: 'akka://raft' is not an address"
         },
-        { "nobody", OneVoter, new RemoveServer(default), "refused: no server is named" },
+        { "nobody", OneVoter, new RemoveServer(default), "refused: no server id was given" },
         {
-            "the configuration is another one",
+            "the previous index is stale",
             ThreeVoters,
             new RemoveServer(Id(2)) { PreviousIndex = 6 },
-            "refused: it was asked for on top of the configuration of entry 6, but that of entry 7 is in force"
+            "refused: the request is based on the configuration at entry 6, but the current one is at entry 7"
         },
-        { "the configuration is that one", ThreeVoters, new RemoveServer(Id(2)) { PreviousIndex = 7 }, "n1, n3" },
+        { "the previous index is current", ThreeVoters, new RemoveServer(Id(2)) { PreviousIndex = 7 }, "n1, n3" },
     };
 
     [Theory]
@@ -141,7 +141,7 @@ public sealed class ConfigurationRulesTests
         Assert.True(Identified.IsVoter(Id(2), JournalOf(2)));
         Assert.False(Identified.IsVoter(Id(2), JournalOf(9)));
         Assert.False(Identified.IsVoter(Id(2), default));
-        Assert.True(new Configuration([Voter(1)]).IsVoter(Id(1), JournalOf(9)), "a planned group knows no journals");
+        Assert.True(new Configuration([Voter(1)]).IsVoter(Id(1), JournalOf(9)), "a planned configuration has no journal identities");
     }
 
     /// <summary>

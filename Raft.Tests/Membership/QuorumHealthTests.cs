@@ -6,18 +6,18 @@ namespace Raft.Tests.Membership;
 public sealed class QuorumHealthTests
 {
     [Theory]
-    [InlineData("1 2 3", "1 2", "1 2", true, "a silent voter goes")]
-    [InlineData("1 2 3", "1 3", "1 2", false, "of those who are left one is silent")]
-    [InlineData("1 2 3", "2 3", "1 2", false, "a leader goes, and leaves one that is silent")]
-    [InlineData("1 2 3", "2 3", "1 2 3", true, "a leader goes from a healthy group")]
-    [InlineData("1 2", "2", "1 2", true, "one is left, who is healthy")]
-    [InlineData("1 2", "2", "1", false, "one is left, who is silent")]
-    [InlineData("1 2 3 4 5", "1 2 3 4", "1 2 3 5", true, "three of four")]
-    [InlineData("1 2 3 4 5", "1 2 3 4", "1 2 5", false, "two of four")]
-    [InlineData("1 2 3 4", "1 2 3", "1 4", false, "one of three")]
-    [InlineData("1 2 3 4", "1 2 3", "1 2", true, "a silent one goes from a group that stands still already: it is mended so")]
-    [InlineData("1 2 3 4", "1 2 3", "1", true, "one that is silent never makes it worse")]
-    [InlineData("1 2 3", "1 2 3", "1", true, "nobody loses a vote")]
+    [InlineData("1 2 3", "1 2", "1 2", true, "an unresponsive voter is removed")]
+    [InlineData("1 2 3", "1 3", "1 2", false, "one of the two remaining voters is unresponsive")]
+    [InlineData("1 2 3", "2 3", "1 2", false, "the leader is removed, and a remaining voter is unresponsive")]
+    [InlineData("1 2 3", "2 3", "1 2 3", true, "the leader is removed from a healthy group")]
+    [InlineData("1 2", "2", "1 2", true, "the only remaining voter is healthy")]
+    [InlineData("1 2", "2", "1", false, "the only remaining voter is unresponsive")]
+    [InlineData("1 2 3 4 5", "1 2 3 4", "1 2 3 5", true, "three of four remaining voters are healthy")]
+    [InlineData("1 2 3 4 5", "1 2 3 4", "1 2 5", false, "two of four remaining voters are healthy")]
+    [InlineData("1 2 3 4", "1 2 3", "1 4", false, "one of three remaining voters is healthy")]
+    [InlineData("1 2 3 4", "1 2 3", "1 2", true, "removing an unresponsive voter repairs a group that has already stalled")]
+    [InlineData("1 2 3 4", "1 2 3", "1", true, "removing an unresponsive voter never makes the quorum worse")]
+    [InlineData("1 2 3", "1 2 3", "1", true, "no server loses its vote")]
     public void A_change_that_leaves_no_healthy_majority_is_refused(
         string current, string next, string healthy, bool isAllowed, string because)
     {
@@ -29,8 +29,8 @@ public sealed class QuorumHealthTests
     [Fact]
     public void The_reason_names_who_is_needed_and_who_is_silent() =>
         Assert.StartsWith(
-            "nobody could commit anything without n2: 2 of the 2 voters that are left are needed, and n3 does not follow just "
-                + "now.",
+            "the group would lose its quorum without n2: 2 of the 2 remaining voters are needed, and n3 does not currently "
+                + "follow the leader.",
             QuorumHealth.WhyNot(Of("1 2 3"), Of("1 3"), static id => id.Value != "n3"),
             StringComparison.Ordinal);
 

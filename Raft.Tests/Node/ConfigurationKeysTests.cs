@@ -42,6 +42,6 @@ public sealed class UnknownKeyWarningTests() : Akka.TestKit.Xunit2.TestKit("raft
 {
     [Fact]
     public void An_unknown_key_is_warned_of_when_the_library_starts() =>
-        EventFilter.Warning(contains: "raft.hartbeat-timeout is no setting; the nearest is raft.heartbeat-timeout")
+        EventFilter.Warning(contains: "raft.hartbeat-timeout is not a known setting; the closest match is raft.heartbeat-timeout")
             .ExpectOne(() => RaftExtension.Get(Sys));
 }

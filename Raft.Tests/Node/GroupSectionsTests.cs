@@ -65,10 +65,10 @@ public sealed class GroupSectionsTests
     [InlineData("raft.groups.ledger.election-timeout = soon", "ledger", "raft.groups.ledger.election-timeout = 'soon'")]
     [InlineData("raft { max-observers = 0, groups.ledger {} }", "ledger", "raft.max-observers = '0': must be above zero (group")]
     [InlineData("raft.groups { ledger {} \n locks {} }", "ledgr", "raft.groups: there is no group 'ledgr', only ledger, locks")]
-    [InlineData("raft.groups { ledger {} \n locks {} }", null, "raft.group = 'default': is none of raft.groups (ledger, locks)")]
+    [InlineData("raft.groups { ledger {} \n locks {} }", null, "raft.group = 'default': is not listed in raft.groups (ledger, locks)")]
     [InlineData("raft.groups.ledger = 5", "ledger", "raft.groups.ledger = '5': must be a section")]
     [InlineData("raft.groups = ledger", "ledger", "raft.groups = 'ledger': must be a section")]
-    [InlineData("raft.groups { \"a b\" {} }", "ledger", "raft.groups = 'a b': is no name of a group")]
+    [InlineData("raft.groups { \"a b\" {} }", "ledger", "raft.groups = 'a b': is not a valid group name")]
     public void A_mistake_is_named_with_its_path_and_value(string hocon, string? group, string message)
     {
         var config = ConfigurationFactory.ParseString(hocon).WithFallback("raft.server-id = n1");

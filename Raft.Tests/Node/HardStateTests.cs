@@ -45,6 +45,6 @@ public sealed class HardStateTests
         state.Recover(3, Server1);
 
         var refused = Assert.Throws<InvalidOperationException>(() => state.Recover(3, Server2));
-        Assert.Contains("votes twice", refused.Message, StringComparison.Ordinal);
+        Assert.Contains("has two votes", refused.Message, StringComparison.Ordinal);
     }
 }

@@ -41,7 +41,7 @@ public sealed class LeaderSeenTests
 
         var broken = Assert.Throws<SafetyBrokenException>(() => seen.CheckSole(3, Server2));
         Assert.False(broken.IsOfCommitted);
-        Assert.Contains($"which {Server1} leads", broken.Message, StringComparison.Ordinal);
+        Assert.Contains($"but {Server1} is", broken.Message, StringComparison.Ordinal);
         seen.CheckSole(3, Server1);
         seen.CheckSole(4, Server2);
     }

@@ -48,11 +48,11 @@ public sealed class PeerGateTests
 
     [Fact]
     public void A_message_for_another_server_is_refused() =>
-        Assert.Contains("meant for server n3", Refusal(Proper with { To = Server3 }), StringComparison.Ordinal);
+        Assert.Contains("addressed to server n3", Refusal(Proper with { To = Server3 }), StringComparison.Ordinal);
 
     [Fact]
     public void A_second_server_with_its_own_id_is_refused() =>
-        Assert.Contains("another one running", Refusal(Proper with { From = Server1 }), StringComparison.Ordinal);
+        Assert.Contains("another server running with the same id", Refusal(Proper with { From = Server1 }), StringComparison.Ordinal);
 
     [Fact]
     public void A_negative_term_is_refused() =>
@@ -64,11 +64,11 @@ public sealed class PeerGateTests
         var own = new LocalIdentity(default, HasEntries: true, Term: 7);
         var step = Proper with { Term = 7 + TermLimits.LargestStep };
         Assert.Contains(
-            "beyond what can be",
+            "exceeds the highest valid term",
             RefusalBy(own with { HasEntries = false }, new Heartbeat(Proper with { Term = long.MaxValue }, 1)),
             StringComparison.Ordinal);
         Assert.Contains(
-            "too far beyond this server's, 7",
+            "too far ahead of this server's term 7",
             RefusalBy(own, new Heartbeat(step with { Term = step.Term + 1 }, 1)),
             StringComparison.Ordinal);
         Assert.Null(RefusalBy(own, new Heartbeat(step, 1)));
@@ -181,7 +181,7 @@ public sealed class PeerGateTests
                 new TimeoutNow(header),
             })
             {
-                Assert.Contains("does not know the identity", RefusalBy(own, message), StringComparison.Ordinal);
+                Assert.Contains("does not have this group's identity", RefusalBy(own, message), StringComparison.Ordinal);
             }
         }
     }
@@ -252,7 +252,7 @@ public sealed class PeerGateTests
         }
 
         Assert.True(_lines.ShouldLog(Server2, "a", Milliseconds(60_000)));
-        Assert.True(_lines.ShouldLog(Server3, "b", Milliseconds(60_000)), "not only one of them");
+        Assert.True(_lines.ShouldLog(Server3, "b", Milliseconds(60_000)), "more than one rejection must be logged");
     }
 
     private static PeerHeader Stranger => Proper with { From = Server3 };

@@ -23,7 +23,7 @@ public sealed class ProposalQueueTests
         Accept(1, 2, 3);
         Assert.False(_queue.HasRoomFor(Command(1)));
         _queue.Commit(2);
-        Assert.False(_queue.HasRoomFor(Command(1)), "committed is not yet applied");
+        Assert.False(_queue.HasRoomFor(Command(1)), "a committed command is in flight until it is applied");
         _queue.Applied(1);
         Assert.Equal((true, 2), (_queue.HasRoomFor(Command(1)), _queue.InFlight));
     }
@@ -31,7 +31,7 @@ public sealed class ProposalQueueTests
     [Fact]
     public void The_queue_is_full_at_its_bound_of_bytes()
     {
-        Assert.True(_queue.HasRoomFor(Command(1000)), "the largest command fits into an empty intake");
+        Assert.True(_queue.HasRoomFor(Command(1000)), "the largest command must fit into an empty queue");
         _queue.Accept(1, Command(600));
         Assert.False(_queue.HasRoomFor(Command(500)));
         Assert.True(_queue.HasRoomFor(Command(300)));
@@ -47,10 +47,10 @@ public sealed class ProposalQueueTests
         var (large, small) = (Command(1000), Command(1));
         Assert.True(_queue.TryWait(large, default, Milliseconds(10)));
         Assert.True(_queue.TryWait(small, default, Milliseconds(10)));
-        Assert.False(_queue.TryWait(Command(1), default, Milliseconds(10)), "too many wait");
+        Assert.False(_queue.TryWait(Command(1), default, Milliseconds(10)), "too many commands are waiting");
         _queue.Commit(2);
         _queue.Applied(2);
-        Assert.False(_queue.HasRoomFor(Command(1)), "others wait before it");
+        Assert.False(_queue.HasRoomFor(Command(1)), "earlier commands are still waiting");
         Assert.False(_queue.TryTakeWaiting(out _));
         _queue.Commit(3);
         _queue.Applied(3);
@@ -67,7 +67,7 @@ public sealed class ProposalQueueTests
             new IntakeSettings { MaxCommandsInFlight = 1, MaxCommandsWaiting = 100, MaxBytesWaiting = 1000 });
         queue.Accept(1, Command(1));
         Assert.True(queue.TryWait(Command(600), default, Milliseconds(10)));
-        Assert.False(queue.TryWait(Command(600), default, Milliseconds(10)), "600 bytes wait already");
+        Assert.False(queue.TryWait(Command(600), default, Milliseconds(10)), "600 bytes are already waiting");
         Assert.Single(queue.TakeExpired(Milliseconds(10)));
         Assert.True(queue.TryWait(Command(1000), default, Milliseconds(10)), "the largest command may wait alone");
         queue.Commit(1);

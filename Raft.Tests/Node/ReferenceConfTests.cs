@@ -61,7 +61,7 @@ public sealed class ReferenceConfTests
         (_, long number) => ((number + 1).ToString(CultureInfo.InvariantCulture), number + 1),
         (_, bool flag) => (flag ? "off" : "on", !flag),
         (_, string) => ("other", "other"),
-        _ => throw new InvalidOperationException($"{name} has a {value.GetType()}"),
+        _ => throw new InvalidOperationException($"{name} has the unsupported type {value.GetType()}"),
     };
 
     /// <summary>Flattens the settings into a dictionary whose HOCON keys are derived from the property names.</summary>

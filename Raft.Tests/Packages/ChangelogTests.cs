@@ -17,6 +17,6 @@ public sealed class ChangelogTests
         Assert.NotEmpty(headings);
         Assert.All(released, static heading => Assert.True(
             RecordedRelease.Versions.Contains(heading.Split(' ')[1]),
-            $"CHANGELOG.md has '{heading}', and its data are not recorded (docs/testing.md, Data of releases)"));
+            $"CHANGELOG.md has '{heading}', but that release has no recorded data (docs/testing.md, Data of releases)"));
     }
 }

@@ -18,8 +18,8 @@ public sealed class OptionalPackageTests
             () => OptionalPackage.Require<IObjectFormats>("Raft.Nowhere", "Anything", "raft.storage.provider = 'postgres'"));
 
         Assert.Equal(
-            "raft.storage.provider = 'postgres': needs the package Raft.Nowhere; "
-            + "add it to the application (dotnet add package Raft.Nowhere)",
+            "raft.storage.provider = 'postgres': requires the package Raft.Nowhere; add it to the application (dotnet add "
+            + "package Raft.Nowhere)",
             refusal.Message);
     }
 }

@@ -86,7 +86,7 @@ public sealed class PartitionHostingTests : IAsyncLifetime, IDisposable
 
         var refusal = await Assert.ThrowsAsync<RaftConfigurationException>(() => StartAllAsync(1, AddPartitions));
 
-        Assert.Contains("without partitions", refusal.Message);
+        Assert.Contains("an unpartitioned group", refusal.Message);
     }
 
     [Fact]
@@ -120,7 +120,7 @@ public sealed class PartitionHostingTests : IAsyncLifetime, IDisposable
     [InlineData(1)]
     public async Task An_ordinary_group_and_a_map_of_one_name_never_begin_together(int ordinary)
     {
-        using var log = new AwaitedLog("Give one of them another name", Patience);
+        using var log = new AwaitedLog("Rename one of the groups", Patience);
         await StartAllAsync(2, services =>
             (_hosts.Count == ordinary ? AddGroup : (Action<IServiceCollection>)AddPartitions)(
                 services.AddSingleton<ILoggerProvider>(log)));
@@ -130,7 +130,7 @@ public sealed class PartitionHostingTests : IAsyncLifetime, IDisposable
         var (applied, refused) = (client.ApplyAsync(new Count("a"), Patience, giveUp.Token), log.NextAsync());
 
         Assert.Same(refused, await Task.WhenAny(applied, refused));
-        Assert.Contains("refused RequestPledge", await refused);
+        Assert.Contains("rejected RequestBootstrapVote", await refused);
         await giveUp.CancelAsync();
     }
 
@@ -162,7 +162,7 @@ public sealed class PartitionHostingTests : IAsyncLifetime, IDisposable
     [Fact]
     public async Task No_empty_state_begins_beside_the_replicas_of_a_lost_map()
     {
-        using var log = new AwaitedLog("bring its own map back", Patience);
+        using var log = new AwaitedLog("restore the map that it belongs to", Patience);
         await StartAllAsync(1, AddPartitions);
         await CountAsync(1);
         await DisposeAsync();
@@ -231,7 +231,7 @@ public sealed class PartitionHostingTests : IAsyncLifetime, IDisposable
         var clock = Stopwatch.StartNew();
         Assert.Empty((await slot.RequestAsync<ChangesRead>(briefly, Patience)).Changes);
 
-        Assert.True(clock.Elapsed > briefly.Wait / 2, $"it was answered after {clock.Elapsed}");
+        Assert.True(clock.Elapsed > briefly.Wait / 2, $"the response arrived after {clock.Elapsed}");
     }
 
     [Fact]

@@ -169,10 +169,10 @@ public sealed class PartitionKillTests(ITestOutputHelper output) : IDisposable
             {
                 map = await _client.GetMapAsync();
                 _hotSlots = [.. (map.Reshaping?.Slots ?? []).Take(12)];
-                Assert.True(holds(map), $"not yet: {what}");
+                Assert.True(holds(map), $"still waiting for: {what}");
             },
             Patience);
-        _group.Log($"{what}; {map.Reshaping?.Slots.Length ?? 0} slots have yet to move, {_acknowledged.Count} writes are done");
+        _group.Log($"{what}; {map.Reshaping?.Slots.Length ?? 0} slots left to move, {_acknowledged.Count} writes acknowledged");
         return map;
     }
 
@@ -211,7 +211,7 @@ public sealed class PartitionKillTests(ITestOutputHelper output) : IDisposable
         Assert.All(_acknowledged, write => Assert.Equal(write.Key, notes[Slots.Of(write.Key)].ElementAtOrDefault(write.Value)));
         Assert.Distinct(found);
         Assert.All(found.Except(_acknowledged.Keys), key => Assert.NotEqual(Outcome.NotDone, _failed[key]));
-        Assert.True(_acknowledged.Count > 10 * _failed.Count, "too many writes have failed");
+        Assert.True(_acknowledged.Count > 10 * _failed.Count, "too many writes failed");
         Assert.All(_group.Hosts, static host => Assert.True(host.IsRunning));
     }
 }

@@ -36,10 +36,10 @@ public sealed class PartitionOperatorTests(ITestOutputHelper output) : IAsyncLif
         string[][] orders = [["split", ids[0]], ["merge", ids[0], ids[1]], ["cancel"], ["use", "n1", "none"]];
         foreach (var order in orders)
         {
-            Assert.Contains("nobody may do this", await RunAsync("readers", 1, order));
+            Assert.Contains("this request is disabled", await RunAsync("readers", 1, order));
         }
 
-        Assert.Contains("nobody may do this", await RunAsync("closed", 1));
+        Assert.Contains("this request is disabled", await RunAsync("closed", 1));
         Assert.Contains("no partition 99", await RunAsync("raft", 1, "split", "99"));
         using var misspelt = await _http.PutAsync($"{Url}/raft/partitions/servers/n1?use=no", null);
         Assert.Equal(HttpStatusCode.BadRequest, misspelt.StatusCode);

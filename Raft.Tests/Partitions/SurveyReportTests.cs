@@ -38,7 +38,7 @@ public sealed class SurveyReportTests
 
         Assert.Equal("n3", Assert.Single(report.SilentServers));
         Assert.Equal(
-            ["n1|100|n3|hand over to n2: the counts of leaders are uneven", "n1|200|n3|give 2 slots to 3", "|||begin"],
+            ["n1|100|n3|transfer leadership to n2: the leader counts are uneven", "n1|200|n3|move 2 slots to 3", "|||begin"],
             report.Partitions.Select(
                 static one => $"{one.Leader}|{one.EntriesPerSecond:0}|{string.Join(',', one.Behind)}|{one.Plans.Single()}"));
     }

@@ -91,7 +91,7 @@ public sealed class BankTests : IDisposable
         await StepAsync("the accounts are open", _customers.OpenAsync());
         using var stop = new CancellationTokenSource();
         var paying = _customers.PayAsync(stop.Token);
-        await StepAsync("the customers pay", MoreTransfersAsync());
+        await StepAsync("transfers are running", MoreTransfersAsync());
         Assert.Null(projection.Exception);
 
         for (var round = 0; round < kills; round++)
@@ -115,14 +115,14 @@ public sealed class BankTests : IDisposable
         var before = await Task.WhenAll(groups.Select(group => StatusAsync(auditor, _branches[lost], group, 1)));
         _processes[lost].Kill();
         Directory.Delete(_processes[lost].Options.DataDirectory, recursive: true);
-        await StepAsync($"{lost} has lost its disk", MoreTransfersAsync());
+        await StepAsync($"{lost} lost its disk", MoreTransfersAsync());
         var filled = groups.Zip(before, (group, status) => StatusAsync(auditor, _branches[lost], group, status.CommitIndex));
-        await StepAsync($"{lost} votes again", Task.WhenAll(filled));
+        await StepAsync($"{lost} is a voter again", Task.WhenAll(filled));
 
         // All accounts recover after this, a third of them on the server whose state came from a state transfer.
         Array.ForEach(_processes, static process => process.Send(Signal.Kill));
         Array.ForEach(_processes, static process => process.Kill());
-        await StepAsync("all were killed", MoreTransfersAsync());
+        await StepAsync("all processes were killed", MoreTransfersAsync());
         await stop.CancelAsync();
         await StepAsync("each transfer has its receipt", paying);
         var check = _customers.CheckAsync();
@@ -183,7 +183,7 @@ public sealed class BankTests : IDisposable
         {
             foreach (var process in _processes.Where(static process => !process.IsRunning))
             {
-                _output.WriteLine($"{_time.Elapsed.TotalSeconds:0} s: {process.Id} starts");
+                _output.WriteLine($"{_time.Elapsed.TotalSeconds:0} s: starting {process.Id}");
                 process.Start();
             }
         }
@@ -196,7 +196,7 @@ public sealed class BankTests : IDisposable
     /// <summary>Corrupts a file of the leader or of a random server, and waits until the group is healthy again.</summary>
     private async Task DamageAsync(Application auditor, string group, int round, Random random)
     {
-        var before = await AwaitWholeAsync(auditor, group, "the group is whole");
+        var before = await AwaitWholeAsync(auditor, group, "the group is healthy");
         var victim = round % 2 == 0 ? int.Parse(before[0].LeaderId.Value, provider: null) : random.Next(3);
         var directory = Path.Combine(_processes[victim].Options.DataDirectory, group, $"{victim}");
         var database = Path.Combine(directory, "state", "entities.db");
@@ -215,7 +215,7 @@ public sealed class BankTests : IDisposable
 
         var damage = FileDamage.Inflict(files[random.Next(files.Length)], random);
         await StepAsync($"{victim} ({before[victim].Role}): {damage}", MoreTransfersAsync());
-        var after = await AwaitWholeAsync(auditor, group, "the group is whole again");
+        var after = await AwaitWholeAsync(auditor, group, "the group is healthy again");
         _output.WriteLine($"repairs: {string.Join(", ", after.Select(static status => status.Integrity.Repairs))}");
     }
 

@@ -145,7 +145,7 @@ public sealed class BlockingUserTests : IAsyncLifetime, IDisposable
         var term = (await _client.ApplyAsync(new byte[1])).Term;
         for (var clock = Stopwatch.StartNew(); !_isBlocked; await _client.ApplyAsync(new byte[1]))
         {
-            Assert.True(clock.Elapsed < Patience, "nobody has blocked");
+            Assert.True(clock.Elapsed < Patience, "the user code never blocked");
         }
 
         for (var clock = Stopwatch.StartNew(); clock.Elapsed < TimeSpan.FromSeconds(2.5);)

@@ -30,7 +30,7 @@ public sealed class CutNetworkTests(ITestOutputHelper output)
         var clock = Stopwatch.StartNew();
         network.Cut(Number(old));
         var successor = await group.LeaderAsync(others);
-        group.Log($"{successor.Id} leads {clock.Elapsed} after the cut");
+        group.Log($"{successor.Id} became leader {clock.Elapsed} after the partition");
 
         // The old leader steps down, and serves neither writes nor linearizable reads.
         await group.EventuallyAsync(async () => Assert.NotEqual("leader", (await old.Client.StatusAsync())?.Role));
@@ -48,7 +48,7 @@ public sealed class CutNetworkTests(ITestOutputHelper output)
         await load.ProgressAsync(group);
         await load.HoldAsync();
         load.Check(await group.ConvergedAsync(load.LastIndex));
-        group.Log($"{old.Id} follows {healed} after the healing; {load}");
+        group.Log($"{old.Id} rejoined {healed} after the partition healed; {load}");
         Assert.InRange(healed, TimeSpan.Zero, HealBound);
         Assert.Equal(processes, group.Hosts.Select(static host => host.ProcessId));
         Assert.All(group.Hosts, static host => Assert.False(host.HasExited));
@@ -70,7 +70,7 @@ public sealed class CutNetworkTests(ITestOutputHelper output)
         var clock = Stopwatch.StartNew();
         Array.ForEach(others, other => network.Cut(Number(other), Number(old)));
         var successor = await group.LeaderAsync(others);
-        group.Log($"{successor.Id} leads {clock.Elapsed} after the cut");
+        group.Log($"{successor.Id} became leader {clock.Elapsed} after the partition");
         await load.ProgressAsync(group);
         await Task.Delay(TimeSpan.FromSeconds(15) - clock.Elapsed);
         await load.ProgressAsync(group);
@@ -82,7 +82,7 @@ public sealed class CutNetworkTests(ITestOutputHelper output)
             async () => Assert.Equal(200, (await old.Client.ReadyAsync()).Status), HealBound);
         await load.HoldAsync();
         load.Check(await group.ConvergedAsync(load.LastIndex));
-        group.Log($"{old.Id} follows {healed} after the healing; {load}");
+        group.Log($"{old.Id} rejoined {healed} after the partition healed; {load}");
 
         // The old leader rejoined without disrupting the new one.
         Assert.Equal(term, (await leader.Client.StatusAsync())!.Term);

@@ -11,7 +11,7 @@ public sealed class BrowserFactAttribute : FactAttribute
     internal const string Browser = "/usr/bin/chromium";
 
     public BrowserFactAttribute() =>
-        Skip = BuildServer.IsHere || File.Exists(Browser) ? null : $"it needs {Browser} (apt-get install chromium)";
+        Skip = BuildServer.IsHere || File.Exists(Browser) ? null : $"requires {Browser} (apt-get install chromium)";
 }
 
 /// <summary>Tests the dashboard of three real hosts in a real browser.</summary>
@@ -53,7 +53,7 @@ public sealed class DashboardTests(ITestOutputHelper output)
             if (!sent.Request.Url.StartsWith(others[0].Options.Http.ToString(), StringComparison.Ordinal)
                 && !sent.Request.Url.StartsWith("data:", StringComparison.Ordinal))
             {
-                troubles.Add($"asked {sent.Request.Url}");
+                troubles.Add($"unexpected request to {sent.Request.Url}");
             }
         };
         await page.GoToAsync(others[0].Options.Http.ToString());
@@ -67,7 +67,7 @@ public sealed class DashboardTests(ITestOutputHelper output)
         await page.WaitForFunctionAsync(
             "id => document.querySelector('.leads')?.parentElement.textContent.startsWith(id) === false",
             Patience, leader.Id);
-        group.Log($"another leader is shown after {clock.ElapsedMilliseconds} ms");
+        group.Log($"the new leader was shown after {clock.ElapsedMilliseconds} ms");
         Assert.InRange(clock.Elapsed, TimeSpan.Zero, TimeSpan.FromSeconds(5));
 
         for (var i = 0; i < 8; i++)

@@ -72,7 +72,7 @@ public sealed class DiskTests(ITestOutputHelper output)
         // The log line and the HTTP response leave the process through different channels, so the line may arrive later.
         await group.EventuallyAsync(() =>
         {
-            Assert.Contains("could not take a snapshot", host.Output, StringComparison.Ordinal);
+            Assert.Contains("failed to take a snapshot", host.Output, StringComparison.Ordinal);
             return Task.CompletedTask;
         });
 
@@ -95,11 +95,11 @@ public sealed class DiskTests(ITestOutputHelper output)
         {
             await group.EventuallyAsync(() =>
             {
-                Assert.True(Failures(victim) > failures, "it has not failed to write");
+                Assert.True(Failures(victim) > failures, "no journal write has failed yet");
                 return Task.CompletedTask;
             });
             var leader = await group.LeaderAsync(others);
-            group.Log($"the disk of {victim.Id} is full, {leader.Id} leads; {load}");
+            group.Log($"the disk of {victim.Id} is full, and {leader.Id} is the leader; {load}");
             await load.ProgressAsync(group, writes: 100);
         }
         finally
@@ -116,9 +116,9 @@ public sealed class DiskTests(ITestOutputHelper output)
         await load.HoldAsync();
         load.Check(await group.ConvergedAsync(load.LastIndex));
         load.Resume();
-        group.Log($"{victim.Id} is ready {healed} after its disk has space again; {load}");
+        group.Log($"{victim.Id} was ready {healed} after disk space was freed; {load}");
 
-        static int Failures(HostProcess host) => host.Output.Split("could not write to its journal").Length - 1;
+        static int Failures(HostProcess host) => host.Output.Split("failed to write to its journal").Length - 1;
     }
 
     private static async Task WithDamageAsync(
@@ -142,7 +142,7 @@ public sealed class DiskTests(ITestOutputHelper output)
             Assert.Contains(
                 victim.Output.Split('\n'),
                 static line => line.Contains("ERROR", StringComparison.Ordinal) && line.Contains(
-                    "cannot read its journal", StringComparison.Ordinal));
+                    "failed to read its journal", StringComparison.Ordinal));
             return Task.CompletedTask;
         });
 

@@ -16,7 +16,7 @@ internal sealed class FakeClock(string file)
     /// <summary>
     /// The reason why fake clocks are unavailable on this machine, or <see langword="null"/> if they are available.
     /// </summary>
-    public static string? Reason { get; } = Library is null ? "it needs libfaketime (apt-get install faketime)" : null;
+    public static string? Reason { get; } = Library is null ? "requires libfaketime (apt-get install faketime)" : null;
 
     /// <summary>The environment variables to start the process with.</summary>
     public ImmutableDictionary<string, string> Environment { get; } = ImmutableDictionary<string, string>.Empty

@@ -122,7 +122,7 @@ internal sealed class HostClient : IDisposable
             var text = await response.Content.ReadAsStringAsync();
             if (response.StatusCode != HttpStatusCode.OK)
             {
-                throw new HttpRequestException($"{Id} answers {(int)response.StatusCode}: {text}");
+                throw new HttpRequestException($"{Id} responded with {(int)response.StatusCode}: {text}");
             }
 
             using var document = JsonDocument.Parse(text);
@@ -211,7 +211,7 @@ internal sealed class HostClient : IDisposable
                 "done" => Known.Done,
                 "notDone" => Known.NotDone,
                 "unknown" => Known.Unknown,
-                var other => throw new InvalidOperationException($"{Id} answers with the outcome '{other}'"),
+                var other => throw new InvalidOperationException($"{Id} responded with the unexpected outcome '{other}'"),
             };
             return new HostAnswer((int)response.StatusCode, outcome, IndexOf(response), text);
         }

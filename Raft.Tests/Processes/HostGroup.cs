@@ -218,7 +218,7 @@ internal sealed class HostGroup : IDisposable
             Assert.All(views, static view => Assert.NotNull(view));
             var applied = Assert.Single(views.Select(static view => view!.LastApplied).Distinct());
             Assert.Equal(applied, views.Max(static view => view!.CommitIndex));
-            Assert.True(applied >= atLeast, $"applied {applied} of {atLeast}");
+            Assert.True(applied >= atLeast, $"the applied index is {applied}, expected at least {atLeast}");
             var listings = await Task.WhenAll(among.Select(host => host.Client.ListAsync(prefix)));
             Assert.Single(listings.Select(static listing => listing.AppliedIndex).Distinct());
             common = listings[0];
@@ -242,7 +242,7 @@ internal sealed class HostGroup : IDisposable
             {
                 if (clock.Elapsed > (patience ?? Patience))
                 {
-                    Log($"gave up after {clock.Elapsed}");
+                    Log($"timed out after {clock.Elapsed}");
                     await LogStatusAsync();
                     throw;
                 }

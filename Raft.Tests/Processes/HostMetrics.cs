@@ -23,7 +23,7 @@ internal sealed class HostMetrics
         var answer = await host.Client.AskAsync("/metrics");
         return answer.Status == 200
             ? new HostMetrics(answer.Text)
-            : throw new HttpRequestException($"{host.Id} shows no metrics: {answer.Text}");
+            : throw new HttpRequestException($"failed to scrape the metrics of {host.Id}: {answer.Text}");
     }
 
     /// <summary>Gets the value of a series that has only the server's labels, or of the series for the given peer.</summary>

@@ -45,7 +45,7 @@ public sealed class HostileMessagesTests(ITestOutputHelper output)
             Assert.Equal(process, host.ProcessId);
             Assert.Equal(Known.Done, (await host.Client.PutAsync("after", "it")).Outcome);
             var line = Assert.Single(
-                host.Output.Split('\n'), static line => line.Contains("refused a message", StringComparison.Ordinal));
+                host.Output.Split('\n'), static line => line.Contains("rejected a message", StringComparison.Ordinal));
             Assert.DoesNotContain(List + List + List, line, StringComparison.Ordinal);
         }
         finally
@@ -111,16 +111,16 @@ public sealed class HostileMessagesTests(ITestOutputHelper output)
         {
             Assert.All(
                 group.Hosts,
-                static member => Assert.Contains("asked nobody to answer there", member.Output, StringComparison.Ordinal));
+                static member => Assert.Contains("it is an unsolicited response", member.Output, StringComparison.Ordinal));
             return Task.CompletedTask;
         });
         Assert.All(group.Hosts, static member =>
         {
             Assert.False(member.HasExited);
-            Assert.DoesNotContain("starts again in", member.Output, StringComparison.Ordinal);
+            Assert.DoesNotContain("will restart in", member.Output, StringComparison.Ordinal);
             Assert.InRange(
                 member.Output.Split('\n')
-                    .Count(static line => line.Contains("asked nobody to answer there", StringComparison.Ordinal)),
+                    .Count(static line => line.Contains("it is an unsolicited response", StringComparison.Ordinal)),
                 1,
                 4);
         });

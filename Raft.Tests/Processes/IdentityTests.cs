@@ -116,7 +116,7 @@ public sealed class IdentityTests(ITestOutputHelper output)
         await group.EventuallyAsync(() =>
         {
             Assert.Matches(
-                $"refused a message from .*: it is a handshake, .*is the address of server '{leader.Id}'", victim.Output);
+                $"rejected a message from .*: it is a handshake, .*as the address of server '{leader.Id}'", victim.Output);
             return Task.CompletedTask;
         });
         Assert.Equal(term, (await victim.Client.StatusAsync())!.Term);
@@ -146,13 +146,13 @@ public sealed class IdentityTests(ITestOutputHelper output)
         // One server runs with identities = log while the others' certificates do not carry identities yet.
         await RestartAsync(group, group.Hosts[0], $"raft.tls {{ authority = \"{trusted}\", identities = log }}\n");
         await load.ProgressAsync(group);
-        await SaysAsync(group, group.Hosts[0], "raft.tls.identities = on would refuse");
+        await SaysAsync(group, group.Hosts[0], "raft.tls.identities = on would reject");
 
         // The new certificates are reloaded without a restart, but open connections keep using the old ones.
         foreach (var host in group.Hosts)
         {
             authority.WriteServer(directory[host.Id + ".pfx"], CertificateFault.None, $"raft://kv/server/{host.Id}");
-            await SaysAsync(group, host, "has read the new certificate");
+            await SaysAsync(group, host, "reloaded the certificate");
         }
 
         foreach (var host in group.Hosts)
@@ -176,7 +176,7 @@ public sealed class IdentityTests(ITestOutputHelper output)
         Assert.NotEqual(0, await group.Hosts[0].ExitAsync());
         var line = Assert.Single(group.Hosts[0].Error.Split('\n', StringSplitOptions.RemoveEmptyEntries));
         Assert.Contains(
-            "the certificate is that of server 'n2' of group 'kv', and this is server 'n1' of group 'kv'",
+            "the certificate is that of server 'n2' of group 'kv', but this is server 'n1' of group 'kv'",
             line,
             StringComparison.Ordinal);
     }

@@ -146,7 +146,7 @@ internal sealed class JournalFile(HostProcess host)
 
         if (command.ExecuteNonQuery() != 1)
         {
-            throw new InvalidOperationException("nothing was changed by: " + sql);
+            throw new InvalidOperationException("the statement did not change exactly one row: " + sql);
         }
     }
 }

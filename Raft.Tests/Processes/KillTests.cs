@@ -37,7 +37,7 @@ public sealed class KillTests(ITestOutputHelper output)
                 load.Check(await group.ConvergedAsync(load.LastIndex));
                 load.Resume();
                 group.Log(
-                    $"round {round}: {string.Join(' ', killed.Select(static host => host.Id))}, all the same again after "
+                    $"round {round}: killed {string.Join(' ', killed.Select(static host => host.Id))}, converged after "
                         + $"{clock.Elapsed}; {load}");
             }
 

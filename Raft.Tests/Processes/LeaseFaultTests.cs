@@ -83,7 +83,7 @@ public sealed class LeaseFaultTests : IDisposable
         }
 
         await UntilAllWorkAsync();
-        _output.WriteLine($"{_ledger.Grants} grants, {_ledger.Writes} writes, {_ledger.Refused} of them refused");
+        _output.WriteLine($"{_ledger.Grants} grants, {_ledger.Writes} writes, {_ledger.Refused} of them rejected");
         Assert.Empty(_ledger.Faults());
     }
 
@@ -128,7 +128,7 @@ public sealed class LeaseFaultTests : IDisposable
         // Pause either until other members take over its work, or for a random time after which it may or may not still hold
         // its leases.
         var pause = strike % 4 == 0 ? Takeover : TimeSpan.FromSeconds(_random.Next(2, 9));
-        _output.WriteLine($"{member.Id} stands still for {pause}");
+        _output.WriteLine($"pausing {member.Id} for {pause}");
         member.Send(Signal.Stop);
         await Task.Delay(pause);
         member.Send(Signal.Continue);
@@ -146,7 +146,7 @@ public sealed class LeaseFaultTests : IDisposable
     private Task UntilAllWorkAsync()
     {
         var begun = Stopwatch.GetTimestamp();
-        return UntilAsync(() => _ledger.CountSince(begun) == Leases, "Somebody does not work");
+        return UntilAsync(() => _ledger.CountSince(begun) == Leases, "Not every lease has an active holder");
     }
 
     private async Task UntilAsync(Func<bool> holds, string problem)

@@ -50,7 +50,7 @@ public sealed class LeaseMajorityTests(ITestOutputHelper output)
                 }
 
                 await UntilAsync(members, () => (Survives(few) && IsDown(many)) || (Survives(many) && IsDown(few)));
-                output.WriteLine($"cut {cut}: {(Survives(few) ? "two" : "three")} survive, the leader was {leader.Id}");
+                output.WriteLine($"partition {cut}: {(Survives(few) ? "two" : "three")} survived, the leader was {leader.Id}");
                 network.Heal();
 
                 bool Survives(HostProcess[] side) => side.All(member =>
@@ -81,7 +81,7 @@ public sealed class LeaseMajorityTests(ITestOutputHelper output)
             if (clock.Elapsed > Patience)
             {
                 Array.ForEach([.. members], member => output.WriteLine($"{member.Id}:\n{member.Output}\n{member.Error}"));
-                Assert.Fail($"It does not hold after {Patience}");
+                Assert.Fail($"The condition was not met within {Patience}");
             }
 
             await Task.Delay(TimeSpan.FromMilliseconds(100));

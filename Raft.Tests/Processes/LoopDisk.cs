@@ -122,7 +122,7 @@ internal static class LoopDiskNeeds
 
         if (!OperatingSystem.IsLinux() || !Environment.IsPrivilegedProcess)
         {
-            return "it needs root on Linux";
+            return "requires root on Linux";
         }
 
         try
@@ -132,7 +132,7 @@ internal static class LoopDiskNeeds
         }
         catch (Exception failure) when (failure is Win32Exception or InvalidOperationException)
         {
-            return "it needs mkfs.ext4 (apt-get install e2fsprogs), mount and loop devices: " + failure.Message;
+            return "requires mkfs.ext4 (apt-get install e2fsprogs), mount and loop devices: " + failure.Message;
         }
     }
 }

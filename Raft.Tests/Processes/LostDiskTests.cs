@@ -28,7 +28,7 @@ public sealed class LostDiskTests(ITestOutputHelper output)
             Assert.NotEqual(before, journal);
             Assert.DoesNotContain("nonvoter", known.Text, StringComparison.Ordinal);
         });
-        Assert.Contains("has lost its journal", leader.Output + leader.Error, StringComparison.Ordinal);
+        Assert.Contains("lost all or the tail of its journal", leader.Output + leader.Error, StringComparison.Ordinal);
 
         // Its vote counts again, so the group survives the loss of the leader.
         leader.Kill();
@@ -134,10 +134,10 @@ public sealed class LostDiskTests(ITestOutputHelper output)
             group[$"n{number}"].Start();
         }
 
-        await NotReadyAsync(group, group["n1"], "n3 has not answered");
+        await NotReadyAsync(group, group["n1"], "n3 has not responded");
         Assert.NotEqual(Known.Done, (await group["n1"].Client.PutAsync("key", "of an empty group")).Outcome);
         group["n3"].Start();
-        await NotReadyAsync(group, group["n1"], "n3 refuses: server n3 has state already");
+        await NotReadyAsync(group, group["n1"], "n3 refused: server n3 already has state");
         Assert.NotEqual(Known.Done, (await group["n3"].Client.PutAsync("key", "without a majority")).Outcome);
 
         foreach (var number in new[] { 1, 2 })
@@ -166,7 +166,7 @@ public sealed class LostDiskTests(ITestOutputHelper output)
         var target = $"/members/n2?address={address.Host}:{address.Port}";
         var refused = await founder.Client.AdministerAsync(HttpMethod.Put, target);
         Assert.Equal(409, refused.Status);
-        Assert.Contains("raft.servers names this server alone", refused.Text, StringComparison.Ordinal);
+        Assert.Contains("raft.servers lists only this server", refused.Text, StringComparison.Ordinal);
 
         await founder.TerminateAsync();
         var own = group.AddressOf(founder);
@@ -179,10 +179,10 @@ public sealed class LostDiskTests(ITestOutputHelper output)
         second.Kill();
         Empty(founder);
         founder.Start();
-        await NotReadyAsync(group, founder, "is not added yet");
+        await NotReadyAsync(group, founder, "has not been added yet");
         Assert.NotEqual(Known.Done, (await founder.Client.PutAsync("key", "of an empty group")).Outcome);
         second.Start();
-        await NotReadyAsync(group, second, "no leader");
+        await NotReadyAsync(group, second, "no known leader");
         Assert.NotEqual(Known.Done, (await founder.Client.PutAsync("key", "of an empty group")).Outcome);
     }
 
@@ -300,7 +300,7 @@ public sealed class LostDiskTests(ITestOutputHelper output)
         {
             var answer = await founder.Client.AdministerAsync(
                 HttpMethod.Put, $"/members/{host.Id}?address={address.Host}:{address.Port}");
-            if (answer.Text.Contains("Name the servers to come too", StringComparison.Ordinal))
+            if (answer.Text.Contains("List the future servers too", StringComparison.Ordinal))
             {
                 await founder.TerminateAsync();
                 founder.Reconfigure(group.ConfigurationOfAll(founder));

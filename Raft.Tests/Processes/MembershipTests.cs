@@ -32,7 +32,7 @@ public sealed class MembershipTests(ITestOutputHelper output)
                 Assert.Contains(
                     group.Hosts,
                     successor => successor.Output.Contains(
-                        $"calls for an election: {host.Id} hands over", StringComparison.Ordinal));
+                        $"started an election: {host.Id} is transferring leadership to it", StringComparison.Ordinal));
             }
 
             var port = HostGroup.FreePorts(1)[0];
@@ -48,7 +48,8 @@ public sealed class MembershipTests(ITestOutputHelper output)
             });
             group.Log(
                 $"{host.Id} restarted{(led ? ", which led" : string.Empty)}: longest gap "
-                    + $"{load.LongestGap().TotalMilliseconds:0} ms, {gaps[^1].TotalMilliseconds:0} ms until it had stopped");
+                    + $"{load.LongestGap().TotalMilliseconds:0} ms overall, {gaps[^1].TotalMilliseconds:0} ms during the "
+                    + $"shutdown");
         }
 
         await load.ProgressAsync(group);
@@ -56,7 +57,7 @@ public sealed class MembershipTests(ITestOutputHelper output)
         load.Check(await group.ConvergedAsync(load.LastIndex));
         group.Log(load.ToString());
 
-        group.Log($"answered as unknown: {string.Join("; ", load.AnsweredUnknown)}");
+        group.Log($"responses with an unknown outcome: {string.Join("; ", load.AnsweredUnknown)}");
 
         // Assert the median gap, because the longest one may be a client waiting out its own timeout on a stopped host. With
         // few cores, a starting host also takes CPU time from the others. That says nothing about the group, so those gaps
@@ -112,7 +113,7 @@ public sealed class MembershipTests(ITestOutputHelper output)
         await RemoveAsync(group, first[1]);
         await AddAsync(group, last[2]);
         await RemoveAsync(group, first[2]);
-        group.Log($"three others after {clock.Elapsed}");
+        group.Log($"replaced by three other servers after {clock.Elapsed}");
         var leader = await group.LeaderAsync(last);
         await load.ProgressAsync(group);
         await load.HoldAsync();

@@ -27,7 +27,7 @@ public sealed class RootFactAttribute : FactAttribute
 
         if (!OperatingSystem.IsLinux() || !Environment.IsPrivilegedProcess)
         {
-            return "it needs root on Linux";
+            return "requires root on Linux";
         }
 
         try
@@ -38,7 +38,7 @@ public sealed class RootFactAttribute : FactAttribute
         }
         catch (Exception failure) when (failure is Win32Exception or InvalidOperationException)
         {
-            return "it needs ip, nft, unshare and mount (apt-get install iproute2 nftables util-linux): " + failure.Message;
+            return "requires ip, nft, unshare and mount (apt-get install iproute2 nftables util-linux): " + failure.Message;
         }
     }
 }
@@ -70,7 +70,7 @@ internal sealed class NetworkNamespace : IDisposable
         {
             var error = _holder.StandardError.ReadToEnd();
             Dispose();
-            throw new InvalidOperationException("a network namespace could not be made: " + error);
+            throw new InvalidOperationException("failed to create a network namespace: " + error);
         }
     }
 
@@ -108,7 +108,7 @@ internal sealed class NetworkNamespace : IDisposable
         });
         thread.Start();
         thread.Join();
-        return socket ?? throw new IOException("no socket in the network namespace", failure);
+        return socket ?? throw new IOException("failed to create a socket in the network namespace", failure);
     }
 
     public void Dispose()

@@ -31,11 +31,11 @@ public sealed class PassedOnTests(ITestOutputHelper output)
         leader.Kill();
 
         var (unknown, done) = (await plain, await repeatable);
-        group.Log($"answered after {clock.Elapsed}: {unknown}, {done}");
+        group.Log($"responses after {clock.Elapsed}: {unknown}, {done}");
 
         // Check the text too, because an ordinary timeout (host.request-timeout) has the same status but a different message.
         Assert.Equal((504, Known.Unknown), (unknown.Status, unknown.Outcome));
-        Assert.Contains($"was passed on to leader {leader.Id}", unknown.Text, StringComparison.Ordinal);
+        Assert.Contains($"was forwarded to leader {leader.Id}", unknown.Text, StringComparison.Ordinal);
         Assert.Equal(Known.Done, done.Outcome);
     }
 }

@@ -70,7 +70,7 @@ public sealed class PostgresHostTests(ITestOutputHelper output)
         }
 
         await SameEverywhereAsync(group, load);
-        group.Log($"after the stop: {load}");
+        group.Log($"after the database restart: {load}");
         Assert.Equal(processes, group.Hosts.Select(static host => host.ProcessId));
         Assert.All(group.Hosts, static host => Assert.False(host.HasExited));
     }
@@ -78,7 +78,7 @@ public sealed class PostgresHostTests(ITestOutputHelper output)
     private static async Task SameEverywhereAsync(HostGroup group, WriteLoad load)
     {
         var healed = await group.EventuallyAsync(() => group.LeaderAsync());
-        group.Log($"a leader after {healed}");
+        group.Log($"a leader was elected after {healed}");
         await load.ProgressAsync(group);
         await load.HoldAsync();
         load.Check(await group.ConvergedAsync(load.LastIndex));

@@ -43,7 +43,7 @@ public sealed class PowerLossTests(ITestOutputHelper output)
                 var state = await StateAsync(raft);
                 Assert.Equal(state.Length, state.Distinct(StringComparer.Ordinal).Count());
                 Assert.Empty(confirmed.Except(state));
-                output.WriteLine($"{loss} losses, {confirmed.Length} confirmed, {state.Length} there");
+                output.WriteLine($"{loss} power failures, {confirmed.Length} writes acknowledged, {state.Length} present");
 
                 var answered = new ConcurrentQueue<string>();
                 var wanted = random.Next(1, 400);

@@ -38,7 +38,7 @@ public sealed class RaftControlTests(ITestOutputHelper output) : IDisposable
 
         // The first server in the list is killed halfway through the test.
         _urls = string.Join(' ', others.Append(leader).Select(static host => host.Options.Http));
-        await DoneAsync("leads term", "status");
+        await DoneAsync("is the leader in term", "status");
         await DoneAsync("\"outcome\": \"done\"", "put", "a/b", "hello");
         Assert.Equal("hello", await DoneAsync("hello", "get", "a/b"));
         await DoneAsync("a/b = hello", "list", "a");
@@ -59,13 +59,13 @@ public sealed class RaftControlTests(ITestOutputHelper output) : IDisposable
         await DoneAsync("\"servers\"", "member", "remove", others[0].Id);
         await FailsAsync(1, "n9", "member", "promote", "n9");
         await DoneAsync("the state of group kv", "snapshot", "export", _directory["state"]);
-        await DoneAsync("whole; group kv", "snapshot", "verify", _directory["state"]);
+        await DoneAsync("valid; group kv", "snapshot", "verify", _directory["state"]);
         await FailsAsync(1, "add --yes", "snapshot", "import", _directory["state"]);
         await DoneAsync("\"index\"", "snapshot", "import", _directory["state"], "--yes");
         await DoneAsync("\"outcome\": \"done\"", "delete", "a/b");
         await FailsAsync(1, "error", "get", "a/b");
         await DoneAsync("token ", "lock", "l", "--", "sh", "-c", "echo token $RAFT_LOCK_TOKEN");
-        await FailsAsync(1, "is not skipped", "entry", "skip", "1", "1");
+        await FailsAsync(1, "was not skipped", "entry", "skip", "1", "1");
         await DoneAsync("\"holders\": []", "locks", "l");
         await DoneAsync("INFO", "log");
         await DoneAsync("done", "log", "--level", "warning");
@@ -79,7 +79,7 @@ public sealed class RaftControlTests(ITestOutputHelper output) : IDisposable
         await FailsAsync(2, "Unrecognized command or argument 'nonsense'", "nonsense");
         await FailsAsync(2, "'id'", "member", "remove");
         await FailsAsync(2, "is not a URL", "status", "--url", "nowhere");
-        await FailsAsync(1, "does not answer", "status", "--url", others[0].Options.Http.ToString());
+        await FailsAsync(1, "did not respond", "status", "--url", others[0].Options.Http.ToString());
         await FailsAsync(1, "RAFT_SERVER_ID", "inspect");
         await DoneAsync("Commands:", "--help");
     }

@@ -18,7 +18,7 @@ public sealed class RecoverTests(ITestOutputHelper output)
         var written = await group.ConvergedAsync(load.LastIndex, "", [.. group.Hosts.Take(3)]);
         load.Check(written);
         var (left, lost) = (group["n3"], new[] { group["n1"], group["n2"] });
-        Assert.Contains("runs server n3 of group kv", Run(group, left, 1, "inspect"), StringComparison.Ordinal);
+        Assert.Contains("is running server n3 of group kv", Run(group, left, 1, "inspect"), StringComparison.Ordinal);
         foreach (var host in lost)
         {
             host.Kill();

@@ -89,7 +89,7 @@ public sealed class ResolverLeaseTests(ITestOutputHelper output)
             if (clock.Elapsed > Patience || members.Exists(static member => !member.IsRunning))
             {
                 members.ForEach(member => output.WriteLine($"{member.Id}:\n{member.Output}\n{member.Error}"));
-                Assert.Fail($"It does not hold after {clock.Elapsed}, or a member has ended");
+                Assert.Fail($"The condition was not met after {clock.Elapsed}, or a member exited");
             }
 
             await Task.Delay(TimeSpan.FromMilliseconds(100));

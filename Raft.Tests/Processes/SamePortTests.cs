@@ -30,14 +30,14 @@ public sealed class SamePortTests(ITestOutputHelper output)
             while (!processes.Any(static process => process.HasExited)
                 || !processes.Any(static process => process.Output.Contains("writes", StringComparison.Ordinal)))
             {
-                Assert.True(clock.Elapsed < Patience, "both run, or none does");
+                Assert.True(clock.Elapsed < Patience, "both processes are running, or neither is");
                 await Task.Delay(TimeSpan.FromMilliseconds(50));
             }
 
             var refused = processes.Single(static process => process.HasExited);
             Assert.NotEqual(0, await refused.ExitAsync());
             Assert.Contains(
-                $"cannot listen at 127.0.0.1:{ports[0]}: another process does",
+                $"failed to listen on 127.0.0.1:{ports[0]}: another process is using the port",
                 refused.Output + refused.Error,
                 StringComparison.Ordinal);
         }

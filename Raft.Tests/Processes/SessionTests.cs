@@ -47,8 +47,8 @@ public sealed class SessionTests(ITestOutputHelper output)
 
         await group.LeaderAsync();
         await load.FinishAsync();
-        group.Log($"{load.Increments} increments, {load.Copies} copies sent again");
-        Assert.True(load.Copies > 0, "nothing was ever sent again");
+        group.Log($"{load.Increments} increments, {load.Copies} retries");
+        Assert.True(load.Copies > 0, "no request was retried");
         Assert.True(load.Increments > Clients);
         foreach (var host in group.Hosts)
         {

@@ -36,7 +36,7 @@ public sealed class SlowStrangersTests(ITestOutputHelper output)
                 strangers.Add(await Stranger.ConnectAsync(group.AddressOf(leader).Port!.Value, (Manner)(number % 4)));
             }
 
-            group.Log($"{Strangers} have connected");
+            group.Log($"opened {Strangers} connections");
             for (var clock = Stopwatch.StartNew(); clock.Elapsed < Siege; await Task.Delay(TimeSpan.FromSeconds(1)))
             {
                 strangers.ForEach(static stranger => stranger.Trickle());
@@ -49,8 +49,8 @@ public sealed class SlowStrangersTests(ITestOutputHelper output)
                 view => Assert.Equal(term, view!.Term));
             using var process = Process.GetProcessById(leader.ProcessId);
             group.Log(
-                $"{process.PeakWorkingSet64 / MiB} MiB at most, {process.Threads.Count} threads, {leader.Output.Length} "
-                + $"characters of log; no write for at most {load.LongestGap().TotalMilliseconds:F0} ms; {load}");
+                $"peak memory {process.PeakWorkingSet64 / MiB} MiB, {process.Threads.Count} threads, {leader.Output.Length} "
+                + $"characters of log; longest write gap {load.LongestGap().TotalMilliseconds:F0} ms; {load}");
             Assert.InRange(process.PeakWorkingSet64, MiB, MaxMemory);
             Assert.InRange(leader.Output.Length, 1, 64 * 1024);
         }

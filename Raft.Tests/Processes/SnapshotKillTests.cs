@@ -24,7 +24,7 @@ public sealed class SnapshotKillTests(ITestOutputHelper output)
         await using var load = new WriteLoad(group.Hosts);
         await FillAsync(group, load);
         var duration = await TakeAsync(await group.LeaderAsync());
-        group.Log($"a snapshot takes {duration}");
+        group.Log($"taking a snapshot took {duration}");
         foreach (var moment in Moments)
         {
             await load.ProgressAsync(group);
@@ -53,7 +53,7 @@ public sealed class SnapshotKillTests(ITestOutputHelper output)
         var first = await group.LeaderAsync();
         var follower = group.Hosts.First(host => host != first);
         var duration = await InstallAsync(group, load, follower, static () => Task.CompletedTask);
-        group.Log($"until it is installed and all is the same: {duration}");
+        group.Log($"installing a snapshot and converging took {duration}");
         foreach (var moment in Moments)
         {
             var leader = await group.LeaderAsync();
@@ -96,7 +96,7 @@ public sealed class SnapshotKillTests(ITestOutputHelper output)
     }
 
     private static int Sent(HostGroup group) =>
-        group.Hosts.Sum(static host => host.Output.Split("the snapshot of entry").Length - 1);
+        group.Hosts.Sum(static host => host.Output.Split("the snapshot at index").Length - 1);
 
     private static HostOptions Changed(HostOptions options) => options with
     {

@@ -56,7 +56,7 @@ internal static class Spawner
         return process.ExitCode == 0
             ? output
             : throw new InvalidOperationException(
-                $"{program} {string.Join(' ', arguments)} ended with {process.ExitCode}: {error.Result} {output}");
+                $"{program} {string.Join(' ', arguments)} exited with code {process.ExitCode}: {error.Result} {output}");
     }
 
     /// <summary>Sends a signal.</summary>

@@ -25,9 +25,9 @@ public sealed class StartTests(ITestOutputHelper output)
             "raft.storage.connection-string"
         },
         { "host.http-url = \"ftp://x\"", "host.http-url" },
-        { "raft.hartbeat-timeout = 1s", "the nearest is raft.heartbeat-timeout" },
-        { "host.http-uri = \"http://*:1\"", "the nearest is host.http-url" },
-        { "raft.reads { lease = on", "node.conf' is not HOCON: line " },
+        { "raft.hartbeat-timeout = 1s", "the closest match is raft.heartbeat-timeout" },
+        { "host.http-uri = \"http://*:1\"", "the closest match is host.http-url" },
+        { "raft.reads { lease = on", "node.conf' is not valid HOCON: line " },
     };
 
     [Theory]
@@ -42,15 +42,15 @@ public sealed class StartTests(ITestOutputHelper output)
 
     [Theory]
     [InlineData("", "", "akka.remote.dot-netty.tcp.ssl.certificate.path is not set")]
-    [InlineData("/no/such.pfx", "x", "akka.remote.dot-netty.tcp.ssl.certificate.path = '/no/such.pfx': there is no such file")]
+    [InlineData("/no/such.pfx", "x", "akka.remote.dot-netty.tcp.ssl.certificate.path = '/no/such.pfx': the file does not exist")]
     [InlineData(
         "node.conf",
         "x",
-        ".pfx file (PKCS #12) within .NET's limits, and akka.remote.dot-netty.tcp.ssl.certificate.password its password")]
+        ".pfx file (PKCS #12) within .NET's limits, and akka.remote.dot-netty.tcp.ssl.certificate.password must be its password")]
     [InlineData(
         "n1.pfx",
         "another",
-        ".pfx file (PKCS #12) within .NET's limits, and akka.remote.dot-netty.tcp.ssl.certificate.password its password")]
+        ".pfx file (PKCS #12) within .NET's limits, and akka.remote.dot-netty.tcp.ssl.certificate.password must be its password")]
     public async Task A_certificate_that_cannot_be_used_is_one_line(string path, string password, string named)
     {
         using var authority = new Certificates("the group's authority");
@@ -74,12 +74,12 @@ public sealed class StartTests(ITestOutputHelper output)
     [InlineData(
         "akka.remote.dot-netty.tcp {{ hostname = \"0.0.0.0\", public-hostname = \"127.0.0.1\" }}",
         "",
-        "Akka.Remote at 0.0.0.0",
+        "Akka.Remote listens on 0.0.0.0",
         "host.insecure = on")]
     [InlineData(
         "akka.remote.dot-netty.tcp {{ hostname = \"0.0.0.0\", public-hostname = \"127.0.0.1\" }}",
         "http",
-        "Akka.Remote at 0.0.0.0",
+        "Akka.Remote listens on 0.0.0.0",
         "host.insecure = on")]
     public async Task A_host_that_would_listen_beyond_its_machine_without_protection_does_not_start_unless_that_is_said(
         string setting, string word, string place, string wanted)
@@ -95,7 +95,7 @@ public sealed class StartTests(ITestOutputHelper output)
         var host = group.Hosts[0];
         await AssertRefusesAsync(host, place);
         Assert.Contains(wanted, host.Error, StringComparison.Ordinal);
-        Assert.Contains("everyone who reaches it can read and change all data", host.Error, StringComparison.Ordinal);
+        Assert.Contains("anyone who can reach it can read and change all data", host.Error, StringComparison.Ordinal);
 
         host.Reconfigure(host.Options.Configuration + "\n" + wanted);
         host.Configure(host.Options.Environment.Remove("RAFT_INSECURE"));
@@ -176,7 +176,7 @@ public sealed class StartTests(ITestOutputHelper output)
         });
         var lines = host.Output.Split('\n', StringSplitOptions.RemoveEmptyEntries)
             .Where(static line => !line.StartsWith("-- pid", StringComparison.Ordinal)).ToArray();
-        Assert.StartsWith("Starting n1, n2, n3 of group kv in this process, data below ", lines[0], StringComparison.Ordinal);
+        Assert.StartsWith("Starting n1, n2, n3 of group kv in this process, with data in ", lines[0], StringComparison.Ordinal);
         Assert.Contains(lines, line => line.StartsWith($"n1: http://127.0.0.1:{ports[3]}", StringComparison.Ordinal));
         Assert.Equal(Known.Done, (await host.Client.PutAsync("a", "b")).Outcome);
         Assert.Equal(0, await host.TerminateAsync());

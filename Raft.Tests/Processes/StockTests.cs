@@ -85,7 +85,7 @@ public sealed class StockTests(ITestOutputHelper output) : IDisposable
 
     private async Task UseTheToolAsync()
     {
-        await RunAsync(null, "raft", 1, "say who you are", "status");
+        await RunAsync(null, "raft", 1, "authentication required", "status");
         await RunAsync(Clerk, "raft/groups/locks", 0, "locks: n", "status");
         await RunAsync(Clerk, "raft", 1, "policy 'operators'", "transfer");
         await RunAsync(Operator, "raft", 0, "\"leader\"", "transfer");

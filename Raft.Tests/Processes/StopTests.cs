@@ -23,7 +23,7 @@ public sealed class StopTests(ITestOutputHelper output)
         try
         {
             var successor = await group.LeaderAsync(others);
-            group.Log($"{successor.Id} leads {clock.Elapsed} after {paused.Id} was stopped");
+            group.Log($"{successor.Id} became leader {clock.Elapsed} after {paused.Id} was paused");
             await load.ProgressAsync(group);
             var rest = TimeSpan.FromSeconds(5) - clock.Elapsed;
             await Task.Delay(rest > TimeSpan.Zero ? rest : TimeSpan.Zero);

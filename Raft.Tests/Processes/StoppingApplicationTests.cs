@@ -37,14 +37,15 @@ public sealed class StoppingApplicationTests(ITestOutputHelper output)
 
             var clock = Stopwatch.StartNew();
             Assert.Equal(0, await writer.TerminateAsync());
-            output.WriteLine($"{writer.Id} ended after {clock.Elapsed}");
+            output.WriteLine($"{writer.Id} exited after {clock.Elapsed}");
             var next = await UntilOneWritesAsync(processes.Remove(writer));
-            output.WriteLine($"{next.Id} writes after {clock.Elapsed}");
+            output.WriteLine($"{next.Id} acquired the lock after {clock.Elapsed}");
             Assert.True(clock.Elapsed < InTime, $"the lock was free after {clock.Elapsed}");
 
             await end.CancelAsync();
             var payments = await Task.WhenAll(customers);
-            output.WriteLine($"{payments.Sum(static paid => paid.Count)}, up to {payments.Max(static paid => paid.Longest)}");
+            output.WriteLine($"{payments.Sum(static paid => paid.Count)} payments, the longest took "
+                + $"{payments.Max(static paid => paid.Longest)}");
             Assert.All(payments, static paid => Assert.True(paid.Longest < InTime, $"a payment took {paid.Longest}"));
             Assert.Contains("last words 1, held True", writer.Output, StringComparison.Ordinal);
             Assert.Equal(string.Empty, writer.Error);
@@ -71,7 +72,7 @@ public sealed class StoppingApplicationTests(ITestOutputHelper output)
             var clock = Stopwatch.StartNew();
             writer.Send(signal);
             var next = await UntilOneWritesAsync(processes.Remove(writer));
-            output.WriteLine($"{next.Id} writes {clock.Elapsed} after {signal} to {writer.Id}");
+            output.WriteLine($"{next.Id} acquired the lock {clock.Elapsed} after {signal} was sent to {writer.Id}");
 
             if (signal == Signal.Stop)
             {
@@ -158,7 +159,7 @@ public sealed class StoppingApplicationTests(ITestOutputHelper output)
                 return one;
             }
 
-            Assert.True(clock.Elapsed < Patience, $"nobody writes after {Patience}");
+            Assert.True(clock.Elapsed < Patience, $"no process acquired the lock within {Patience}");
             await Task.Delay(TimeSpan.FromMilliseconds(20));
         }
     }

@@ -124,7 +124,7 @@ public sealed class StrangerAtThePortTests(ITestOutputHelper output)
 
         await group.EventuallyAsync(async () => Assert.Equal(Known.Done, (await host.Client.PutAsync("after", "it")).Outcome));
         using var process = Process.GetProcessById(host.ProcessId);
-        output.WriteLine($"{process.PeakWorkingSet64 / MiB} MiB at most, {host.Output.Length} characters of log");
+        output.WriteLine($"peak memory {process.PeakWorkingSet64 / MiB} MiB, {host.Output.Length} characters of log");
         Assert.InRange(process.PeakWorkingSet64, MiB, 768L * MiB);
         Assert.InRange(host.Output.Length, 1, 64 * 1024);
         Assert.DoesNotContain('\u001b', host.Output);

@@ -34,7 +34,7 @@ public sealed class TlsDocumentationTests(ITestOutputHelper output)
         {
             Assert.All(
                 group.Hosts,
-                static host => Assert.Contains("has read the new certificate", host.Output, StringComparison.Ordinal));
+                static host => Assert.Contains("reloaded the certificate", host.Output, StringComparison.Ordinal));
             return Task.CompletedTask;
         });
         group.Hosts[2].Kill();

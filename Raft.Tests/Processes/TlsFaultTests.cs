@@ -17,7 +17,7 @@ public sealed class TlsFaultTests(ITestOutputHelper output)
     [Theory]
     [InlineData(CertificateFault.Expired, "expired at")]
     [InlineData(CertificateFault.SelfSigned, "is self-signed")]
-    [InlineData(CertificateFault.WrongName, "has the wrong name: it is for 'elsewhere.example'")]
+    [InlineData(CertificateFault.WrongName, "has the wrong host name: it is valid for 'elsewhere.example'")]
     public async Task A_follower_with_a_bad_certificate_is_kept_out_and_taken_back_when_its_file_is_mended(
         CertificateFault fault, string reason)
     {
@@ -37,11 +37,11 @@ public sealed class TlsFaultTests(ITestOutputHelper output)
         {
             // The follower also opens connections once it stops receiving heartbeats, and its log points to the peer's log.
             // (The accepting side does not check the host name.)
-            await SaidByAsync(group, follower, "it may not accept this server's certificate; its log says why");
+            await SaidByAsync(group, follower, "it may have rejected this server's certificate; see its log for the reason");
             await group.EventuallyAsync(() =>
             {
                 Assert.Matches(
-                    $"refused a connection from 127.0.0.1: its certificate .*{reason}",
+                    $"rejected a connection from 127.0.0.1: its certificate .*{reason}",
                     string.Concat(others.Select(static host => host.Output)));
                 return Task.CompletedTask;
             });
@@ -52,7 +52,7 @@ public sealed class TlsFaultTests(ITestOutputHelper output)
         HostProcess? caller = null;
         await group.EventuallyAsync(() =>
         {
-            caller = others.FirstOrDefault(static host => host.Output.Contains("no TLS with", StringComparison.Ordinal));
+            caller = others.FirstOrDefault(static host => host.Output.Contains("failed to establish TLS with", StringComparison.Ordinal));
             Assert.NotNull(caller);
             return Task.CompletedTask;
         });
@@ -62,7 +62,7 @@ public sealed class TlsFaultTests(ITestOutputHelper output)
         await group.LeaderAsync();
         Assert.Equal(Known.Done, (await leader.Client.PutAsync("after", "mending")).Outcome);
         await group.ConvergedAsync();
-        Assert.Contains("has read the new certificate", follower.Output, StringComparison.Ordinal);
+        Assert.Contains("reloaded the certificate", follower.Output, StringComparison.Ordinal);
 
         // Only the leader connects to every server. On a busy machine, the server whose connection failed may no longer be
         // the leader.
@@ -73,15 +73,15 @@ public sealed class TlsFaultTests(ITestOutputHelper output)
                 await caller!.Client.AdministerAsync(HttpMethod.Post, $"/leader?to={caller!.Id}");
             }
 
-            Assert.Contains("works again", caller!.Output, StringComparison.Ordinal);
+            Assert.Contains("was restored", caller!.Output, StringComparison.Ordinal);
         });
     }
 
     [Theory]
-    [InlineData("closes", "closed the connection in the midst of the TLS handshake")]
-    [InlineData("resets", "reset the connection in the midst of the TLS handshake")]
-    [InlineData("http", "does not speak TLS")]
-    [InlineData("silent", "did not answer the TLS handshake within 1 s")]
+    [InlineData("closes", "closed the connection during the TLS handshake")]
+    [InlineData("resets", "reset the connection during the TLS handshake")]
+    [InlineData("http", "does not use TLS")]
+    [InlineData("silent", "did not respond to the TLS handshake within 1 s")]
     public async Task Something_else_at_a_followers_port_harms_nobody_else(string behaviour, string reason)
     {
         using var directory = new TemporaryDirectory();
@@ -112,7 +112,7 @@ public sealed class TlsFaultTests(ITestOutputHelper output)
         await using (new Impostor(group.AddressOf(group.Hosts[1]).Port!.Value, "http"))
         {
             group.Hosts[0].Start();
-            await SaidByAsync(group, group.Hosts[0], "does not speak TLS");
+            await SaidByAsync(group, group.Hosts[0], "does not use TLS");
             await Task.Delay(TimeSpan.FromSeconds(2));
             Assert.Equal(200, (await group.Hosts[0].Client.AskAsync("/health/live")).Status);
         }
@@ -173,7 +173,7 @@ public sealed class TlsFaultTests(ITestOutputHelper output)
     // Followers do not send messages to each other, so it is the leader that connects and logs the failure.
     private static Task<TimeSpan> SaidByAsync(HostGroup group, HostProcess host, string text) => group.EventuallyAsync(() =>
     {
-        Assert.False(host.HasExited, $"{host.Id} has ended");
+        Assert.False(host.HasExited, $"{host.Id} has exited");
         Assert.Contains(text, host.Output, StringComparison.Ordinal);
         return Task.CompletedTask;
     });

@@ -19,7 +19,7 @@ public sealed class TransportChangeTests(ITestOutputHelper output)
             Assert.Equal(0, await host.TerminateAsync());
             host.Reconfigure(With(host.Options, host.Id == "n3" ? "sockets" : "dot-netty").Configuration);
             host.Start();
-            await ServesAsync($"{host.Id} has changed over");
+            await ServesAsync($"{host.Id} switched its transport");
             Assert.Equal(before + (wasLeader ? 1 : 0), await TermAsync());
         }
 

@@ -87,6 +87,6 @@ public sealed class WebPageTests(ITestOutputHelper output)
         }
 
         using var response = await client.SendAsync(request, HttpCompletionOption.ResponseHeadersRead);
-        Assert.True((int)response.StatusCode == 403, $"{method} {target} was answered {(int)response.StatusCode}");
+        Assert.True((int)response.StatusCode == 403, $"{method} {target} returned {(int)response.StatusCode}");
     }
 }

@@ -120,18 +120,20 @@ internal sealed class WriteLoad : IAsyncDisposable
                 switch (write.Answer.Outcome)
                 {
                     case Known.Done:
-                        Assert.True(isThere, $"{write.Key} was acknowledged at {write.Answer.Index} and is lost");
+                        Assert.True(isThere, $"{write.Key} was acknowledged at index {write.Answer.Index}, but is lost");
                         Assert.True(
                             version == write.Answer.Index,
-                            $"{write.Key} was acknowledged at {write.Answer.Index} and stands at {version}");
+                            $"{write.Key} was acknowledged at index {write.Answer.Index}, but has version {version}");
                         Assert.True(
-                            version > last, $"{write.Key} at {version} stands before what was acknowledged before it, at {last}");
+                            version > last, $"{write.Key} at index {version} precedes a write that was acknowledged earlier, "
+                                + $"at index {last}");
                         last = version;
                         break;
                     case Known.NotDone:
                         Assert.False(
                             isThere,
-                            $"{write.Key} was refused ({write.Answer.Status} {write.Answer.Text}) and stands at {version}");
+                            $"{write.Key} was rejected ({write.Answer.Status} {write.Answer.Text}), but was applied at index "
+                                + $"{version}");
                         break;
                 }
             }

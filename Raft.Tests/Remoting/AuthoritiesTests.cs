@@ -23,7 +23,7 @@ public sealed class AuthoritiesTests : Akka.TestKit.Xunit2.TestKit
         using var one = New("a.pem");
         Assert.Equal(["CN=the first"], Names(one));
         _second.WriteAuthority(_directory["a.pem"]);
-        EventFilter.Info(contains: "has read the new authorities").ExpectOne(one.Refresh);
+        EventFilter.Info(contains: "reloaded the CA certificates").ExpectOne(one.Refresh);
         Assert.Equal(["CN=the second"], Names(one));
     }
 
@@ -34,10 +34,10 @@ public sealed class AuthoritiesTests : Akka.TestKit.Xunit2.TestKit
         _first.WriteAuthority(_directory["a.pem"]);
         using var authorities = New("a.pem");
         File.WriteAllText(_directory["a.pem"], "half a");
-        EventFilter.Warning(contains: "it holds no certificate in PEM").ExpectOne(authorities.Refresh);
+        EventFilter.Warning(contains: "the file contains no PEM certificate").ExpectOne(authorities.Refresh);
         EventFilter.Warning().Expect(0, authorities.Refresh);
         File.Delete(_directory["a.pem"]);
-        EventFilter.Warning(contains: "it cannot be read").ExpectOne(authorities.Refresh);
+        EventFilter.Warning(contains: "the file cannot be read").ExpectOne(authorities.Refresh);
         Assert.Equal(["CN=the first"], Names(authorities));
         _second.WriteAuthority(_directory["a.pem"]);
         authorities.Refresh();
@@ -48,15 +48,15 @@ public sealed class AuthoritiesTests : Akka.TestKit.Xunit2.TestKit
     public void Unusable_authorities_are_refused_at_the_start_with_the_reason()
     {
         Assert.Contains(
-            "it cannot be read", Assert.Throws<ConfigurationException>(() => New("a.pem")).Message, StringComparison.Ordinal);
+            "the file cannot be read", Assert.Throws<ConfigurationException>(() => New("a.pem")).Message, StringComparison.Ordinal);
         File.WriteAllText(_directory["a.pem"], string.Empty);
         Assert.Contains(
-            "holds no certificate in PEM",
+            "contains no PEM certificate",
             Assert.Throws<ConfigurationException>(() => New("a.pem")).Message,
             StringComparison.Ordinal);
         File.WriteAllText(_directory["a.pem"], "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n");
         Assert.Contains(
-            "is no certificate", Assert.Throws<ConfigurationException>(() => New("a.pem")).Message, StringComparison.Ordinal);
+            "contains an invalid certificate", Assert.Throws<ConfigurationException>(() => New("a.pem")).Message, StringComparison.Ordinal);
     }
 
     protected override void AfterAll()

@@ -31,13 +31,13 @@ public sealed class CertificateProblemTests : IDisposable
         CertificateFault.WrongName,
         X509ChainStatusFlags.NoError,
         SslPolicyErrors.RemoteCertificateNameMismatch,
-        "for 'elsewhere.example', and not for '10.0.0.3'")]
+        "for 'elsewhere.example', not for '10.0.0.3'")]
     [InlineData(CertificateFault.None, X509ChainStatusFlags.Revoked, SslPolicyErrors.RemoteCertificateChainErrors, "Revoked")]
     [InlineData(
         CertificateFault.None,
         X509ChainStatusFlags.NoError,
         SslPolicyErrors.RemoteCertificateNotAvailable,
-        "shows no certificate")]
+        "presented no certificate")]
     public void The_reason_is_named(CertificateFault fault, X509ChainStatusFlags chain, SslPolicyErrors errors, string? expected)
     {
         using var certificate = _authority.Server("n3", fault);

@@ -24,7 +24,7 @@ public sealed class OwnCertificateTests : Akka.TestKit.Xunit2.TestKit
         own.Refresh();
         Assert.Equal(before, own.Current.TargetCertificate.Thumbprint);
         _authority.WriteServer(PfxFile.Path);
-        EventFilter.Info(contains: "has read the new certificate").ExpectOne(own.Refresh);
+        EventFilter.Info(contains: "reloaded the certificate").ExpectOne(own.Refresh);
         Assert.NotEqual(before, own.Current.TargetCertificate.Thumbprint);
     }
 
@@ -39,7 +39,7 @@ public sealed class OwnCertificateTests : Akka.TestKit.Xunit2.TestKit
         EventFilter.Warning(contains: "it must be a .pfx file").ExpectOne(own.Refresh);
         EventFilter.Warning().Expect(0, own.Refresh);
         File.Delete(PfxFile.Path);
-        EventFilter.Warning(contains: "there is no such file").ExpectOne(own.Refresh);
+        EventFilter.Warning(contains: "the file does not exist").ExpectOne(own.Refresh);
         EventFilter.Warning().Expect(0, own.Refresh);
         Assert.Equal(before, own.Current.TargetCertificate.Thumbprint);
         _authority.WriteServer(PfxFile.Path);
@@ -90,9 +90,9 @@ public sealed class OwnCertificateTests : Akka.TestKit.Xunit2.TestKit
     }
 
     [Theory]
-    [InlineData("", "there is no such file")]
+    [InlineData("", "the file does not exist")]
     [InlineData("text", "it must be a .pfx file")]
-    [InlineData("no key", "it holds no certificate with a private key")]
+    [InlineData("no key", "the file contains no certificate with a private key")]
     public void An_unusable_certificate_is_refused_at_the_start_with_the_reason(string content, string reason)
     {
         if (content == "no key")

@@ -108,7 +108,7 @@ public sealed class RemotingTests : IAsyncLifetime
         protected override void OnReceive(object message)
         {
             _hasSeenMore |= message is string { Length: > 100 };
-            Sender.Tell(_hasSeenMore ? "what is too long has come" : $"{message}, and nothing longer");
+            Sender.Tell(_hasSeenMore ? "the oversized message was delivered" : $"{message}, and nothing longer");
         }
     }
 }

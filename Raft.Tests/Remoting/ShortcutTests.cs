@@ -117,7 +117,7 @@ public sealed class ShortcutTests : IAsyncLifetime
         var end = DateTime.UtcNow + Patience;
         while (!condition())
         {
-            Assert.True(DateTime.UtcNow < end, "it did not come to that");
+            Assert.True(DateTime.UtcNow < end, "the condition was not met in time");
             attempt();
             await Task.Delay(TimeSpan.FromMilliseconds(20));
         }
@@ -145,7 +145,7 @@ public sealed class ShortcutTests : IAsyncLifetime
 
     private (object Message, IActorRef Sender) Next()
     {
-        Assert.True(_received.TryTake(out var next, Patience), "nothing came");
+        Assert.True(_received.TryTake(out var next, Patience), "no message was received");
         return next;
     }
 

@@ -157,7 +157,7 @@ public sealed class SocketTransportTests : TransportTests
         var written = 0;
         while (outgoing.Write(Payload(100_000)))
         {
-            Assert.True(++written < 200, "it takes whatever comes");
+            Assert.True(++written < 200, "the connection buffers without limit");
         }
 
         // The accepted writes arrive once the peer starts reading.
@@ -238,7 +238,7 @@ public sealed class SocketTransportTests : TransportTests
 
         var failure = await Assert.ThrowsAsync<Akka.Remote.RemoteTransportException>(second.Listen);
 
-        Assert.Contains($"127.0.0.1:{taken.Port}: another process does", failure.Message, StringComparison.Ordinal);
+        Assert.Contains($"127.0.0.1:{taken.Port}: another process is using the port", failure.Message, StringComparison.Ordinal);
     }
 
     /// <summary>As after a kill, the connections that this side closed first remain in TIME_WAIT.</summary>
@@ -281,7 +281,7 @@ public sealed class SocketTransportTests : TransportTests
         (await reader.Blocked.Task.WaitAsync(Patience))!();
         await peer.GetStream().WriteAsync(new byte[] { 0, 0, 8 });
         Assert.Equal(8, await reader.Second.Task.WaitAsync(Patience));
-        Assert.True(reader.FirstThread!.Join(Patience), "two threads read the connection");
+        Assert.True(reader.FirstThread!.Join(Patience), "two threads are reading the connection");
     }
 
     private sealed class BlockingReader : IBatchListener

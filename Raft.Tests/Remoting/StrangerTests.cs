@@ -78,7 +78,7 @@ public sealed class StrangerTests : TransportTests
 
         Logging.GetLogger(System, "the last").Warning("the last");
 
-        Assert.Contains("is given up", (await Next(lines.Reader)).ToString(), StringComparison.Ordinal);
+        Assert.Contains("closed the connection with", (await Next(lines.Reader)).ToString(), StringComparison.Ordinal);
         Assert.Contains("the last", (await Next(lines.Reader)).ToString(), StringComparison.Ordinal);
     }
 

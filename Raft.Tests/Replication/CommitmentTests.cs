@@ -49,7 +49,7 @@ public sealed class CommitmentTests
         Assert.False(commitment.Match(new ServerId("n9"), 8));
         Assert.True(commitment.Match(Server2, 6));
         Assert.Equal(6, commitment.CommitIndex);
-        Assert.False(commitment.Match(Server2, 0), "it lost what it had confirmed");
+        Assert.False(commitment.Match(Server2, 0), "the follower lost entries that it had acknowledged");
         Assert.Equal(6, commitment.CommitIndex);
         Assert.False(commitment.Match(Server3, 3));
         Assert.True(commitment.Match(Server3, 7));

@@ -21,16 +21,16 @@ public sealed class EntryRulesTests
     [Fact]
     public void Entries_that_no_leader_sends_are_refused()
     {
-        Says("beyond what can be", long.MaxValue, 1);
-        Says("beyond what can be", EntryRules.HighestIndex + 1, 1);
-        Says("entry 7 is of term 6, which is later than the leader's, 5", 7, 6);
-        Says("entry 9 stands where 8 should", 7, 3, Entry(9, 5));
-        Says("entry 10 stands where 9 should", 7, 3, Entry(8, 5), Entry(10, 5));
-        Says("entry 8 is of term 2, after one of 3", 7, 3, Entry(8, 2));
-        Says("entry 9 is of term 4, after one of 5", 7, 3, Entry(8, 5), Entry(9, 4));
-        Says("entry 8 is of term 6", 7, 3, Entry(8, 6));
-        Says("entry 8 cannot be read", 7, 3, Unreadable(EntryKind.Configuration));
-        Says("entry 8 cannot be read", 7, 3, Unreadable(EntryKind.SkipEntry));
+        Says("is out of range", long.MaxValue, 1);
+        Says("is out of range", EntryRules.HighestIndex + 1, 1);
+        Says("entry 7 has term 6, which is later than the leader's term 5", 7, 6);
+        Says("found entry 9 where entry 8 was expected", 7, 3, Entry(9, 5));
+        Says("found entry 10 where entry 9 was expected", 7, 3, Entry(8, 5), Entry(10, 5));
+        Says("entry 8 has term 2, which is not between the preceding entry's term 3", 7, 3, Entry(8, 2));
+        Says("entry 9 has term 4, which is not between the preceding entry's term 5", 7, 3, Entry(8, 5), Entry(9, 4));
+        Says("entry 8 has term 6", 7, 3, Entry(8, 6));
+        Says("entry 8 cannot be decoded", 7, 3, Unreadable(EntryKind.Configuration));
+        Says("entry 8 cannot be decoded", 7, 3, Unreadable(EntryKind.SkipEntry));
     }
 
     private static LogEntry Unreadable(EntryKind kind) =>

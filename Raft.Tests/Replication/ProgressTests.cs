@@ -55,7 +55,7 @@ public sealed class ProgressTests
     [Fact]
     public void An_answer_confirms_no_more_than_was_sent()
     {
-        Assert.Contains("answers message 1, and 0 were sent", _progress.WhyNot(1, 0), StringComparison.Ordinal);
+        Assert.Contains("responds to message 1, but only 0 were sent", _progress.WhyNot(1, 0), StringComparison.Ordinal);
         Agree(upTo: 15);
         var second = _progress.Sent(20, default);
         Assert.Null(_progress.WhyNot(1, 15));
@@ -64,10 +64,10 @@ public sealed class ProgressTests
         // The response to an earlier message may acknowledge entries of a later one, because one response can cover several
         // messages.
         Assert.Null(_progress.WhyNot(1, 20));
-        Assert.Contains("answers message 3, and 2 were sent", _progress.WhyNot(3, 20), StringComparison.Ordinal);
+        Assert.Contains("responds to message 3, but only 2 were sent", _progress.WhyNot(3, 20), StringComparison.Ordinal);
         foreach (var tooMuch in new[] { 21, long.MaxValue, -1 })
         {
-            Assert.Contains("those up to 20 were sent", _progress.WhyNot(second, tooMuch), StringComparison.Ordinal);
+            Assert.Contains("only entries up to 20 were sent", _progress.WhyNot(second, tooMuch), StringComparison.Ordinal);
         }
 
         foreach (var unknown in new[] { 0, -1, long.MinValue, long.MaxValue })
@@ -97,7 +97,7 @@ public sealed class ProgressTests
         Assert.Equal((ProgressState.Probe, 16), (_progress.State, _progress.NextIndex));
         Assert.Equal(Rejection.Stale, _progress.Rejected(first, LogOf(Times(30, 1)).View, 0, 3));
         var probe = _progress.Sent(30, default);
-        Assert.True(_progress.Succeeded(first, 20), "that it was late does not make it untrue");
+        Assert.True(_progress.Succeeded(first, 20), "a late acknowledgement is still valid");
         Assert.Equal((ProgressState.Probe, 20, 21), (_progress.State, _progress.MatchIndex, _progress.NextIndex));
         Assert.True(_progress.Succeeded(probe, 30));
         Assert.Equal((ProgressState.Replicate, 31), (_progress.State, _progress.NextIndex));
@@ -158,7 +158,7 @@ public sealed class ProgressTests
         var before = _progress.Sent(20, default);
         Assert.Equal(Rejection.EntriesLost, _progress.Rejected(before, log, 0, 1));
         Assert.Equal((ProgressState.Probe, 0, 1), (_progress.State, _progress.MatchIndex, _progress.NextIndex));
-        Assert.False(_progress.Succeeded(before, 20), "what it said before the loss is void");
+        Assert.False(_progress.Succeeded(before, 20), "acknowledgements from before the data loss are invalid");
         Agree(upTo: 20);
         Assert.Equal((20, 21), (_progress.MatchIndex, _progress.NextIndex));
     }

@@ -35,7 +35,7 @@ public sealed class ElectionTests(ITestOutputHelper output) : ScenarioTest(outpu
             async () => Assert.Equal(Id(2), Assert.IsType<RaftStatus>(await Ask<object>(this[1], new GetStatus())).VotedFor));
         Assert.False((await AskVote(ProbeAs(3), 3, term: 5)).Granted);
         Assert.True(
-            (await AskVote(ProbeAs(2), 2, term: 5)).Granted, "the same candidate may ask again, for the answer may be lost");
+            (await AskVote(ProbeAs(2), 2, term: 5)).Granted, "the same candidate may retry, because the response may have been lost");
         Assert.True((await AskVote(ProbeAs(3), 3, term: 6)).Granted);
     }
 

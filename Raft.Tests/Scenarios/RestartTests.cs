@@ -23,7 +23,7 @@ public sealed class RestartTests(ITestOutputHelper output) : ScenarioTest(output
         }
 
         // The delays are 50, 100, 200, 200 and 200 ms, each shortened by up to 20% of jitter.
-        Assert.True(Now - started > TimeSpan.FromMilliseconds(600), $"six rejects within {Now - started}");
+        Assert.True(Now - started > TimeSpan.FromMilliseconds(600), $"six rejections within {Now - started}");
         Accept(follower, await Next<AppendEntries>(follower));
         await Eventually(() =>
         {

@@ -102,7 +102,7 @@ public sealed class HostileBytesTests
                 _ => 0,
             };
             Assert.True(
-                read.Length == earlierEnds, $"{name} of {bytes.Length} bytes was read when cut to {string.Join(", ", read)}");
+                read.Length == earlierEnds, $"{name} ({bytes.Length} bytes) was deserialized when truncated to {string.Join(", ", read)}");
         }
     }
 
@@ -157,7 +157,7 @@ public sealed class HostileBytesTests
         var refused = Assert.Throws<MalformedMessageException>(
             () => Serializer.Read(Serializer.ToBinary(Announcing(Abilities.MaxTypes + 1)), "p.hbr"));
         Assert.Contains(
-            $"{Abilities.MaxTypes + 1} types are announced; the limit is {Abilities.MaxTypes}",
+            $"the message declares {Abilities.MaxTypes + 1} types; the limit is {Abilities.MaxTypes}",
             refused.Message,
             StringComparison.Ordinal);
     }

@@ -59,7 +59,7 @@ internal sealed class SessionWorld
         {
             if (_pending.Count == 0)
             {
-                throw new InvalidOperationException($"{entry} waits for nothing");
+                throw new InvalidOperationException($"{entry} is blocked, but no command is pending");
             }
 
             Flush();

@@ -75,8 +75,8 @@ public sealed class ShrinkerTests(ITestOutputHelper output)
 
     [Theory]
     [InlineData(
-        "at 1.5 s: n1 writes a vote for n2 in term 5, in which it voted for n3",
-        "at 9.1 s: n3 writes a vote for n1 in term 12, in which it voted for n2")]
+        "at 1.5 s: n1 wrote a vote for n2 in term 5, in which it had voted for n3",
+        "at 9.1 s: n3 wrote a vote for n1 in term 12, in which it had voted for n2")]
     [InlineData(
         "at 1.5 s: Write 17 of client 2 on key 1 called at 5, Unknown was acknowledged as entry 9, but was applied at 8",
         "at 2.0 s: CompareAndSet 7 of client 1 on key 0 expecting 3 called at 5, returned at 9 with 4 was acknowledged as "
@@ -86,8 +86,8 @@ public sealed class ShrinkerTests(ITestOutputHelper output)
 
     [Fact]
     public void Violations_of_two_kinds_differ() => Assert.NotEqual(
-        ViolationKind.Of("at 1.5 s: n1 writes a vote for n2 in term 5, in which it voted for n3"),
-        ViolationKind.Of("at 1.5 s: n1 writes term 4 behind term 5"));
+        ViolationKind.Of("at 1.5 s: n1 wrote a vote for n2 in term 5, in which it had voted for n3"),
+        ViolationKind.Of("at 1.5 s: n1 wrote term 4 after term 5"));
 
     private static (ulong Seed, int Faults) FirstWith(int faults)
     {

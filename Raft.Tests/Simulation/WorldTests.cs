@@ -15,7 +15,7 @@ public sealed class WorldTests
 
             var storm = Assert.Throws<InvalidOperationException>(() => world.RunUntil(TimeSpan.FromHours(1)));
 
-            Assert.Contains("a storm of them", storm.Message, StringComparison.Ordinal);
+            Assert.Contains("message storm", storm.Message, StringComparison.Ordinal);
         }
         finally
         {

@@ -10,14 +10,14 @@ public sealed class TransferWindowTests
     public void An_answer_is_to_a_piece_that_was_sent_and_within_the_snapshot()
     {
         var window = new TransferWindow(total: 100, maxPiece: 10, maxInFlight: 3);
-        Assert.Contains("and 0 were sent", window.WhyNot(1, 0), StringComparison.Ordinal);
+        Assert.Contains("but only 0 were sent", window.WhyNot(1, 0), StringComparison.Ordinal);
         window.Sent(10);
         Assert.Null(window.WhyNot(1, 0));
         Assert.Null(window.WhyNot(1, 100));
-        Assert.Contains("and the snapshot has 100", window.WhyNot(1, 101), StringComparison.Ordinal);
+        Assert.Contains("but the snapshot has 100", window.WhyNot(1, 101), StringComparison.Ordinal);
         foreach (var unknown in new[] { 0, -1, 2, long.MaxValue })
         {
-            Assert.Contains("and 1 were sent", window.WhyNot(unknown, 10), StringComparison.Ordinal);
+            Assert.Contains("but only 1 were sent", window.WhyNot(unknown, 10), StringComparison.Ordinal);
         }
     }
 

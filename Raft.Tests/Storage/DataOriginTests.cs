@@ -48,7 +48,7 @@ public sealed class DataOriginTests : IDisposable
         File.Move(journal + ".backup", journal, overwrite: true);
         DirectoryCopy.ResetCreationTime(journal);
         var refusal = Assert.Throws<RaftConfigurationException>(() => Start("data", JournalKind.Sql));
-        Assert.Contains("is a copy: journal.db was made ", refusal.Message, StringComparison.Ordinal);
+        Assert.Contains("is a copy: journal.db was created at ", refusal.Message, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -123,7 +123,7 @@ public sealed class SegmentStorageTests : IDisposable
         var refusal = Assert.Throws<RaftConfigurationException>(
             () => RaftStorage.Open(Settings with { Journal = wanted }, N1, "kv"));
 
-        Assert.Contains("holds two journals", refusal.Message, StringComparison.Ordinal);
+        Assert.Contains("contains two journals", refusal.Message, StringComparison.Ordinal);
         Assert.DoesNotContain('\n', refusal.Message);
     }
 

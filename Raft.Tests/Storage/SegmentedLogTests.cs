@@ -169,7 +169,7 @@ public sealed class SegmentedLogTests : IDisposable
         {
             FileContent.Replace(TheFile(), damaged);
             var refusal = Assert.Throws<InvalidDataException>(() => Open(confirmed: 40).Dispose());
-            Assert.Contains("has confirmed event 40", refusal.Message, StringComparison.Ordinal);
+            Assert.Contains("acknowledged event 40", refusal.Message, StringComparison.Ordinal);
             Assert.Equal(damaged, File.ReadAllBytes(TheFile()));
         }
 
@@ -189,7 +189,7 @@ public sealed class SegmentedLogTests : IDisposable
 
         File.Delete(Path.Combine(Files, Segment.NameOf(1)));
         Assert.Contains(
-            "lacks the events 1 to 1",
+            "is missing events 1 to 1",
             Assert.Throws<InvalidDataException>(() => Open().Dispose()).Message,
             StringComparison.Ordinal);
     }

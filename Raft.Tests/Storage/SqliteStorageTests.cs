@@ -171,7 +171,7 @@ public sealed class SqliteStorageTests : IDisposable
                 $"another actor system of this process (pid {Environment.ProcessId}, started ",
                 refusal.Message,
                 StringComparison.Ordinal);
-            Assert.Contains("runs server n1 of group kv on", refusal.Message, StringComparison.Ordinal);
+            Assert.Contains("is running server n1 of group kv in", refusal.Message, StringComparison.Ordinal);
             RaftStorage.Open(Settings, N1, "other").Dispose(); // the rejected Open released this group's lock
             RaftStorage.Open(Settings, new ServerId("n2"), "kv").Dispose();
         }
@@ -227,7 +227,7 @@ public sealed class SqliteStorageTests : IDisposable
         File.WriteAllText(_directory["data"], "a file");
         var refusal = Assert.Throws<RaftConfigurationException>(() => RaftStorage.Open(Settings, N1, "kv"));
         Assert.StartsWith($"raft.storage.directory = '{_directory["data"]}': ", refusal.Message, StringComparison.Ordinal);
-        Assert.EndsWith("let it name a directory that this process may write to", refusal.Message, StringComparison.Ordinal);
+        Assert.EndsWith("set it to a directory that this process can write to", refusal.Message, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -246,8 +246,8 @@ public sealed class SqliteStorageTests : IDisposable
 
     [Theory]
     [InlineData("provider = mysql", "raft.storage.provider = 'mysql': use files, sqlite or postgres")]
-    [InlineData("directory = \"\"", "raft.storage.directory = '': name a directory")]
-    [InlineData("provider = postgres", "raft.storage.connection-string = '': the provider postgres needs one")]
+    [InlineData("directory = \"\"", "raft.storage.directory = '': specify a directory")]
+    [InlineData("provider = postgres", "raft.storage.connection-string = '': the postgres provider requires a connection string")]
     public void A_wrong_setting_is_named(string setting, string message)
     {
         var config = ConfigurationFactory.ParseString($"raft {{ server-id = n1, storage {{ {setting} }} }}");

@@ -35,7 +35,7 @@ public sealed class MetricNamesTests
 
             Assert.True(
                 found.SequenceEqual(RepositoryFiles.Lines("Raft.Tests/Telemetry/Golden/metrics.txt")),
-                $"Golden/metrics.txt has other lines than the library:\n{string.Join('\n', found)}");
+                $"Golden/metrics.txt differs from the library's metrics:\n{string.Join('\n', found)}");
         }
         finally
         {

@@ -26,7 +26,7 @@ public sealed class RaftSimulationTests(ITestOutputHelper output)
         var message = MessageOf(() => new ClockLedger());
 
         Assert.Contains("its replicas differ", message, StringComparison.Ordinal);
-        Assert.Matches(@"n\d answered 20\S+, n\d answered 20\S+", message);
+        Assert.Matches(@"n\d returned 20\S+, n\d returned 20\S+", message);
         Assert.Contains("Seed ", message, StringComparison.Ordinal);
     }
 

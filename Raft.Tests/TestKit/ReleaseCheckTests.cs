@@ -48,7 +48,7 @@ public sealed class ReleaseCheckTests : IDisposable
         Check(new Reserve("nail", 2, Size.Large), new Reserved(98));
         Assert.Contains("Shop.Reserve.Count is not read", FlawIn(new Renamed("nail", 2, Size.Large), new Reserved(98)));
         Assert.Contains("[JsonPropertyName]", FlawIn(new Renamed("nail", 2, Size.Large), new Reserved(98)));
-        Assert.Contains("Shop.Reserve.Item does not fit", FlawIn(new Retyped(1, 2), new Reserved(98)));
+        Assert.Contains("Shop.Reserve.Item does not match its type", FlawIn(new Retyped(1, 2), new Reserved(98)));
         Assert.Contains("'Shop.Reserved' is not listed", FlawIn(new Reserve("nail", 2, Size.Large)));
         Assert.Contains(
             "Shop.Reserve.Address is null", FlawIn(new Stricter("nail", 2, Size.Large, new Address("x")), new Reserved(98)));
@@ -60,7 +60,7 @@ public sealed class ReleaseCheckTests : IDisposable
     public void A_member_of_an_enumeration_that_has_another_number_is_named()
     {
         File.WriteAllText(_file, $$"""enum {{typeof(Moved).FullName}} {"Small":0,"Large":1}""");
-        Assert.Contains("Moved.Small was 0 and is 1", FlawIn(new Sized(Moved.Tiny)));
+        Assert.Contains("Moved.Small changed from 0 to 1", FlawIn(new Sized(Moved.Tiny)));
     }
 
     [Fact]

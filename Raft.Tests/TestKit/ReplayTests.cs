@@ -31,7 +31,7 @@ public sealed class ReplayTests : IDisposable
     }
 
     [Theory]
-    [InlineData(true, "the result is 2148, recorded was 2149")]
+    [InlineData(true, "the result is 2148, but 2149 was recorded")]
     [InlineData(false, "the state's hash is")]
     public void Replay_with_another_rounding_names_the_first_command_and_both_runtimes(bool returnsTotal, string difference)
     {
@@ -75,7 +75,7 @@ public sealed class ReplayTests : IDisposable
         Assert.Contains("is missing", missing.Message, StringComparison.Ordinal);
 
         Check.Run(new Sell(1));
-        Assert.Contains("is no recording", FailureOf(static () => new Till()), StringComparison.Ordinal);
+        Assert.Contains("is not a recording", FailureOf(static () => new Till()), StringComparison.Ordinal);
     }
 
     [Fact]

@@ -22,7 +22,7 @@ public sealed class StateMachineCheckTests(ITestOutputHelper output)
 
         Assert.Contains("it is not deterministic", message, StringComparison.Ordinal);
         Assert.Matches("""At command 1 \(Deposit { Account: "\w+", Amount: \d+ }\):""", message);
-        Assert.Matches(@"answered 20\S+Z on one, 20\S+Z on the other", message);
+        Assert.Matches(@"returned 20\S+Z on one instance, 20\S+Z on the other", message);
         Assert.Contains("use Command.Timestamp", message, StringComparison.Ordinal);
         Assert.Contains("  1. Deposit ", message, StringComparison.Ordinal);
         Assert.DoesNotContain("  2. ", message, StringComparison.Ordinal);
@@ -33,7 +33,7 @@ public sealed class StateMachineCheckTests(ITestOutputHelper output)
     {
         var message = MessageOf(() => new ForgetfulLedger(), "transfers");
 
-        Assert.Contains("its snapshot does not hold its whole state", message, StringComparison.Ordinal);
+        Assert.Contains("its snapshot does not contain its whole state", message, StringComparison.Ordinal);
         Assert.Contains("answer to \"transfers\" is 0, not 1", message, StringComparison.Ordinal);
         Assert.Contains("field Transfers is 0, not 1", message, StringComparison.Ordinal);
         Assert.Contains("  2. Transfer ", message, StringComparison.Ordinal);
@@ -47,9 +47,9 @@ public sealed class StateMachineCheckTests(ITestOutputHelper output)
     [Fact]
     public void Random_numbers_new_ids_and_cultures_give_themselves_away()
     {
-        Assert.Matches(@"answered \d+ on one, \d+ on the other", MessageOfAnswer(static _ => Random.Shared.Next()));
-        Assert.Matches(@"answered \S{36} on one, \S{36} on the other", MessageOfAnswer(static _ => Guid.NewGuid()));
-        Assert.Matches("answered \"0.5\" on one, \"0,5\" on the other", MessageOfAnswer(static _ => $"{0.5}"));
+        Assert.Matches(@"returned \d+ on one instance, \d+ on the other", MessageOfAnswer(static _ => Random.Shared.Next()));
+        Assert.Matches(@"returned \S{36} on one instance, \S{36} on the other", MessageOfAnswer(static _ => Guid.NewGuid()));
+        Assert.Matches("returned \"0.5\" on one instance, \"0,5\" on the other", MessageOfAnswer(static _ => $"{0.5}"));
     }
 
     [Fact]
@@ -65,9 +65,9 @@ public sealed class StateMachineCheckTests(ITestOutputHelper output)
 
     [Theory]
     [InlineData(Fault.ShowsLaterCommands, "its snapshot changes while it is read")]
-    [InlineData(Fault.RestoresInPlace, "a restore that is given up changes its state")]
-    [InlineData(Fault.AddsToTheOldState, "a restore leaves something of the old state")]
-    [InlineData(Fault.KeepsTheLibrarysBuffer, "its snapshot does not hold its whole state")]
+    [InlineData(Fault.RestoresInPlace, "an abandoned restore changes its state")]
+    [InlineData(Fault.AddsToTheOldState, "a restore keeps part of the old state")]
+    [InlineData(Fault.KeepsTheLibrarysBuffer, "its snapshot does not contain its whole state")]
     public void Each_rule_of_snapshots_is_checked(Fault fault, string rule)
     {
         var check = new StateMachineCheck(() => new WordList(fault));

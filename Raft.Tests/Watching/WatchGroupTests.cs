@@ -83,7 +83,7 @@ public sealed class WatchGroupTests(ITestOutputHelper output) : GroupTest(output
         Assert.True((await StatusOf(server)).CommitIndex < committed);
         Network.Heal();
         var next = Assert.IsType<ChangesRead>(await asked).Next;
-        Assert.True(next > committed, $"from {next} on, and {committed} was committed before");
+        Assert.True(next > committed, $"the watch starts at {next}, but {committed} was already committed");
 
         await Apply(leader, "new");
         var read = await Ask<ChangesRead>(server, new ReadChanges(next, default) { Wait = Patience });

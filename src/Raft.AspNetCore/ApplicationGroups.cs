@@ -61,7 +61,7 @@ internal sealed class ApplicationGroups
     public PartitionEndpoints PartitionsOf(HttpContext context) => GroupOf(context) switch
     {
         { Partitions: { } partitions } => new PartitionEndpoints(partitions, Settings),
-        var other => throw NotFound($"group '{other.Server.Settings.Group}' is not partitioned; name another by groups/NAME"),
+        var other => throw NotFound($"group '{other.Server.Settings.Group}' is not partitioned; select another group with groups/NAME"),
     };
 
     public ActorSystem SystemOf(HttpContext context) => GroupOf(context).Server.System;
@@ -81,8 +81,8 @@ internal sealed class ApplicationGroups
         return meant.RemoveAll(static group => !group.HasLocks) switch
         {
             [var only] => only.Locks,
-            [] => throw NotFound("there are no locks here; add them by AddLocks"),
-            _ => throw NotFound("several groups give out locks; name one, as in groups/NAME/locks/…"),
+            [] => throw NotFound("no lock group was found here; register one with AddLocks"),
+            _ => throw NotFound("there are several lock groups; select one, as in groups/NAME/locks/…"),
         };
     }
 
@@ -116,7 +116,8 @@ internal sealed class ApplicationGroups
 
     private Group GroupOf(HttpContext context) => context.Request.RouteValues[Parameter] is string name
         ? All.FirstOrDefault(group => group.Server.Settings.Group == name)
-            ?? throw NotFound($"this process has no server of a group '{RequestTarget.Shortened(name)}'; status names its groups")
+            ?? throw NotFound($"this process has no server of group '{RequestTarget.Shortened(name)}'; the status endpoint "
+                + $"lists its groups")
         : All.FirstOrDefault() ?? throw NotFound("this process has no server of any group; add one in services.AddRaft(…)");
 
     private sealed record Group(StartedServer Server, GroupEndpoints Endpoints, LockEndpoints Locks)

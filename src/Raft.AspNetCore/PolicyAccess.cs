@@ -27,8 +27,8 @@ internal sealed class PolicyAccess
                 grant.Role,
                 grant.Policy!,
                 policies?.GetPolicyAsync(grant.Policy!).GetAwaiter().GetResult() ?? throw new InvalidOperationException(
-                    $"MapRaft({Word(grant.Role)}: \"{grant.Policy}\"): the application has no such policy; "
-                    + "add it by services.AddAuthorizationBuilder().AddPolicy(…), or correct the name."))),
+                    $"MapRaft({Word(grant.Role)}: \"{grant.Policy}\"): the application has no such policy; add it with "
+                    + $"services.AddAuthorizationBuilder().AddPolicy(…), or correct the name."))),
         ];
     }
 
@@ -57,14 +57,14 @@ internal sealed class PolicyAccess
             context.Response.Headers.WWWAuthenticate = "Bearer";
             throw new RequestRefusedException(
                 StatusCodes.Status401Unauthorized,
-                "say who you are: log in to the application, or send a token that it knows (raftctl: RAFT_HTTP_TOKEN)");
+                "authentication required: log in to the application, or send a token that it accepts (raftctl: RAFT_HTTP_TOKEN)");
         }
 
         throw new RequestRefusedException(
             StatusCodes.Status403Forbidden,
             names.Length > 0
-                ? $"this takes the application's policy {names}, which you do not meet"
-                : $"nobody may do this: the application names no policy for it, as in MapRaft({Word(role)}: \"…\")");
+                ? $"this request requires the application's policy {names}, which you do not satisfy"
+                : $"this request is disabled: the application configures no policy for it, as in MapRaft({Word(role)}: \"…\")");
     }
 
     /// <summary>Challenges an unauthenticated user who opens the dashboard.</summary>

@@ -60,8 +60,8 @@ public static class RaftResourceExtensions
         if (!builder.ExecutionContext.IsRunMode)
         {
             throw new NotSupportedException(
-                $"Group '{name}' cannot be published: its servers would have no lasting disks and names, and lose their data. "
-                + "Add it only if builder.ExecutionContext.IsRunMode, and deploy it as a StatefulSet.");
+                $"Group '{name}' cannot be published: its servers would have no persistent disks or stable names, and would "
+                + $"lose their data. Add it only if builder.ExecutionContext.IsRunMode, and deploy it as a StatefulSet.");
         }
 
         var all = Enumerable.Range(1, servers).Select(number => (Number: number, Port: firstPort + number - 1)).ToArray();
@@ -69,7 +69,8 @@ public static class RaftResourceExtensions
             .Any(endpoint => all.Any(server => server.Port == endpoint.Port))) is { } other)
         {
             throw new ArgumentException(
-                $"Group '{name}' needs the ports {firstPort} to {all[^1].Port}, and '{other.Name}' has one; choose others.",
+                $"Group '{name}' needs the ports {firstPort} to {all[^1].Port}, but '{other.Name}' uses one of them; choose "
+                    + $"other ports.",
                 nameof(firstPort));
         }
 

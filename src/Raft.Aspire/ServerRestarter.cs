@@ -40,11 +40,11 @@ internal sealed partial class ServerRestarter(
             else if (proven.Remove(server) && KnownResourceStates.TerminalStates.Contains(state) && now.ExitCode != 0)
             {
                 var result = await commands.ExecuteCommandAsync(server, KnownResourceCommands.StartCommand, stoppingToken);
-                LogDeath(logs.GetLogger(server), now.ExitCode, result.Success ? "it starts again" : result.Message);
+                LogDeath(logs.GetLogger(server), now.ExitCode, result.Success ? "restarting it" : result.Message);
             }
         }
     }
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "The server died with exit code {ExitCode}: {Result}")]
+    [LoggerMessage(Level = LogLevel.Warning, Message = "The server exited with exit code {ExitCode}: {Result}")]
     private static partial void LogDeath(ILogger logger, int? exitCode, string? result);
 }

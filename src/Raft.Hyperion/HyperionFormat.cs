@@ -47,7 +47,7 @@ internal sealed class HyperionFormat : IObjectFormat
         }
         catch (Exception cause)
         {
-            throw new PayloadException($"an object of the type '{value.GetType()}' could not be written: {cause.Message}", cause);
+            throw new PayloadException($"failed to serialize an object of the type '{value.GetType()}': {cause.Message}", cause);
         }
 
         if (stream.Written > maxBytes)
@@ -62,7 +62,7 @@ internal sealed class HyperionFormat : IObjectFormat
         }
         catch (PayloadException cause)
         {
-            throw new PayloadException($"an object of the type '{value.GetType()}' cannot be carried: {cause.Message}", cause);
+            throw new PayloadException($"an object of the type '{value.GetType()}' cannot be serialized: {cause.Message}", cause);
         }
     }
 
@@ -81,7 +81,7 @@ internal sealed class HyperionFormat : IObjectFormat
         bytes = bytes[head.Length..];
         if (!head.Types.SequenceEqual(PayloadHead.TypesOf(PayloadInspector.Inspect(bytes.Span, _types))))
         {
-            throw new PayloadException("the object has other types than it says");
+            throw new PayloadException("the object's types do not match its header");
         }
 
         if (!MemoryMarshal.TryGetArray(bytes, out var segment))
@@ -96,7 +96,7 @@ internal sealed class HyperionFormat : IObjectFormat
         }
         catch (Exception cause) when (cause is not PayloadException)
         {
-            throw new PayloadException($"the object could not be read: {cause.Message}", cause);
+            throw new PayloadException($"failed to deserialize the object: {cause.Message}", cause);
         }
     }
 
@@ -111,9 +111,9 @@ internal sealed class HyperionFormat : IObjectFormat
     private PayloadException Unknown(string outermost) => _types.Find(outermost) is null
         ? PayloadException.NotListed(outermost)
         : new PayloadException(
-            $"the type '{outermost}', or one in it, is not listed here or has other properties than where the object "
-            + "was written. Hyperion reads an object only with the properties that it was written with: undo the change, "
-            + "give the new properties to a new type, or let objects be JSON (raft.object-formats)");
+            $"the type '{outermost}', or a type that it contains, is not listed here or has different properties than where "
+            + $"the object was written. Hyperion can read an object only with the properties that it was written with: undo "
+            + $"the change, put the new properties in a new type, or serialize objects as JSON (raft.object-formats)");
 
     private static Serializer MakeSerializer(PayloadTypes types)
     {

@@ -129,7 +129,7 @@ internal ref struct PayloadInspector
                 Content(Seen(), depth);
                 break;
             case TypeValue:
-                throw new PayloadException("the type 'System.Type' cannot be carried");
+                throw new PayloadException("the type 'System.Type' cannot be serialized");
             default:
                 throw new PayloadException($"the manifest {manifest} is unknown");
         }
@@ -143,7 +143,7 @@ internal ref struct PayloadInspector
             var count = Int();
             if (count < 0 || count > Remaining)
             {
-                throw new PayloadException($"{count} elements are announced in {Remaining} bytes");
+                throw new PayloadException($"a collection declares {count} elements, but only {Remaining} bytes remain");
             }
 
             for (var i = 0; i < count; i++)
@@ -171,11 +171,11 @@ internal ref struct PayloadInspector
 
     private void Array()
     {
-        var element = Primitives[Byte()] ?? throw new PayloadException("an array of unknown elements");
+        var element = Primitives[Byte()] ?? throw new PayloadException("an array has an unknown element type");
         var count = Int();
         if (count < 0 || count > Remaining)
         {
-            throw new PayloadException($"{count} elements are announced in {Remaining} bytes");
+            throw new PayloadException($"a collection declares {count} elements, but only {Remaining} bytes remain");
         }
 
         if (element.Size > 0)
@@ -195,7 +195,7 @@ internal ref struct PayloadInspector
         var length = Int();
         if (length < 0 || length > Math.Min(Remaining, MaxNameLength))
         {
-            throw new PayloadException($"a type's name of {length} bytes");
+            throw new PayloadException($"a type name has the invalid length {length}");
         }
 
         Span<char> characters = stackalloc char[MaxNameLength];
@@ -212,7 +212,7 @@ internal ref struct PayloadInspector
         var index = BinaryPrimitives.ReadUInt16LittleEndian(Skip(sizeof(ushort)));
         return _named is not null && index < _named.Count
             ? _named[index]
-            : throw new PayloadException("a type is referred to that was not named");
+            : throw new PayloadException("a type index refers to a type that was not named earlier");
     }
 
     private int StringLength() => Byte() switch

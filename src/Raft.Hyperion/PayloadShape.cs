@@ -70,19 +70,19 @@ internal sealed record PayloadShape(Type Type, string Name, ImmutableArray<Paylo
             { ContainsGenericParameters: true } => "it is an open generic type",
             { IsPointer: true } or { IsByRef: true } or { IsByRefLike: true } or { IsFunctionPointer: true } =>
                 "it is a reference or a pointer",
-            { IsInterface: true } or { IsAbstract: true } => "it has no instances; list the types that implement it",
+            { IsInterface: true } or { IsAbstract: true } => "it is abstract or an interface; list the types that implement it",
             _ when typeof(Delegate).IsAssignableFrom(type) => "it is a delegate",
-            _ when typeof(MemberInfo).IsAssignableFrom(type) => "it is a type or a member of one",
-            _ when typeof(Exception).IsAssignableFrom(type) => "it is an exception; carry what it says instead",
+            _ when typeof(MemberInfo).IsAssignableFrom(type) => "it is a reflection type",
+            _ when typeof(Exception).IsAssignableFrom(type) => "it is an exception; send its message instead",
             _ when type == typeof(System.Dynamic.ExpandoObject) => "it is dynamic",
             _ when type.FullName!.StartsWith("Microsoft.FSharp.Collections.", StringComparison.Ordinal) =>
                 "it is an F# collection; use an array",
-            _ when type.IsArray && !type.IsSZArray => "it is an array of several dimensions",
+            _ when type.IsArray && !type.IsSZArray => "it is a multidimensional array",
             _ => null,
         };
         if (reason is not null)
         {
-            throw new NotSupportedException($"{type} cannot be carried: {reason}");
+            throw new NotSupportedException($"{type} cannot be serialized: {reason}");
         }
     }
 

@@ -138,8 +138,8 @@ internal sealed class PersistenceFeature(
             var other = Path.Combine(root, EntitySettings.GroupOf(name, count), server);
             RaftSettings.Check(
                 count == 0 ? !Directory.Exists(other) : KindMark.In(other) != GroupKind.FixedMap, "raft.storage.directory", root,
-                $"{other} is from a start with AddPersistence(partitions: {count}), and now it is {partitions}. "
-                + "Set it back. Move that directory away only if that start was the mistake");
+                $"{other} was created with AddPersistence(partitions: {count}), but the number is now {partitions}. Restore "
+                + $"the old number. Move that directory away only if it was created by mistake");
         }
     }
 

@@ -48,7 +48,7 @@ public static class RaftPersistence
     {
         ArgumentNullException.ThrowIfNull(runtime);
         return runtime.Find<EntityStore>()
-            ?? throw new InvalidOperationException("The Raft builder holds no entities; call AddPersistence.");
+            ?? throw new InvalidOperationException("The Raft builder has no persistence group; call AddPersistence.");
     }
 
     private sealed record Link(EntityStore Store) : IExtension;

@@ -74,7 +74,7 @@ public sealed class RaftSimulation(Func<IStateMachine> factory)
         {
             log.Report(new Flaw(
                 "the group does not recover", $"{LongestRecovery.TotalSeconds} s after the last fault", [group.InWords()],
-                "This is a bug of RaftAkka, if your state machine does not throw. Please report it."));
+                "If your state machine does not throw, this is a bug in RaftAkka. Please report it."));
         }
 
         if ((log.Flaw ?? CompareWithOne(group, log, clients.Told)) is { } flaw)
@@ -82,7 +82,7 @@ public sealed class RaftSimulation(Func<IStateMachine> factory)
             throw new StateMachineCheckException(
                 $"""
                 {flaw.Of(factory())}
-                Seed {seed} repeats this run. What befell the group last:
+                Seed {seed} reproduces this run. The last injected faults were:
                 {string.Join('\n', faults.Struck.TakeLast(5).Select(static fault => $"  {fault}"))}
                 """,
                 flaw.Cause);
@@ -99,8 +99,8 @@ public sealed class RaftSimulation(Func<IStateMachine> factory)
     {
         const string Advice =
             """
-            Apply is not deterministic, Query changes the state, or a snapshot does not hold all of it.
-            StateMachineCheck says which.
+            Apply is not deterministic, Query changes the state, or a snapshot does not contain the whole state.
+            Run StateMachineCheck to find out which.
             """;
         var subject = new Subject(factory, Queries, IgnoredFields, null, null) { ComparesSnapshots = false };
         var machine = factory();
@@ -136,7 +136,7 @@ public sealed class RaftSimulation(Func<IStateMachine> factory)
             if (differences.Count > 0)
             {
                 return new Flaw(
-                    "a server's state is not that of its log", "At the end", differences,
+                    "a server's state does not match its log", "At the end", differences,
                     Advice + "\nIf the state does not depend on a field, name it in IgnoredFields.");
             }
         }
@@ -155,8 +155,8 @@ public sealed class RaftSimulation(Func<IStateMachine> factory)
         {
             var (one, other) = TextDifference.Between(given, expected);
             return new Flaw(
-                "the log does not explain its answers", place,
-                [$"the group answered {one}; one instance that applied the same log answers {other}"], Advice);
+                "its results do not match a replay of the log", place,
+                [$"the group returned {one}; a single instance that applied the same log returned {other}"], Advice);
         }
     }
 }

@@ -72,7 +72,7 @@ public sealed class RaftTestGroup
         get
         {
             SimulatedServer? leader = null;
-            RunUntil(() => (leader = _group.Leader) is not null, "no server leads");
+            RunUntil(() => (leader = _group.Leader) is not null, "no leader was elected");
             return leader!.Id.Value;
         }
     }
@@ -129,7 +129,7 @@ public sealed class RaftTestGroup
     public void Start(string server)
     {
         Do(() => _group.Start(Find(server)));
-        RunUntil(() => Find(server).Observe() is { HasState: true }, $"{server} does not get its state back");
+        RunUntil(() => Find(server).Observe() is { HasState: true }, $"{server} did not recover its state");
     }
 
     /// <summary>Kills a server and starts it again.</summary>
@@ -149,7 +149,7 @@ public sealed class RaftTestGroup
 
     /// <summary>Runs the group until every running, connected server has applied every command.</summary>
     /// <exception cref="TimeoutException">The servers did not catch up within 60 seconds of virtual time.</exception>
-    public void WaitForAgreement() => RunUntil(() => _group.IsAtRest, "the servers do not come to the same state");
+    public void WaitForAgreement() => RunUntil(() => _group.IsAtRest, "the servers did not converge to the same state");
 
     /// <summary>Runs the group for the given amount of virtual time.</summary>
     public void Advance(TimeSpan time) => Do(() => _world.RunUntil(_world.Elapsed + time));
@@ -159,7 +159,7 @@ public sealed class RaftTestGroup
     private object Ask(Func<SimulatedServer?> choose, IRaftRequest request) =>
         TryAsk(choose, request, Patience) switch
         {
-            DeadlinePassed => throw Late($"{request} is not answered"),
+            DeadlinePassed => throw Late($"{request} received no response"),
             RaftFailure failure => throw new RaftRequestException(failure),
             var answer => answer,
         };

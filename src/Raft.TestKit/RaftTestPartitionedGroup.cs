@@ -155,8 +155,9 @@ public sealed class RaftTestPartitionedGroup
         if (!_state.IsSettled)
         {
             throw new TimeoutException(
-                $"The partitions did not reach the state that the map orders in {SettleTimeout.TotalMinutes} minutes of virtual "
-                + $"time. Check that a majority runs, and that snapshots restore. The last warning was: {_lastWarning}");
+                $"The partitions did not converge to the partition map within {SettleTimeout.TotalMinutes} minutes of virtual "
+                + $"time. Check that a majority is running and that snapshots can be restored. The last warning was: "
+                + $"{_lastWarning}");
         }
     });
 

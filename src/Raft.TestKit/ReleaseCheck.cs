@@ -57,7 +57,7 @@ public sealed class ReleaseCheck(string file)
         {
             throw new StateMachineCheckException(
                 $"""
-                This release does not read all that the releases before have written ({file}):
+                This release cannot read everything that earlier releases wrote ({file}):
                 {string.Join('\n', flaws.Select(static flaw => $"  * {flaw}"))}
                 """,
                 cause: null);
@@ -77,7 +77,8 @@ public sealed class ReleaseCheck(string file)
         if (!AddsSamples)
         {
             throw new StateMachineCheckException(
-                $"{file} lacks what this release writes. Run the test on your machine and commit the file. It lacks:\n"
+                $"{file} is missing samples that this release writes. Run the test on your machine and commit the file. "
+                    + $"Missing samples:\n"
                 + string.Join('\n', added),
                 cause: null);
         }
@@ -140,10 +141,10 @@ public sealed class ReleaseCheck(string file)
         var lost = ObjectForms.Lost(name, before, ObjectForms.Parse(TextOf(codec, read)).Json)
             .Where(place => !Removed.Contains(place))
             .Select(static place =>
-                $"{place} is not read. If the property has a new name, give it the old one by [JsonPropertyName]; if it has "
-                + "another type, give the new property a new name; if nobody needs it any more, name it in Removed");
+                $"{place} is not read. If the property was renamed, keep its old JSON name with [JsonPropertyName]; if its "
+                + $"type changed, give the new property a new name; if it is no longer needed, list it in Removed");
         return lost.Concat(forms.Nulls(name, read).Select(static place =>
-            $"{place} is null, although it is declared as never null: give it a default value or declare it with ?"));
+            $"{place} is null, although it is declared non-nullable: give it a default value or declare it with ?"));
     }
 
     private static string TextOf(PayloadCodec codec, object value)
@@ -151,6 +152,7 @@ public sealed class ReleaseCheck(string file)
         var payload = codec.Encode(value);
         return payload.Format == PayloadFormat.Json
             ? Encoding.UTF8.GetString(payload.Bytes.Span)
-            : throw new ArgumentException($"a sample is '{value}'; give objects, for texts, numbers and bytes are always read");
+            : throw new ArgumentException($"the sample '{value}' is not an object; pass only objects, because strings, "
+                + $"numbers and bytes can always be read");
     }
 }

@@ -133,7 +133,7 @@ public sealed class StateMachineCheck(Func<IStateMachine> factory)
 
         return reader.IsComplete
             ? blocks.ToImmutable()
-            : throw new ArgumentException("Snapshot: its end is missing; give all that WriteSnapshot wrote");
+            : throw new ArgumentException("Snapshot: it is truncated; pass the complete output of WriteSnapshot");
     }
 
     private StateMachineCheckException Shorten(Trial trial, IReadOnlyList<object> commands, Flaw flaw)

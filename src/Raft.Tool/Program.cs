@@ -1,4 +1,4 @@
 using Raft.Host.CommandLine;
 
-var commands = new CommandSet("Looks after groups of Raft.Host.", HostProgram.Variables());
+var commands = new CommandSet("Administers Raft groups that run in Raft.Host.", HostProgram.Variables());
 return await commands.RunAsync(args, Console.Out, Console.Error);

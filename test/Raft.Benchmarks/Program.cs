@@ -58,36 +58,36 @@ static int Usage()
         """
         usage: dotnet run -c Release --project test/Raft.Benchmarks -- COMMAND [--directory DIR] [--journal sql|segments]
 
-          compare   our servers and DotNext's under the same loads, in turn: medians, the ratio ours/theirs, JSON and SVG files
+          compare   alternates the same workloads on RaftAkka and DotNext: medians, the ratio ours/theirs, JSON and SVG files
                     [--workloads usual|curve|KEY,KEY] [--seconds S] [--warm-up S] [--rounds N] [--nodes 3|5] [--output PATH]
-                    [--against kommander|EXECUTABLE: Kommander, or another build of these benchmarks, in DotNext's place]
+                    [--against kommander|EXECUTABLE: compare with Kommander, or another build of these benchmarks, instead]
                     [--hocon TEXT]
-          failover  kill -9 of the leader until the next commit, ours and DotNext's, with 150-300 ms and with 1-2 s
+          failover  time from kill -9 of the leader to the next commit, RaftAkka and DotNext, timeouts 150-300 ms and 1-2 s
                     [--times N] [--only PART-OF-NAME]
-          hops      one Apply step by step: microseconds and bytes allocated, and what a command costs each process [--seconds S]
-          micro     BenchmarkDotNet on the parts that need no disk and no network: serializers, log, batches, quorum, reads
+          hops      the stages of one Apply: microseconds, bytes allocated, and a command's cost per process [--seconds S]
+          micro     BenchmarkDotNet on the parts that need no disk or network: serializers, log, batches, quorum, reads
                     [--filter GLOB]
-          rest      what idle groups take, and how fast they start and wake [--seconds S] [--groups N,N] [--hocon TEXT]
-          steady    changes of the leader while other programs keep all cores busy, under load [--minutes M] [--hogs N]
-          soak      half of peak for a long time: throughput, latency, memory and files [--minutes M]
+          rest      resource use of quiescent groups, and their start and wake times [--seconds S] [--groups N,N] [--hocon TEXT]
+          steady    leader changes under load while another process saturates all cores [--minutes M] [--hogs N]
+          soak      a long run at half of peak load: throughput, latency, memory and disk usage [--minutes M]
           load      three processes over Akka.Remote on loopback, an fsync per commit, clients in the leader's process;
                     ops/s, p50 and p99 of each workload [--seconds S]
-          reads     64 readers of each consistency beside 64 writers, on one server and on several at once [--seconds S]
-          objects   records as commands, as JSON and by Hyperion, beside bytes [--seconds S] [--rounds N]
-          slices    a follower's memory where the state machine keeps commands, with and without a copy [--seconds S]
-          metrics   what it costs that somebody listens to the metrics [--turns N]
-          flood     commands told without waiting to a leader with a slow disk: answers, memory, heartbeats and health after it
+          reads     64 readers at each consistency level alongside 64 writers, on one server and on several [--seconds S]
+          objects   records as commands, serialized as JSON and with Hyperion, versus raw bytes [--seconds S] [--rounds N]
+          slices    a follower's memory when the state machine retains commands, with and without copying [--seconds S]
+          metrics   the overhead of an attached metrics listener [--turns N]
+          flood     fire-and-forget commands to a leader with a slow disk: responses, memory, heartbeats and health afterwards
                     [--commands N] [--bytes 1KiB] [--write-time MILLISECONDS] [--mailbox bounded|unbounded]
-          longrun   millions of entries into a small state: memory and files over time, and the time to start in the
-                    end [--entries N] [--servers N]
-          snapshot  a large key-value state: a snapshot of it under load, its installation on an empty follower, and
+          longrun   millions of entries into a small state: memory and disk usage over time, and the final restart time
+                    [--entries N] [--servers N]
+          snapshot  a large key-value state: taking a snapshot under load, installing it on an empty follower, and
                     consistency checks, with latencies and memory [--size 1GiB] [--value 4KiB] [--seconds S]
-          entities  persistent actors on our three servers and on Akka.Persistence.Sql with PostgreSQL, in turn: writes of 1, 64
+          entities  persistent actors on three RaftAkka servers versus Akka.Persistence.Sql with PostgreSQL: writes by 1, 64
                     and N entities, and their recovery [--entities N] [--events EACH] [--seconds S] [--warm-up S] [--rounds N]
                     [--beside leader|follower] [--hocon TEXT]
-          millions  ten million events of a million entities: disk, memory, the start after a kill, filling an empty server;
-                    takes 14 GB of disk [--entities N] [--events EACH] [--hocon TEXT]
-          partitions  beside Kommander's, beside one group on a fast and a slow disk (takes cc), and their leaders after a kill
+          millions  ten million events of a million entities: disk, memory, restart after a kill, catch-up of an empty server;
+                    needs 14 GB of disk [--entities N] [--events EACH] [--hocon TEXT]
+          partitions  versus Kommander, versus one group on a fast and a slow disk (needs cc), and failover after a kill
                     [--only kommander,fast-disk,slow-disk,kill] [--clients N] [--seconds S] [--warm-up S] [--rounds N]
                     [--hocon TEXT]
         """);

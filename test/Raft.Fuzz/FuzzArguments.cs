@@ -12,13 +12,17 @@ internal sealed record FuzzArguments
         """
         usage: dotnet run -c Release --project test/Raft.Fuzz -- [TARGET]... [--inputs N] [--seconds S] [--seed SEED]
 
-          Tries N hostile inputs (without --inputs: as many as there is time for) at each target, for at most S seconds (60 if
-          neither is given). SEED is the seed of the first input, and the next inputs have the next numbers. Exits with 1 if an
-          input did what no input may do.
+        Runs N hostile inputs against each target (without --inputs: as many as time allows), for at most S seconds (60 if
+        neither is given). SEED is the seed of the first input; later inputs use consecutive seeds. Exits with 1 if an
+        input violates an invariant.
 
-          messages   the reader of all that is sent and stored       payloads   the reader of users' objects
-          door       what is looked at before Akka.Remote            wire       three servers in a process, over their ports
-          http       the same servers, over HTTP                     transport  streams of frames, below Akka.Remote
+          messages    the deserializer of all wire and journal messages
+          json        the deserializer of application objects, as JSON
+          hyperion    the deserializer of application objects, with Hyperion
+          door        the inbound filter in front of Akka.Remote
+          transport   the framing layer below Akka.Remote
+          wire        three servers in one process, through their Akka.Remote ports
+          http        the same servers, through HTTP
         """;
 
     /// <summary>The targets to run. An empty list means all targets.</summary>
@@ -51,7 +55,7 @@ internal sealed record FuzzArguments
         var arguments = new FuzzArguments { Targets = parsed.GetValue(targets) ?? [] };
         if (arguments.Targets.FirstOrDefault(static target => target.StartsWith('-')) is { } unknown)
         {
-            throw new FormatException($"the option '{unknown}' is unknown");
+            throw new FormatException($"unknown option '{unknown}'");
         }
 
         return arguments with
@@ -66,5 +70,5 @@ internal sealed record FuzzArguments
         where T : struct, IParsable<T> =>
         parsed.GetValue(option) is not { } text ? null
         : T.TryParse(text, CultureInfo.InvariantCulture, out var number) ? number
-        : throw new FormatException($"{option.Name} cannot be '{text}'");
+        : throw new FormatException($"invalid value '{text}' for {option.Name}");
 }

@@ -10,7 +10,7 @@ try
     foreach (var name in arguments.Targets.Count > 0 ? arguments.Targets : TargetList.Names)
     {
         // Print the seed first, because a run that runs out of memory prints nothing more.
-        Console.WriteLine($"{name}: inputs from seed {arguments.Seed} on");
+        Console.WriteLine($"{name}: starting at seed {arguments.Seed}");
         var report = await Fuzzer.RunAsync(await targets.FindAsync(name), arguments.Seed, arguments.Inputs, arguments.Time);
         failed |= report.Finding is not null;
         Console.WriteLine(report);

@@ -10,7 +10,7 @@ try
         ["scenario", .. var options] => ScenariosCommand.Run(options),
         ["hashes", .. var options] => HashesCommand.Run(options),
         ["mutations", .. var options] => MutationsCommand.Run(options),
-        _ => throw new UsageException("which command?"),
+        _ => throw new UsageException("missing or unknown command"),
     };
 }
 catch (UsageException mistake)
@@ -23,25 +23,27 @@ catch (UsageException mistake)
 
     Console.Error.WriteLine(
         """
-
         usage: dotnet run -c Release --project test/Raft.Simulation -- COMMAND
 
           run [--seeds N] [--time S] [--from SEED] [--parallel P] [--seconds S] [--until-violation]
-                           runs N seeds of --seconds virtual seconds each (1000 seeds of 60 s), P at a time; with --time,
-                           begins none after that many real seconds; exits with 1 if one of them breaks a rule;
-                           seeds from 1000000000000000 on keep their state on disk
-          replay SEED      runs one seed and prints what happened
-          shrink SEED      looks for a small part of the seed's faults that still breaks the rule; exits with 1 if it breaks one
-                           replay and shrink take a part of a seed: --faults N,N,... (or none), --clients N, --keys N, --until S,
-                           --luck N (the same faults, with all else drawn anew)
+              runs N seeds of --seconds virtual seconds each (default: 1000 seeds of 60 s), P at a time;
+              with --time, starts no seed after that many real seconds; exits with 1 if an invariant is violated;
+              seeds from 1000000000000000 upward use a durable state machine
+          replay SEED
+              runs one seed and prints its trace
+          shrink SEED
+              finds a small subset of the seed's faults that still causes the violation; exits with 1 if the seed fails
+              replay and shrink can reduce a seed: --faults N,N,... (or none), --clients N, --keys N, --until S,
+              --luck N (keeps the faults and redraws all other random choices)
           scenario [FILE...] [--trace]
-                           runs scenario files (all of Scenarios/ if none is named); exits with 1 if one fails
-          hashes FROM N    prints the trace hash of each of N seeds, to be compared with another process's
+              runs scenario files (default: all of Scenarios/); exits with 1 if one fails
+          hashes FROM N
+              prints the trace hashes of N seeds, for comparison with those of another process
           hashes --check [--parallel P]
-                           runs the seeds of Traces/hashes.txt; exits with 1 if a hash differs from that file
+              runs the seeds in Traces/hashes.txt; exits with 1 if a hash differs from that file
           mutations [--seeds N] [--only TEXT]
-                           puts bugs into a copy of the library, one by one, and counts the seeds until each is found;
-                           exits with 1 if one is not found
+              injects bugs into a copy of the library, one at a time, and counts the seeds needed to detect each;
+              exits with 1 if a bug is not detected
         """);
     return 2;
 }

@@ -24,12 +24,12 @@ internal sealed record BootstrapPlan(Configuration? Configuration, string Waits)
         if (view.Members.FirstOrDefault(member =>
             !member.IsReachable || seen.All(server => server.Address != member.Address)) is { } unknown)
         {
-            return Wait($"{unknown.Address} to say who it is");
+            return Wait($"{unknown.Address} to identify itself");
         }
 
         if (seen.FirstOrDefault(static server => !server.IsEmpty) is { } full)
         {
-            return Wait($"the group to add this server, for {full.Id} at {full.Address} has state");
+            return Wait($"the group to add this server, because {full.Id} at {full.Address} already has state");
         }
 
         // Servers without bootstrap-expect do not take part, and wait to be added.
@@ -40,14 +40,14 @@ internal sealed record BootstrapPlan(Configuration? Configuration, string Waits)
         if (candidates.FirstOrDefault(server => server.BootstrapExpect != expect) is { } other)
         {
             return Wait(
-                $"one number: {other.Id} at {other.Address} expects {other.BootstrapExpect} servers, this one {expect} "
-                + "(raft.discovery.bootstrap-expect)");
+                $"agreement on the group's size: {other.Id} at {other.Address} expects {other.BootstrapExpect} servers, but "
+                + $"this server expects {expect} (raft.discovery.bootstrap-expect)");
         }
 
         if (candidates.GroupBy(static server => server.Id).FirstOrDefault(static same => same.Count() > 1) is { } twice)
         {
             var addresses = string.Join(", ", twice.Select(static server => server.Address));
-            return Wait($"one of those that all call themselves {twice.Key} to go: {addresses}");
+            return Wait($"the duplicate server id {twice.Key} to be resolved; it is used at {addresses}");
         }
 
         return candidates.Length == expect

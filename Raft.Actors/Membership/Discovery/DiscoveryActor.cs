@@ -107,7 +107,7 @@ internal sealed class DiscoveryActor : UntypedActor, IWithTimers
                 OnPledged(pledged);
                 break;
             case ConfigurationChanged changed:
-                Say($"the configuration is {changed.Configuration}");
+                Say($"changed the configuration to {changed.Configuration}");
                 _pending = null;
 
                 // Update the configuration now, or the next round would plan from the old one and request this change again.
@@ -130,7 +130,7 @@ internal sealed class DiscoveryActor : UntypedActor, IWithTimers
         foreach (var superseded in _sightings.Superseded(_view))
         {
             _logger.Info(
-                "raft/{0}: the member at {1} has come back at another address; its old one is taken out of the cluster",
+                "raft/{Group}: the member at {Address} restarted at another address; downing the old member",
                 _environment.Settings.Group, superseded);
             _environment.Down(superseded);
         }
@@ -217,7 +217,7 @@ internal sealed class DiscoveryActor : UntypedActor, IWithTimers
         _plan = plan;
         if (plan.Configuration is not { } configuration)
         {
-            Say($"waits for {plan.Waits}");
+            Say($"is waiting for {plan.Waits}");
         }
         else if (plan.Coordinator == status.ServerId && now - _planSince >= Settings.StableFor)
         {
@@ -241,7 +241,7 @@ internal sealed class DiscoveryActor : UntypedActor, IWithTimers
         }
         else
         {
-            var own = _plan.Configuration is { } configuration ? $"would begin with {configuration}" : $"waits for {_plan.Waits}";
+            var own = _plan.Configuration is { } configuration ? $"would bootstrap with {configuration}" : $"is waiting for {_plan.Waits}";
             Sender.Tell(new ConfigurationRefused($"server {_environment.Settings.ServerId} {own}"), Self);
         }
     }
@@ -268,7 +268,7 @@ internal sealed class DiscoveryActor : UntypedActor, IWithTimers
     {
         if (Now >= _beginAgainAt && configuration.Servers.All(server => _pledged.Contains(server.Id.Value)))
         {
-            Say($"all {configuration.Servers.Length} servers have pledged themselves: begins the group");
+            Say($"received bootstrap votes from all {configuration.Servers.Length} servers and is bootstrapping the group");
             _beginAgainAt = Now + _environment.Settings.Membership.CatchUpTimeout;
             _environment.Raft.Tell(new Bootstrap(configuration), Self);
         }
@@ -285,8 +285,8 @@ internal sealed class DiscoveryActor : UntypedActor, IWithTimers
         if (DiscoveryPlanner.ForeignGroup(status.Configuration, seen) is { } foreign)
         {
             Say(
-                $"adds no server while {foreign.Id} at {foreign.Address} is in sight, which belongs to another group "
-                + $"of this name ({foreign.Configuration}): stop one of the two groups");
+                $"will not add servers while {foreign.Id} at {foreign.Address} is visible, because it belongs to another "
+                + $"group with the same name ({foreign.Configuration}): stop one of the two groups");
         }
 
         var healthyWithin = _environment.Settings.HeartbeatTimeout;
@@ -297,7 +297,7 @@ internal sealed class DiscoveryActor : UntypedActor, IWithTimers
         if (_configuration is { } current
             && DiscoveryPlanner.Next(_policy, status.ServerId, current, seen, contacts, healthyWithin) is { } change)
         {
-            Say($"asks for {change}");
+            Say($"requested {change}");
             _pending = change;
             _pendingUntil = now + _environment.Settings.Membership.CatchUpTimeout + Settings.StableFor;
             _environment.Raft.Tell(change, Self);
@@ -332,11 +332,11 @@ internal sealed class DiscoveryActor : UntypedActor, IWithTimers
         _said = what;
         if (isWarning)
         {
-            _logger.Warning("{0} {1}", _environment.Settings.PersistenceId, what);
+            _logger.Warning("{Server} {Message}", _environment.Settings.PersistenceId, what);
         }
         else
         {
-            _logger.Info("{0} {1}", _environment.Settings.PersistenceId, what);
+            _logger.Info("{Server} {Message}", _environment.Settings.PersistenceId, what);
         }
     }
 

@@ -34,10 +34,10 @@ internal static class LostMajority
         var (lost, left) = (Names(empty), Names(whole));
         var servers = string.Join(',', whole.Select(static server => $"{server.Id}@{HostOf(server)}"));
         var adds = string.Join(", then ", empty.Select(static server => $"'member add {server.Id} {HostOf(server)}'"));
-        return $"no leader can be elected: {lost} came back with an empty disk and may not vote, and {left} alone "
-            + $"{(whole.Length == 1 ? "is" : "are")} no majority. Stop {left}. On the one whose log is the longest run "
+        return $"no leader can be elected: {lost} restarted with an empty disk and cannot vote, and {left} alone "
+            + $"{(whole.Length == 1 ? "is" : "are")} not a majority. Stop {left}. On the server with the longest log, run "
             + $"'recover --servers {servers} --yes' with its configuration. Start {left} again, and run {adds} "
-            + "(docs/repair.md, A majority is lost for good)";
+            + $"(docs/repair.md, A majority is lost for good)";
     }
 
     private static string Names(SeenServer[] servers) => string.Join(" and ", servers.Select(static server => server.Id.Value));

@@ -61,7 +61,7 @@ internal sealed class LogReceiver(
         {
             var last = state.Log.LastIndex;
             state.Truncate(first);
-            outbox.Logger.Info("{0} replaces uncommitted entries {1} to {2} with the leader's", state.Name, first, last);
+            outbox.Logger.Info("{Server} replaced uncommitted entries {FirstIndex} to {LastIndex} with the leader's", state.Name, first, last);
         }
 
         for (var i = known; i < append.Entries.Length; i++)
@@ -106,7 +106,7 @@ internal sealed class LogReceiver(
         if (outbox.ShouldLog(append.Header.From, "full"))
         {
             outbox.Logger.Warning(
-                "{0} takes no more entries: its log has {1} bytes, and there is no new snapshot that could shorten it",
+                "{Server} stopped accepting entries: its log has {Bytes} bytes, and there is no new snapshot to compact it",
                 state.Name, state.Log.Bytes);
         }
 

@@ -41,7 +41,7 @@ internal sealed class GroupFounding(NodeState state, Outbox outbox)
 
         if (!outbox.Sender.Equals(_client))
         {
-            AnswerClient(new ConfigurationRefused("another request to begin the group came"));
+            AnswerClient(new ConfigurationRefused("the request was superseded by another bootstrap request"));
             _client = outbox.Sender;
         }
 
@@ -62,16 +62,16 @@ internal sealed class GroupFounding(NodeState state, Outbox outbox)
     /// <summary>Returns the reason why this server cannot bootstrap with a configuration, or null if it can.</summary>
     private string? WhyNoBootstrap(Configuration configuration) =>
         !IsEmpty ? StateInWords()
-        : !configuration.IsVoter(state.Self) ? $"server {state.Self} would not vote in it ({configuration})"
+        : !configuration.IsVoter(state.Self) ? $"server {state.Self} is not a voter in it ({configuration})"
         : !VotingRule.IsFree(state.VotedFor, FounderOf(configuration))
-            ? $"server {state.Self} has pledged itself to {state.VotedFor}"
+            ? $"server {state.Self} has already cast its bootstrap vote for {state.VotedFor}"
         : !_planned.IsEmpty && !HasSameServers(configuration, _planned)
-            ? $"server {state.Self} would begin with other servers: {_planned}"
+            ? $"server {state.Self} is bootstrapping with different servers: {_planned}"
         : null;
 
     private string StateInWords() =>
-        $"server {state.Self} has state already "
-        + $"(term {state.Term}, last entry {state.Log.LastIndex}, group {state.Identity.Group})";
+        $"server {state.Self} already has state (term {state.Term}, last entry {state.Log.LastIndex}, group "
+        + $"{state.Identity.Group})";
 
     /// <summary>
     /// Returns the bootstrap coordinator: the voter with the lowest id, so that all servers with this configuration agree on
@@ -147,9 +147,9 @@ internal sealed class GroupFounding(NodeState state, Outbox outbox)
     public string? InWords =>
         !IsEmpty || _planned.IsEmpty ? null
         : FounderOf(_planned) is var founder && founder != state.Self
-            ? $"{founder} is to begin the group, once each of its first voters is up and empty"
-        : _refusal ?? $"{string.Join(", ", _planned.Voters.Where(voter => !_pledges.ContainsKey(voter)))} has not answered. "
-            + "A group begins when each of its first voters is up and empty";
+            ? $"{founder} will bootstrap the group once every initial voter is running and empty"
+        : _refusal ?? $"{string.Join(", ", _planned.Voters.Where(voter => !_pledges.ContainsKey(voter)))} has not responded. "
+            + $"A group bootstraps once every initial voter is running and empty";
 
     /// <summary>Handles a bootstrap request that another server has relayed to this server as the coordinator.</summary>
     private void OnRequestFounding(RequestFounding request)
@@ -173,7 +173,7 @@ internal sealed class GroupFounding(NodeState state, Outbox outbox)
 
         if (missing.Length > 0 && state.Now - _since >= SayWhatIsAwaitedAfter && outbox.ShouldLog(missing[0], "pledge"))
         {
-            outbox.Logger.Warning("{0} does not begin the group yet: {1}", state.Name, InWords);
+            outbox.Logger.Warning("{Server} cannot bootstrap the group yet: {Reason}", state.Name, InWords);
         }
     }
 
@@ -202,7 +202,7 @@ internal sealed class GroupFounding(NodeState state, Outbox outbox)
     private string? WhyNoPledge(ServerId founder, Configuration configuration) =>
         WhyNoBootstrap(configuration)
         ?? (founder != FounderOf(configuration)
-            ? $"server {FounderOf(configuration)} is to begin with {configuration}, and not {founder}"
+            ? $"the bootstrap coordinator for {configuration} is server {FounderOf(configuration)}, not {founder}"
             : null);
 
     /// <summary>
@@ -220,7 +220,7 @@ internal sealed class GroupFounding(NodeState state, Outbox outbox)
 
         if (state.VotedFor.IsNone)
         {
-            outbox.Logger.Info("{0} leaves it to {1} to begin the group with {2}", state.Name, founder, request.Configuration);
+            outbox.Logger.Info("{Server} voted for {Coordinator} to bootstrap with configuration {Configuration}", state.Name, founder, request.Configuration);
         }
 
         Pledge(founder);
@@ -240,8 +240,8 @@ internal sealed class GroupFounding(NodeState state, Outbox outbox)
 
         if (response.Refusal is { } refusal)
         {
-            _refusal = $"{server} refuses: {refusal}. If a group stands, this server is filled up by its leader; "
-                + "if its majority was lost, a server that has data must be recovered (docs/repair.md)";
+            _refusal = $"{server} refused: {refusal}. If the group already exists, its leader will catch this server up; if "
+                + $"it has lost its majority, recover a server that still has data (docs/repair.md)";
             GiveUpBootstrap(refusal);
             return;
         }
@@ -307,7 +307,7 @@ internal sealed class GroupFounding(NodeState state, Outbox outbox)
 
     private void WriteFirstEntry(Configuration configuration)
     {
-        outbox.Logger.Info("{0} begins group {1} with {2}", state.Name, configuration.Identity, configuration);
+        outbox.Logger.Info("{Server} bootstrapped group {GroupIdentity} with configuration {Configuration}", state.Name, configuration.Identity, configuration);
         state.Identity.Join(configuration.Identity);
         var encoded = ConfigurationCodec.Encode(configuration);
         state.Append(new LogEntry(FirstEntry, FoundingTerm, EntryKind.Configuration, encoded, default, 0));
@@ -339,7 +339,7 @@ internal sealed class GroupFounding(NodeState state, Outbox outbox)
         // has changed since.
         IRaftReply answer = HasSameServers(configuration, _planned) || state.IsVoter
             ? new ConfigurationChanged(index, configuration)
-            : new ConfigurationRefused($"a group stands already, with {configuration}");
+            : new ConfigurationRefused($"the group already exists, with configuration {configuration}");
         state.Journal.WhenDurable(() => AnswerClient(answer));
     }
 

@@ -25,9 +25,9 @@ internal static class KnownJournals
         if (configuration.Contains(header.From) && outbox.ShouldLog(header.From, "journal"))
         {
             outbox.Logger.Warning(
-                "{0} does not count what {1} says: its journal is {2}, and the group knows {3}. Has it lost its disk? "
-                + "It votes again when a leader has sent it the log. If a majority of the voters lost their disks, "
-                + "nobody can be elected until you recover one of the others (docs/repair.md)",
+                "{Server} does not count {Peer} toward a quorum: its journal is {Journal}, but the configuration records "
+                + "{ExpectedJournal}. Has it lost its disk? It votes again once a leader has caught it up. If a majority of "
+                + "the voters lost their disks, no leader can be elected until you recover one of the others (docs/repair.md)",
                 state.Name, header.From, header.Journal, configuration.Find(header.From)?.Journal);
         }
 

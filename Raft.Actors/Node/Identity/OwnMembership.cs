@@ -27,10 +27,10 @@ internal sealed class OwnMembership(NodeState state, Outbox outbox)
     /// <summary>Handles a newly committed configuration.</summary>
     public void OnCommitted(long index, Configuration configuration)
     {
-        outbox.Logger.Info("{0} knows the configuration of entry {1} to be committed: {2}", state.Name, index, configuration);
+        outbox.Logger.Info("{Server} learned that the configuration at index {Index} is committed: {Configuration}", state.Name, index, configuration);
         if (_wasMember && !configuration.Contains(state.Self))
         {
-            outbox.Logger.Warning("{0} was removed from its group by entry {1}: stop it, or add it again", state.Name, index);
+            outbox.Logger.Warning("{Server} was removed from its group by entry {Index}: stop it, or add it again", state.Name, index);
         }
 
         WarnOfOldList(configuration);
@@ -48,8 +48,9 @@ internal sealed class OwnMembership(NodeState state, Outbox outbox)
             && state.Configuration.Servers.Any(server => server.Id != state.Self))
         {
             outbox.Logger.Warning(
-                "{0} has a group ({1}), and {2}: if it lost its disk, it would begin another group by itself. "
-                + "List the others too, or leave the list empty, and restart it; it keeps its data",
+                "{Server} belongs to a group ({Configuration}), but {Setting}: if it lost its disk, it would bootstrap a "
+                + "second group by itself. List the other servers too, or leave the list empty, and restart it; it keeps its "
+                + "data",
                 state.Name, state.Configuration, setting);
         }
     }
@@ -65,8 +66,9 @@ internal sealed class OwnMembership(NodeState state, Outbox outbox)
         {
             _hasWarnedOfOldList = true;
             outbox.Logger.Warning(
-                "{0}: raft.servers lists the voters {1}, but the group has {2}. If the listed servers lost their disks, they "
-                + "would begin another group. List the present voters on every server, or leave the list empty",
+                "{Server}: raft.servers lists the voters {ListedVoters}, but the group's voters are {Voters}. If the listed "
+                + "servers lost their disks, they would bootstrap a second group. List the current voters on every server, or "
+                + "leave the list empty",
                 state.Name, string.Join(", ", listed), string.Join(", ", configuration.Voters));
         }
     }

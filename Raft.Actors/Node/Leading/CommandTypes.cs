@@ -32,7 +32,7 @@ internal sealed class CommandTypes(NodeState state, MachineState machine, Follow
         var carried = machine.Codec.TypesIn(proposal.Data);
         if (FirstLacking(carried, machine.Version.Abilities) is { } unread)
         {
-            return $"server {state.Self}, the leader, does not read the type '{unread}'";
+            return $"server {state.Self}, the leader, does not support the type '{unread}'";
         }
 
         foreach (var follower in followers.Present)
@@ -40,8 +40,8 @@ internal sealed class CommandTypes(NodeState state, MachineState machine, Follow
             if (state.Configuration.IsVoter(follower.Server.Id) && follower.Abilities is { } abilities
                 && FirstLacking(carried, abilities) is { } name)
             {
-                return $"server {follower.Server.Id} does not read the type '{name}' yet: "
-                    + "upgrade it, or list the type in its raft.types; no command with that type is taken before";
+                return $"server {follower.Server.Id} does not support the type '{name}' yet: upgrade it, or list the type in "
+                    + $"its raft.types; until then, commands with that type are rejected";
             }
         }
 
@@ -73,8 +73,8 @@ internal sealed class CommandTypes(NodeState state, MachineState machine, Follow
         }
 
         change.Types = new CheckedTypes(abilities.Digest, index, lacked);
-        return lacked is not null ? $"it does not read the type '{lacked}', which is in the log; list it in its raft.types"
-            : index < log.LastIndex ? $"the types that it reads are compared with the log: {index} of {log.LastIndex} entries"
+        return lacked is not null ? $"it does not support the type '{lacked}', which is in the log; list the type in its raft.types"
+            : index < log.LastIndex ? $"its supported types are being checked against the log: {index} of {log.LastIndex} entries"
             : null;
     }
 

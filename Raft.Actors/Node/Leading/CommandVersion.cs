@@ -25,8 +25,8 @@ internal sealed class CommandVersion(NodeState state, Outbox outbox, MachineStat
         }
 
         outbox.Logger.Info(
-            "{0}: every member supports version {1} of the commands, and the group goes on with it (before: {2}). "
-            + "A server whose state machine does not support it serves nobody from now on",
+            "{Server} raised the group's command version to {Version} (from {PreviousVersion}), which every member supports. "
+            + "From now on, a server whose state machine does not support it cannot serve clients",
             state.Name, next, configuration.StateMachineVersion);
         return configuration.WithStateMachineVersion(next);
     }
@@ -45,10 +45,10 @@ internal sealed class CommandVersion(NodeState state, Outbox outbox, MachineStat
             .Where(server => !(server.Supported >= needed))
             .Select(server => server.Supported is { } supported
                 ? $"{server.Id} supports {supported}"
-                : $"{server.Id} has not announced any")
+                : $"{server.Id} has not announced a version")
             .ToArray();
-        return $"the command needs version {needed} of the state machine, "
-            + $"and the group is at {configuration.StateMachineVersion}: "
+        return $"the command requires state machine version {needed}, but the group is at version "
+            + $"{configuration.StateMachineVersion}: "
             + (behind.Length == 0
                 ? "it is about to be raised; try again in a moment"
                 : $"{string.Join(", ", behind)}; upgrade it, or remove it from the group");

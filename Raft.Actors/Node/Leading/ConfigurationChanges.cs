@@ -29,11 +29,11 @@ internal sealed class ConfigurationChanges(
     /// </remarks>
     public string? WhyNotNow =>
         leadership.QuorumSilence > state.Settings.LeaderLeaseTimeout
-            ? $"no quorum has answered the leader for {state.Settings.LeaderLeaseTimeout.TotalSeconds:0.###} s; "
-                + "try again in a moment"
+            ? $"the leader has had no response from a quorum for {state.Settings.LeaderLeaseTimeout.TotalSeconds:0.###} s; "
+                + $"try again in a moment"
         : !leadership.Commitment.HasCommittedInTerm
             ? $"the leader has not committed an entry of its term {state.Term} yet; try again in a moment"
-        : !state.Configurations.IsLatestCommitted ? $"the change of entry {state.Configurations.LatestIndex} is not committed yet"
+        : !state.Configurations.IsLatestCommitted ? $"the configuration change at index {state.Configurations.LatestIndex} is not committed yet"
         : _change is { } other ? InWords(other)
         : null;
 
@@ -65,7 +65,7 @@ internal sealed class ConfigurationChanges(
     /// <summary>Appends a configuration entry, which takes effect immediately.</summary>
     public void Append(Configuration next)
     {
-        outbox.Logger.Info("{0} changes the configuration in entry {1} to {2}", state.Name, state.Log.LastIndex + 1, next);
+        outbox.Logger.Info("{Server} appended a configuration change at index {Index}: {Configuration}", state.Name, state.Log.LastIndex + 1, next);
         if (_change is { } change)
         {
             change.Index = state.Log.LastIndex + 1;
@@ -109,11 +109,11 @@ internal sealed class ConfigurationChanges(
         var progress = followers.Find(server)?.Progress;
         if (state.Configuration.Find(server) is not { Suffrage: Suffrage.Nonvoter })
         {
-            End(new ConfigurationRefused($"server {server} is not a nonvoter any more"));
+            End(new ConfigurationRefused($"server {server} is no longer a nonvoter"));
         }
         else if (IsClose() && (change.Waits = WhyNotPromoted(server, change)) is null)
         {
-            outbox.Logger.Info("{0} promotes {1}, which has caught up in {2} rounds", state.Name, server, catchUp.Rounds);
+            outbox.Logger.Info("{Server} promoted {Follower} to voter after {Rounds} catch-up rounds", state.Name, server, catchUp.Rounds);
             change.CatchUp = null;
             Append(ConfigurationRules.Promote(state.Configuration, server, progress!.Journal)!);
         }
@@ -122,10 +122,10 @@ internal sealed class ConfigurationChanges(
             var timeout = $"{catchUp.Timeout.TotalSeconds:0.###} s";
             End(new ConfigurationRefused(
                 change.Waits is { } reason
-                    ? $"server {server} stays a nonvoter: within {timeout} it did not become fit to vote: {reason}. "
-                        + "Add it as a voter again then"
-                    : $"server {server} has not caught up within {timeout} and stays a nonvoter; is it running, "
-                        + "and does it reach the leader? Add it as a voter again to go on"));
+                    ? $"server {server} stays a nonvoter: it did not become eligible to vote within {timeout}: {reason}. Once "
+                        + $"that is resolved, add it as a voter again"
+                    : $"server {server} did not catch up within {timeout} and stays a nonvoter; is it running, and can it "
+                        + $"reach the leader? Add it as a voter again to continue"));
         }
 
         bool IsClose() =>
@@ -160,14 +160,15 @@ internal sealed class ConfigurationChanges(
             var address = change.Request is AddVoter voter ? voter.Address : ((AddNonvoter)change.Request).Address;
             var server = change.Request.Server;
             outbox.Logger.Warning(
-                "{0} leaves the configuration as it is: nobody answers at {1} as {2}", state.Name, address, server);
+                "{Server} rejected a configuration change: no response at {Address} from server "
+                    + "{Target}", state.Name, address, server);
             var waited = state.Settings.Membership.AnswerTimeout.TotalSeconds;
             outbox.Tell(
                 change.Client,
                 new ConfigurationRefused(
-                    $"nobody answers at {address} as server {server} of group '{state.Settings.Group}' within {waited:0.###} s. "
-                    + "Is it running, under that id, and can the leader reach it? A server with another group's data does not "
-                    + "answer either: its log says so. Force the change if the server is to be down"));
+                    $"no response at {address} from server {server} of group '{state.Settings.Group}' within {waited:0.###} "
+                    + $"s. Is it running with that id, and can the leader reach it? A server with another group's data does "
+                    + $"not respond either; check its log. Force the change if the server is expected to be down"));
         }
     }
 
@@ -195,9 +196,9 @@ internal sealed class ConfigurationChanges(
     }
 
     private static string InWords(PendingChange change) => change.Probe is null
-        ? $"{change.Request.Server} is being made a voter and has to "
-            + (change.Waits is { } reason ? $"become fit to vote first: {reason}" : "catch up first")
-        : $"the leader waits for an answer of {change.Request.Server}, which is to be added or to move";
+        ? $"{change.Request.Server} is being promoted to voter and has to "
+            + (change.Waits is { } reason ? $"become eligible to vote first: {reason}" : "catch up first")
+        : $"the leader is waiting for a response from {change.Request.Server}, which is being added or moved";
 
     /// <summary>Cancels the pending change if a new request supersedes it.</summary>
     private void MakeWayFor(MembershipRequest request)
@@ -211,7 +212,7 @@ internal sealed class ConfigurationChanges(
 
         if (request is RemoveServer && _change is { Probe: not null } asked && asked.Request.Server == request.Server)
         {
-            GiveUpProbe(asked, new ConfigurationRefused($"server {request.Server} was to be removed before it had answered"));
+            GiveUpProbe(asked, new ConfigurationRefused($"the removal of server {request.Server} was requested before it responded"));
         }
 
         if (_change is { CatchUp: not null } own && own.Client.IsNobody() && state.Configurations.IsLatestCommitted)
@@ -273,8 +274,8 @@ internal sealed class ConfigurationChanges(
         && !state.Configuration.Contains(request.Server)
         && state.Configuration.Servers is [var only] && only.Id == state.Self
         && LoneBeginning.Why(state.Settings) is { } setting
-            ? $"{setting}: if it lost its disk it would begin another group by itself. "
-                + "Name the servers to come too, or none, and restart it; its data stay as they are"
+            ? $"{setting}: if it lost its disk, it would bootstrap a second group by itself. List the future servers too, or "
+                + $"leave the list empty, and restart it; it keeps its data"
             : null;
 
     /// <summary>
@@ -337,12 +338,12 @@ internal sealed class ConfigurationChanges(
     /// </summary>
     private string? WhyNotPromoted(ServerId server, PendingChange change) =>
         followers.Find(server) is not { } follower || !(follower.AnsweredSentAt >= (change.CloseSince ??= state.Now))
-            ? "it has not answered a heartbeat since it caught up"
-        : follower.Journal != follower.Progress?.Journal ? "it answers with another journal than the one that caught up"
-        : follower.NotServing is { } reason ? $"it serves nobody: {reason}"
+            ? "it has not responded to a heartbeat since it caught up"
+        : follower.Journal != follower.Progress?.Journal ? "it responds with a different journal than the one that caught up"
+        : follower.NotServing is { } reason ? $"it is not serving clients: {reason}"
         : (follower.Abilities?.StateMachineVersion ?? 0) < state.Configuration.StateMachineVersion
-            ? $"its state machine supports version {follower.Abilities?.StateMachineVersion ?? 0}, "
-                + $"and the group's commands are of version {state.Configuration.StateMachineVersion}"
+            ? $"its state machine supports version {follower.Abilities?.StateMachineVersion ?? 0}, but the group's command "
+                + $"version is {state.Configuration.StateMachineVersion}"
         : follower.Abilities is { } abilities ? types.WhyNotAllRead(abilities, change)
         : null;
 

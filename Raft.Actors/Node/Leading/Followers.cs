@@ -196,7 +196,7 @@ internal sealed class Followers(NodeState state, Outbox outbox, Leadership leade
     /// <summary>Notifies the actors of a follower that it responds again, so that they stop backing off.</summary>
     public void OnReturned(FollowerReturned returned)
     {
-        outbox.Logger.Info("{0} hears from {1} again after {2}", state.Name, returned.Follower, returned.SilentFor);
+        outbox.Logger.Info("{Server} regained contact with {Follower} after {Duration}", state.Name, returned.Follower, returned.SilentFor);
         if (Find(returned.Follower) is { } follower)
         {
             outbox.Tell(follower.Replicator, returned);

@@ -61,7 +61,7 @@ internal sealed class HandOver(NodeState state, Outbox outbox)
         {
             var reason = current.IsTold
                 ? $"{current.To} was not elected in time"
-                : $"{current.To} was not brought up to date in time";
+                : $"{current.To} did not catch up in time";
             End(new LeadershipTransferFailed(reason, current.IsTold ? Outcome.Unknown : Outcome.NotDone));
         }
     }

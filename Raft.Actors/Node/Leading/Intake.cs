@@ -37,7 +37,7 @@ internal sealed class Intake(
         var size = (long)data.Length + apply.Extensions.Length;
         if (data.Format == PayloadFormat.Null)
         {
-            Refuse(outbox.Sender, new InvalidRequest("a command may not be null"));
+            Refuse(outbox.Sender, new InvalidRequest("a command must not be null"));
         }
         else if (size > state.Settings.Intake.MaxCommandBytes)
         {
@@ -83,7 +83,7 @@ internal sealed class Intake(
                 ProposeSession(EntryKind.CloseSession, new CommandSession(close.SessionId, 1, 1));
                 break;
             default:
-                Refuse(outbox.Sender, new InvalidRequest($"{request} names no session"));
+                Refuse(outbox.Sender, new InvalidRequest($"{request} does not specify a valid session"));
                 break;
         }
     }
@@ -108,7 +108,7 @@ internal sealed class Intake(
         {
             Refuse(
                 proposal.Client,
-                new Unavailable($"leader {state.Self} has not heard yet which types the others read; try again in a moment"));
+                new Unavailable($"leader {state.Self} has not yet learned which types its followers support; try again in a moment"));
         }
         else
         {

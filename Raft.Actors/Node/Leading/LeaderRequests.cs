@@ -75,7 +75,7 @@ internal sealed class LeaderRequests(
                 succession.OnTransferRequest(transfer);
                 break;
             default:
-                outbox.Reply(new InvalidRequest($"a leader does nothing with {request.GetType().Name}"));
+                outbox.Reply(new InvalidRequest($"the leader has no handler for {request.GetType().Name}"));
                 break;
         }
     }

@@ -96,7 +96,7 @@ internal sealed class LeaderRole
     /// <param name="readsTakenBefore">The reads that this server accepted as a follower.</param>
     public void Begin(IReadOnlyList<PendingRead> readsTakenBefore)
     {
-        _outbox.Logger.Info("{0} leads term {1} from entry {2} on", _state.Name, _state.Term, _leadership.Commitment.StartIndex);
+        _outbox.Logger.Info("{Server} became the leader of term {Term}, starting at index {Index}", _state.Name, _state.Term, _leadership.Commitment.StartIndex);
 
         // The leader learns the commit index only by committing an entry of its own term (dissertation 6.4), and cannot wait
         // for a client to send one.
@@ -164,7 +164,7 @@ internal sealed class LeaderRole
     {
         if (_state.Configurations.IsLatestCommitted && !_state.IsVoter)
         {
-            _outbox.Logger.Info("{0} steps down: it has no vote any more ({1})", _state.Name, _state.Configuration);
+            _outbox.Logger.Info("{Server} stepped down: it is no longer a voter ({Configuration})", _state.Name, _state.Configuration);
             Succession.TellBest();
             ResignsInto ??= _state.Term;
         }
@@ -293,7 +293,7 @@ internal sealed class LeaderRole
         // A removed server cannot depose the leader, whatever its term.
         if (seen.Term > _state.Term && Followers.Find(seen.Follower) is not null)
         {
-            _outbox.Logger.Info("{0} steps down: {1} is in term {2}", _state.Name, seen.Follower, seen.Term);
+            _outbox.Logger.Info("{Server} stepped down: {Follower} is in the later term {Term}", _state.Name, seen.Follower, seen.Term);
             ResignsInto = seen.Term;
         }
     }
@@ -309,14 +309,14 @@ internal sealed class LeaderRole
         if (_state.IsJournalStalled)
         {
             _outbox.Logger.Error(
-                "{0} steps down: its journal has not answered for more than {1}; look at the disk or the database",
+                "{Server} stepped down: its journal has not responded for more than {Timeout}; check the disk or the database",
                 _state.Name, _state.Settings.Journal.StallTimeout);
             ResignsInto = _state.Term;
         }
         else if (!_hasExcusedTick && !Rest.IsWaking && _leadership.QuorumSilence > _state.Settings.LeaderLeaseTimeout)
         {
             _outbox.Logger.Warning(
-                "{0} steps down from term {1}: no quorum has answered for {2}",
+                "{Server} stepped down in term {Term}: no response from a quorum for {Timeout}",
                 _state.Name, _state.Term, _state.Settings.LeaderLeaseTimeout);
             ResignsInto = _state.Term;
         }

@@ -45,16 +45,17 @@ internal sealed class MemberJournals(NodeState state, Outbox outbox, Followers f
             if (outbox.ShouldLog(lost.Id, "lost journal"))
             {
                 outbox.Logger.Error(
-                    "{0}: {1} has lost its journal {2}, or the end of it, and has {3} now. Its vote must not count: "
-                    + "demote it, and add it as a voter again (raft.membership.replace-lost-journals = off)",
+                    "{Server} detected that {Follower} lost all or the tail of its journal {ExpectedJournal}, and now has "
+                    + "{Journal}. Its vote must not count: demote it, and add it as a voter again "
+                    + "(raft.membership.replace-lost-journals = off)",
                     state.Name, lost.Id, lost.Journal, journal);
             }
         }
         else if (ConfigurationRules.LoseJournal(state.Configuration, lost.Id) is { } next)
         {
             outbox.Logger.Warning(
-                "{0}: {1} has lost its journal {2}, or the end of it, and has {3} now. "
-                + "It is a nonvoter until it has all of the log again",
+                "{Server} detected that {Follower} lost all or the tail of its journal {ExpectedJournal}, and now has "
+                + "{Journal}. It is a nonvoter until it has caught up",
                 state.Name, lost.Id, lost.Journal, journal);
             changes.Append(next);
         }

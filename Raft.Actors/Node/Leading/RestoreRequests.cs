@@ -43,7 +43,7 @@ internal sealed class RestoreRequests(NodeState state, Outbox outbox, MachineSta
                 ProposeStep(intake, EntryKind.RestoreBlock, request, sender);
                 break;
             case CompleteRestore when !hasCommittedInTerm:
-                outbox.Tell(sender, new Unavailable("the leader does not know yet what is committed"));
+                outbox.Tell(sender, new Unavailable("the leader has not committed an entry of its term yet"));
                 break;
             case CompleteRestore when _awaitingCheck.Count >= settings.Intake.MaxReadsWaiting:
                 outbox.Tell(sender, new Overloaded(_awaitingCheck.Count, Replication.PendingRead.RetryAfter));

@@ -23,14 +23,14 @@ internal sealed class SkipRequests(
         else if (WhyNot(request) is { } reason)
         {
             outbox.Logger.Warning(
-                "{0} does not skip entry {1} of term {2} as {3} asks: {4}",
+                "{Server} refused to skip entry {Index} of term {Term} as requested by {Sender}: {Reason}",
                 state.Name, request.Index, request.Term, outbox.Sender.Path, reason);
             outbox.Reply(new SkipRefused(reason));
         }
         else
         {
             outbox.Logger.Warning(
-                "{0} has the group skip entry {1} of term {2} by entry {3}, as {4} asks: {5}",
+                "{Server} proposed to skip entry {Index} of term {Term} by entry {SkipIndex}, as requested by {Sender}: {Fault}",
                 state.Name, request.Index, request.Term, state.Log.LastIndex + 1, outbox.Sender.Path, machine.StoppedAt!.InWords);
             var skip = SkippedEntry.Encode(request.Index, request.Term);
             intake.Accept(new Proposal(EntryKind.SkipEntry, skip, default, outbox.Sender));
@@ -47,19 +47,19 @@ internal sealed class SkipRequests(
     {
         var log = state.Log;
         return !leadership.Commitment.HasCommittedInTerm
-                ? $"leader {state.Self} does not know yet what is committed; try again in a moment"
-            : request.Index > state.CommitIndex ? $"entry {request.Index} is not committed; entries up to {state.CommitIndex} are"
-            : request.Index <= machine.LastApplied ? $"leader {state.Self} has applied the entries up to {machine.LastApplied}"
+                ? $"leader {state.Self} has not committed an entry of its term yet; try again in a moment"
+            : request.Index > state.CommitIndex ? $"entry {request.Index} is not committed; the commit index is {state.CommitIndex}"
+            : request.Index <= machine.LastApplied ? $"leader {state.Self} has already applied the entries up to {machine.LastApplied}"
             : log.TermAt(request.Index) != request.Term
-                ? $"entry {request.Index} is of term {log.TermAt(request.Index)}, not of term {request.Term}"
+                ? $"entry {request.Index} has term {log.TermAt(request.Index)}, not term {request.Term}"
             : machine.StoppedAt is not { } fault
-                ? $"the state machine of leader {state.Self} has not stopped at entry {request.Index}; "
-                    + $"it has applied those up to {machine.LastApplied}"
+                ? $"the state machine of leader {state.Self} has not stopped at entry {request.Index}; it has applied the "
+                    + $"entries up to {machine.LastApplied}"
             : (fault.Index, fault.LastIndex) != (request.Index, request.Index)
                 ? $"the state machine of leader {state.Self} throws at {fault.Place}"
             : log[request.Index].Kind is var kind && kind != EntryKind.Command
-                ? $"entry {request.Index} is no command but a {kind}"
-            : log.Skips.Find(request.Index, request.Term) is { } pending ? $"its skip by entry {pending.At} is not committed yet"
+                ? $"entry {request.Index} is a {kind}, not a command"
+            : log.Skips.Find(request.Index, request.Term) is { } pending ? $"entry {pending.At} already skips it, but is not committed yet"
             : followers.Present
                 .Select(follower => WhyNotFor(follower, request))
                 .FirstOrDefault(static reason => reason is not null);
@@ -69,11 +69,11 @@ internal sealed class SkipRequests(
     {
         var id = follower.Server.Id;
         return follower.Abilities is not { } abilities || follower.State is not { } report
-                ? $"server {id} has not announced what it can read: is it down?"
+                ? $"server {id} has not announced its capabilities: is it down?"
             : abilities.HighestEntryKind < (byte)EntryKind.SkipEntry
-                ? $"server {id} (version {abilities.Software}) cannot read a skip: upgrade it first"
+                ? $"server {id} (version {abilities.Software}) does not support skip entries: upgrade it first"
             : report.LastApplied >= request.Index
-                ? $"server {id} has applied entry {request.Index}: mend the servers that cannot"
+                ? $"server {id} has applied entry {request.Index}: fix the servers that cannot apply it"
             : state.Configuration.IsVoter(id) && report.StoppedAt != request.Index && follower.NotServing is null
                 ? $"server {id} has applied entries up to {report.LastApplied} and has not stopped at entry {request.Index}; "
                     + "try again in a moment"

@@ -70,7 +70,8 @@ internal sealed class SnapshotTransfers(
                 && HasNothingOf(transfer, follower))
             {
                 outbox.Logger.Info(
-                    "{0}: {1} has received nothing yet of the snapshot of entry {2}, and gets that of entry {3} instead",
+                    "{Server} restarted the transfer to {Follower}, which had received nothing of the snapshot at index "
+                        + "{OldIndex}, with the snapshot at index {Index}",
                     state.Name, follower.Server.Id, transfer.Snapshot.Index, newest.Index);
                 outbox.Stop(transfer.Sender);
                 Begin(follower, newest);
@@ -155,7 +156,7 @@ internal sealed class SnapshotTransfers(
         if (ended.IsUnreadable)
         {
             outbox.Logger.Error(
-                "{0}: its snapshot of entry {1} cannot be read any more; it takes another one", state.Name, snapshot.Index);
+                "{Server} failed to read its snapshot at index {Index} and will take a new one", state.Name, snapshot.Index);
             kept.Remove(snapshot);
         }
 

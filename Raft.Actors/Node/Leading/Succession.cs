@@ -33,10 +33,10 @@ internal sealed class Succession(
 
         var to = request.To.IsNone ? Best() : request.To;
         var configuration = state.Configuration;
-        var reason = to.IsNone ? "no other voter is heard"
-            : to == state.Self ? $"{to} leads already"
+        var reason = to.IsNone ? "no other voter has responded recently"
+            : to == state.Self ? $"{to} is already the leader"
             : !configuration.Contains(to) ? $"server {to} is not a member ({configuration})"
-            : !configuration.IsVoter(to) ? $"server {to} does not vote"
+            : !configuration.IsVoter(to) ? $"server {to} is not a voter"
             : followers.Find(to)?.Report?.IsolatedAt is not null ? $"server {to} is isolated: {followers.Find(to)!.NotServing}"
             : null;
         if (reason is not null)
@@ -77,7 +77,7 @@ internal sealed class Succession(
     /// </summary>
     public void HandOverTo(ServerId to, IActorRef? client)
     {
-        outbox.Logger.Info("{0} hands leadership of term {1} to {2}", state.Name, state.Term, to);
+        outbox.Logger.Info("{Server} started transferring leadership of term {Term} to {Target}", state.Name, state.Term, to);
         handOver.Begin(to, client);
         foreach (var waiting in proposals.TakeWaiting())
         {

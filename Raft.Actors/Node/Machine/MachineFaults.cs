@@ -35,7 +35,7 @@ internal sealed class MachineFaults(
         }
 
         outbox.Logger.Error(
-            fault.Cause, "{0} stops, and starts again with a fresh state machine: {1}", state.Name, fault.InWords);
+            fault.Cause, "{Server} is restarting with a new state machine: {Fault}", state.Name, fault.InWords);
         lastWords.Fail(
             new NodeFailed(fault.InWords, index => new StateMachineFailed(index, fault.Cause.Message, Outcome.Unknown))
             {
@@ -48,7 +48,7 @@ internal sealed class MachineFaults(
     private void StayWithoutState(StateMachineFault fault, int times)
     {
         machine.StopAt(fault);
-        outbox.Logger.Error(fault.Cause, "{0} stays up without a state: {1}", state.Name, machine.StoppedInWords);
+        outbox.Logger.Error(fault.Cause, "{Server} continues without a state: {Reason}", state.Name, machine.StoppedInWords);
         var shortest = 6 * state.Settings.RestartMaxBackoff;
         StartRetryTimer(Backoff.Exponential(shortest, 60 * shortest, times - 1, state.Random));
     }
@@ -73,14 +73,14 @@ internal sealed class MachineFaults(
             return;
         }
 
-        RestartAtOnce($"it tries again to apply {fault.Place}");
+        RestartAtOnce($"it retries applying {fault.Place}");
     }
 
     /// <summary>Restarts the node deliberately. The next incarnation rebuilds its state with a new state machine.</summary>
     public void RestartAtOnce(string reason)
     {
         var failed = machine.StoppedAt?.Entries;
-        outbox.Logger.Info("{0} starts again: {1}", state.Name, reason);
+        outbox.Logger.Info("{Server} is restarting: {Reason}", state.Name, reason);
         lastWords.Fail(
             new NodeFailed(reason, index => new StateMachineFailed(index, reason, Outcome.Unknown))
             {
@@ -115,7 +115,7 @@ internal sealed class MachineFaults(
         var isWrong = false;
         foreach (var skip in state.Log.Skips.CommittedBetween(before, state.CommitIndex))
         {
-            outbox.Logger.Warning("{0} skips entry {1} of term {2}, by entry {3}", state.Name, skip.Index, skip.Term, skip.At);
+            outbox.Logger.Warning("{Server} skipped entry {Index} of term {Term} because of entry {SkipIndex}", state.Name, skip.Index, skip.Term, skip.At);
             foreach (var pending in replies.Where(pending => pending.Index == skip.At))
             {
                 outbox.Tell(pending.Client, new EntrySkipped(skip.Index, skip.Term, skip.At));
@@ -125,7 +125,7 @@ internal sealed class MachineFaults(
             if (machine.StoppedAt is null && machine.HandedOut >= skip.Index)
             {
                 outbox.Logger.Error(
-                    "{0} has applied entry {1}, which the group skips: it gives up its state and builds it anew",
+                    "{Server} has applied entry {Index}, which the group skipped: it discards its state and rebuilds it",
                     state.Name, skip.Index);
                 isWrong = true;
             }
@@ -135,11 +135,11 @@ internal sealed class MachineFaults(
         {
             foreach (var pending in replies)
             {
-                var answer = new StateMachineFailed(pending.Index, "an entry before it is skipped", Outcome.Unknown);
+                var answer = new StateMachineFailed(pending.Index, "an earlier entry was skipped", Outcome.Unknown);
                 outbox.Tell(pending.Client, answer);
             }
 
-            RestartAtOnce("its state was made with an entry that is skipped");
+            RestartAtOnce("its state includes an entry that was skipped");
         }
 
         return !isWrong;
@@ -154,7 +154,7 @@ internal sealed class MachineFaults(
         if (machine.StoppedAt is { } fault && !_rebuilds && (state.Role != RaftRole.Leader || IsAlone) && IsSkipped(fault))
         {
             _rebuilds = true;
-            state.Journal.WhenDurable(() => RestartAtOnce("it builds its state anew, without a skipped entry"));
+            state.Journal.WhenDurable(() => RestartAtOnce("it rebuilds its state without a skipped entry"));
         }
     }
 

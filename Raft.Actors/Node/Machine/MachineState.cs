@@ -61,9 +61,9 @@ internal sealed class MachineState(
     /// </summary>
     public string? StoppedInWords => StoppedAt is { } fault
         ? fault.InWords + (fault.IsUnreadable
-            ? ". Start this server with the release before, or with one that reads it (docs/state-machines.md, The next release)"
-            : ". Mend the state machine, or have the group skip the entry "
-                + "(docs/repair.md, A command that no state machine can apply)")
+            ? ". Start this server with the previous release, or with one that can read the entry (docs/state-machines.md, "
+                + "The next release)"
+            : ". Fix the state machine, or skip the entry (docs/repair.md, A command that no state machine can apply)")
         : null;
 
     /// <summary>The reason why a leader must reject commands and reads; null if it can accept them.</summary>
@@ -88,9 +88,10 @@ internal sealed class MachineState(
         version.IsExceeded ? version.ExceededInWords
         : WhyStopped is { } stopped ? stopped
         : HasState ? null
-        : Loading is { } snapshot ? $"it still reads its state from the snapshot of entry {snapshot.Index}"
-        : IsDurable ? "its state on disk does not fit its log; it waits for the leader's state"
-        : "it has no state, for its snapshot cannot be read or holds what the group skips; it waits for a snapshot of the leader";
+        : Loading is { } snapshot ? $"it is still loading its state from the snapshot at index {snapshot.Index}"
+        : IsDurable ? "its on-disk state does not match its log; it waits for the leader's state"
+        : "it has no state, because its snapshot is unreadable or includes a skipped entry; it waits for a snapshot from the "
+            + "leader";
 
     /// <summary>Attaches the state machine actor that the node has started.</summary>
     public void Start(IActorRef actor) => _actor = actor;
@@ -99,7 +100,7 @@ internal sealed class MachineState(
     public void OnOpened(StateOpened opened)
     {
         IsDurable = true;
-        outbox.Logger.Info("{0} has opened its state on disk, at entry {1}", state.Name, opened.Index);
+        outbox.Logger.Info("{Server} opened its on-disk state at index {Index}", state.Name, opened.Index);
     }
 
     /// <summary>Returns whether an actor is the state machine actor.</summary>
@@ -232,7 +233,7 @@ internal sealed class MachineState(
             return;
         }
 
-        outbox.Logger.Info("{0} has the state of the snapshot of entry {1}", state.Name, snapshot.Index);
+        outbox.Logger.Info("{Server} loaded the snapshot at index {Index}", state.Name, snapshot.Index);
         if (integrity.Isolation is not null)
         {
             outbox.Logger.Warning("{Server} repaired its state from the leader's", state.Name);
@@ -314,7 +315,7 @@ internal sealed class MachineState(
         version.Learn(supported);
         if (version.IsExceeded)
         {
-            outbox.Logger.Error("{0} applies nothing and serves nobody: {1}", state.Name, version.ExceededInWords);
+            outbox.Logger.Error("{Server} cannot apply entries or serve clients: {Reason}", state.Name, version.ExceededInWords);
             return;
         }
 

@@ -13,5 +13,5 @@ internal sealed class Serving(NodeState state, GroupFounding founding, MachineSt
         state.Safety.NotServing
         ?? founding.InWords
         ?? machine.WhyNoState
-        ?? (machine.IsHeldBack ? "it waits to learn whether an entry that it has not applied is skipped" : null);
+        ?? (machine.IsHeldBack ? "it waits to learn whether an unapplied entry is skipped" : null);
 }

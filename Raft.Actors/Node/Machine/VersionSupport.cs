@@ -20,8 +20,8 @@ internal sealed class VersionSupport(NodeState state, Abilities abilities)
 
     /// <summary>A description of the version mismatch, for clients and operators.</summary>
     public string ExceededInWords =>
-        $"the group's commands are of version {Group}, and this server's state machine supports version "
-        + $"{Abilities.StateMachineVersion}; run the software that supports {Group}";
+        $"the group's command version is {Group}, but this server's state machine supports version "
+        + $"{Abilities.StateMachineVersion}; run software that supports version {Group}";
 
     private int Group => state.Configuration.StateMachineVersion;
 

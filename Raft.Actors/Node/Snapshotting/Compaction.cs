@@ -109,7 +109,7 @@ internal sealed class Compaction(NodeState state, Outbox outbox, KeptSnapshots k
     {
         _isDeleting = false;
         outbox.Logger.Warning(
-            "{0} could not delete old events of its journal: {1}; it tries again after the next snapshot",
+            "{Server} failed to delete old journal events: {Reason}; it will retry after the next snapshot",
             state.Name, failed.Cause.Message);
     }
 

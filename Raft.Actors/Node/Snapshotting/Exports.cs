@@ -24,8 +24,9 @@ internal sealed class Exports(NodeState state, Outbox outbox, KeptSnapshots kept
         if (state.Settings.Kind != GroupKind.Ordinary)
         {
             outbox.Reply(new SnapshotNotFound(
-                $"'{state.Settings.Group}' is a partitioned state, and its snapshot holds only the partition map, without the "
-                + "data. There is no backup across partitions yet; export the data by queries (docs/partitions.md, Limits)"));
+                $"'{state.Settings.Group}' is a partitioned state, and its snapshot contains only the partition map, not the "
+                + $"data. Backup across partitions is not supported yet; export the data with queries (docs/partitions.md, "
+                + $"Limits)"));
             return;
         }
 
@@ -41,7 +42,7 @@ internal sealed class Exports(NodeState state, Outbox outbox, KeptSnapshots kept
         {
             if (snapshot is null)
             {
-                var reason = number == 0 ? "this server has no snapshot yet" : $"this server has no snapshot {number} any more";
+                var reason = number == 0 ? "this server has no snapshot yet" : $"this server no longer has snapshot {number}";
                 outbox.Reply(new SnapshotNotFound(reason));
                 return;
             }
@@ -49,7 +50,8 @@ internal sealed class Exports(NodeState state, Outbox outbox, KeptSnapshots kept
             if (Checkpoint.Is(snapshot.Content))
             {
                 outbox.Reply(new SnapshotNotFound(
-                    "the state machine keeps its state on disk, so snapshots hold none; back it up by its own means"));
+                    "the state machine keeps its state on disk, so snapshots do not contain it; use the state machine's own "
+                        + "backup mechanism"));
                 return;
             }
 

@@ -64,11 +64,11 @@ internal sealed class Installation(
 
     private string? WhyNot(SnapshotDescriptor content) =>
         !state.Settings.Snapshots.AreOn ? "this server has no snapshot store"
-        : content.Configuration.Voters.IsEmpty || content.ConfigurationIndex > content.Index ? "its configuration cannot be"
-        : content.Index is < 1 or > EntryRules.HighestIndex ? $"entry {content.Index} cannot be"
+        : content.Configuration.Voters.IsEmpty || content.ConfigurationIndex > content.Index ? "its configuration is invalid"
+        : content.Index is < 1 or > EntryRules.HighestIndex ? $"its index {content.Index} is invalid"
         : content.Term < 1 || content.Term > state.Term
-            ? $"its last entry is of term {content.Term}, and the leader's term is {state.Term}"
-        : content.Index < state.Log.BaseIndex ? "it is older than the log, which could not go on behind it"
+            ? $"its last entry has term {content.Term}, but the leader's term is {state.Term}"
+        : content.Index < state.Log.BaseIndex ? "it is older than the start of the log, which would leave a gap"
         : content.Index < machine.Integrity.Isolation?.Index ? "it is older than the state that it would repair"
         : null;
 
@@ -78,7 +78,7 @@ internal sealed class Installation(
         if (WhyNot(install.Content) is { } reason && outbox.ShouldLog(install.Header.From, reason))
         {
             outbox.Logger.Warning(
-                "{0} refused the snapshot of entry {1} of {2}: {3}",
+                "{Server} rejected the snapshot at index {Index} from {Leader}: {Reason}",
                 state.Name, install.Content.Index, install.Header.From, reason);
         }
 
@@ -104,9 +104,9 @@ internal sealed class Installation(
 
     private void BeginReceiving(InstallSnapshot install)
     {
-        snapshots.Abandon("a snapshot of the leader is being received");
+        snapshots.Abandon("a snapshot is being received from the leader");
         outbox.Logger.Info(
-            "{0} receives a snapshot of entry {1} ({2} bytes) from {3}",
+            "{Server} started receiving a snapshot at index {Index} ({Bytes} bytes) from {Leader}",
             state.Name, install.Content.Index, install.Content.Bytes, install.Header.From);
         _latest = (install, outbox.Sender, state.Now);
         var number = snapshots.Begin(install);
@@ -140,11 +140,11 @@ internal sealed class Installation(
 
         if (first.Header.Term != state.Term)
         {
-            snapshots.Abandon("a new term has begun");
+            snapshots.Abandon("a new term has started");
         }
         else if (state.Now - _latest.At > state.Settings.Replication.TransferSilence)
         {
-            snapshots.Abandon("its leader has fallen silent");
+            snapshots.Abandon("the leader stopped sending it");
         }
     }
 
@@ -214,7 +214,7 @@ internal sealed class Installation(
     private void OnInstalled(StoredSnapshot snapshot)
     {
         var (index, bytes) = (snapshot.Index, snapshot.Content.Bytes);
-        outbox.Logger.Info("{0} has installed a snapshot of entry {1} ({2} bytes)", state.Name, index, bytes);
+        outbox.Logger.Info("{Server} installed a snapshot at index {Index} ({Bytes} bytes)", state.Name, index, bytes);
         var (message, leader, _) = _latest;
         if (state.Term == message.Header.Term)
         {
@@ -227,7 +227,7 @@ internal sealed class Installation(
         membership.Learn(snapshot.Content.Configuration);
         if (machine.StoppedAt is { } fault)
         {
-            faults.RestartAtOnce($"the leader's snapshot of entry {index} goes beyond {fault.Place}");
+            faults.RestartAtOnce($"the leader's snapshot at index {index} is past {fault.Place}");
             return;
         }
 

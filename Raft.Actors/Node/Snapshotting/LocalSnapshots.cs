@@ -125,10 +125,10 @@ internal sealed class LocalSnapshots(
     }
 
     private string? WhyNot() =>
-        !state.Settings.Snapshots.AreOn ? "there is no snapshot store; name one by raft.snapshots.plugin"
+        !state.Settings.Snapshots.AreOn ? "no snapshot store is configured; set raft.snapshots.plugin"
         : UnderWay is { IsReceived: true } ? SnapshotNotTaken.Receiving
         : UnderWay is not null ? SnapshotNotTaken.InProgress
-        : !machine.HasState ? "the state machine waits for its own state"
+        : !machine.HasState ? "the state machine is still waiting for its state"
         : machine.StoppedInWords is { } stopped ? stopped
         : state.Log.Skips.Cover(machine.LastApplied) ? "an entry is being skipped"
         : machine.LastApplied <= kept.NewestIndex ? SnapshotNotTaken.UpToDate
@@ -173,7 +173,7 @@ internal sealed class LocalSnapshots(
         }
 
         var (index, configuration) = state.Configurations.At(view.Index);
-        outbox.Logger.Debug("{0} writes a snapshot of entry {1}", state.Name, view.Index);
+        outbox.Logger.Debug("{Server} started writing a snapshot at index {Index}", state.Name, view.Index);
         outbox.Tell(kept.Keeper, new WriteSnapshot(view, configuration, index));
     }
 
@@ -219,7 +219,7 @@ internal sealed class LocalSnapshots(
     private void OnTaken(StoredSnapshot snapshot)
     {
         var (index, bytes) = (snapshot.Index, snapshot.Content.Bytes);
-        outbox.Logger.Info("{0} has taken a snapshot of entry {1} ({2} bytes)", state.Name, index, bytes);
+        outbox.Logger.Info("{Server} took a snapshot at index {Index} ({Bytes} bytes)", state.Name, index, bytes);
         observing.TellSnapshot(SnapshotActivity.Taken, default, index, bytes, bytes);
         AnswerAwaiting(new SnapshotTaken(index, snapshot.Content.Term, bytes));
     }
@@ -232,7 +232,7 @@ internal sealed class LocalSnapshots(
             return;
         }
 
-        outbox.Logger.Warning("{0} could not {1} a snapshot: {2}", state.Name, underWay.IsReceived ? "receive" : "take", reason);
+        outbox.Logger.Warning("{Server} failed to {Operation} a snapshot: {Reason}", state.Name, underWay.IsReceived ? "receive" : "take", reason);
         GiveUp(underWay);
         _policy.Failed(state.Now);
         AnswerAwaiting(new SnapshotNotTaken(reason));

@@ -22,7 +22,8 @@ internal sealed class StateLoading(NodeState state, Outbox outbox, KeptSnapshots
         if (state.Log.Skips.Cover(newest.Index))
         {
             outbox.Logger.Warning(
-                "{0} does not trust its snapshot of entry {1}: it may hold what a later entry skips", state.Name, newest.Index);
+                "{Server} ignored its snapshot at index {Index}: it may include an entry that was later "
+                    + "skipped", state.Name, newest.Index);
             kept.RemoveAll(snapshot => snapshot.Index < state.Log.BaseIndex || state.Log.Skips.Cover(snapshot.Index));
         }
 
@@ -57,15 +58,16 @@ internal sealed class StateLoading(NodeState state, Outbox outbox, KeptSnapshots
         if (kept.All.FirstOrDefault(older => older.Index < failedIndex && older.Index >= state.Log.BaseIndex) is { } older)
         {
             outbox.Logger.Error(
-                "{0} cannot restore its snapshot of entry {1} ({2}); it takes the older one of entry {3}",
+                "{Server} failed to restore its snapshot at index {Index} ({Reason}); it falls back to the snapshot at index "
+                    + "{OlderIndex}",
                 state.Name, failedIndex, failed.Reason, older.Index);
             machine.Load(older, libraryOnly: !state.Settings.Snapshots.RestoreOnStart);
             return;
         }
 
         outbox.Logger.Error(
-            "{0} cannot restore its snapshot of entry {1} ({2}) and has no other to go on from; "
-            + "it waits for a snapshot from the leader",
+            "{Server} failed to restore its snapshot at index {Index} ({Reason}) and has no usable older one; it waits for a "
+            + "snapshot from the leader",
             state.Name, failedIndex, failed.Reason);
     }
 }

@@ -133,8 +133,8 @@ internal sealed class StorageRepair(
             state.Name,
             damage,
             state.Settings.Snapshots.AreOn
-                ? "It repairs this by a new snapshot; do not restart it before it logs the repair"
-                : "It cannot repair this, because raft.snapshots.plugin = none: remove its data and let it join again");
+                ? "It is repairing this with a new snapshot; do not restart it before it logs the repair"
+                : "It cannot repair this, because raft.snapshots.plugin = none: remove its data and let it rejoin the group");
     }
 
     private void DeleteSegments(StoredSnapshot newest)

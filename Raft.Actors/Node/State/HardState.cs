@@ -23,12 +23,12 @@ internal sealed class HardState
     {
         if (term < Term && Term <= TermLimits.Highest)
         {
-            throw new InvalidOperationException($"the journal's term goes back from {Term} to {term}");
+            throw new InvalidOperationException($"the journal's term decreases from {Term} to {term}");
         }
 
         if (term == Term && !VotedFor.IsNone && votedFor != VotedFor)
         {
-            throw new InvalidOperationException($"the journal votes twice in term {Term}: for {VotedFor} and for {votedFor}");
+            throw new InvalidOperationException($"the journal has two votes in term {Term}: for {VotedFor} and for {votedFor}");
         }
 
         Enter(term, votedFor);

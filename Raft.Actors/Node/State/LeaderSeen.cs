@@ -55,7 +55,7 @@ internal sealed class LeaderSeen(TimeSpan startedAt)
         if (_ledBy.Term == term && _ledBy.Leader != leader)
         {
             throw new SafetyBrokenException(
-                $"server {leader} claims to lead term {term}, which {_ledBy.Leader} leads", isOfCommitted: false);
+                $"server {leader} claims to be the leader of term {term}, but {_ledBy.Leader} is", isOfCommitted: false);
         }
     }
 }

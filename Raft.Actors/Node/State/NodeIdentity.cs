@@ -35,8 +35,8 @@ internal sealed class NodeIdentity(JournalQueue queue, GroupKind kind)
         if ((!Journal.IsNone && journal != Journal) || (!Group.IsNone && group != Group))
         {
             throw new InvalidOperationException(
-                $"the journal is of two: journal {Journal} of group {Group}, "
-                + $"and journal {journal} of group {group}; remove this server's data and let it join anew");
+                $"the journal has two identities: journal {Journal} of group {Group}, and journal {journal} of group {group}; "
+                + $"remove this server's data and let it rejoin the group");
         }
 
         (Journal, Group) = (journal, group);

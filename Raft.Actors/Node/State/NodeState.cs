@@ -143,7 +143,8 @@ internal sealed class NodeState
         if (fromIndex <= committed)
         {
             throw new SafetyBrokenException(
-                $"a leader of term {Term} asks to replace entry {fromIndex}, but entries up to {committed} are committed here",
+                $"a leader of term {Term} tried to replace entry {fromIndex}, but entries up to {committed} are committed on "
+                    + $"this server",
                 isOfCommitted: true);
         }
 
@@ -201,8 +202,8 @@ internal sealed class NodeState
         if (index <= CommitIndex && Log.TermAt(index) is { } committed && committed != term)
         {
             throw new SafetyBrokenException(
-                $"leader {leader} of term {Term} has entry {index} in term {term}, "
-                + $"but entry {index} of term {committed} is committed here",
+                $"leader {leader} of term {Term} has entry {index} with term {term}, but entry {index} with term {committed} "
+                + $"is committed on this server",
                 isOfCommitted: true);
         }
     }

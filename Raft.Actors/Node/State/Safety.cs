@@ -19,11 +19,11 @@ internal sealed class Safety
     /// <summary>A description of the violation for clients and operators; null if there is none.</summary>
     public string? NotServing =>
         Broken is { } broken
-            ? $"it takes no part in its group, for the group's safety is broken: {broken}. "
-                + "It stays out until an operator decides (Raft.Host readmit)"
+            ? $"it is excluded from its group because the group's safety is broken: {broken}. It stays excluded until an "
+                + $"operator readmits it (Raft.Host readmit)"
         : Contradiction is { } contradiction
-            ? $"it waits for its leader to agree with what is committed here: {contradiction}. Either somebody else sent that in "
-                + "the leader's name, or the group's safety is broken"
+            ? $"it waits for its leader to agree with its committed entries: {contradiction}. Either the leader's message was "
+                + $"forged, or the group's safety is broken"
         : null;
 
     /// <summary>Records a safety violation.</summary>

@@ -22,7 +22,7 @@ internal sealed class NodeCondition
     public bool IsDownForGood { get; private set; }
 
     /// <summary>The reason why the node is, or last was, unavailable.</summary>
-    public string Reason { get; private set; } = "it reads its journal";
+    public string Reason { get; private set; } = "it is recovering from its journal";
 
     /// <summary>The entries at which the state machine last threw; null if it never has.</summary>
     public FailedEntries? FailedBefore { get; private set; }

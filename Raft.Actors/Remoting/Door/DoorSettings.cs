@@ -41,5 +41,6 @@ internal sealed record DoorSettings
         int.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number)
             ? number
             : throw new RaftConfigurationException(
-                $"raft.door.serializers: '{text}' is no number; name a serializer by its Identifier, as in [ 17, 4711 ]");
+                $"raft.inbound-filter.serializers: '{text}' is not a number; list serializers by their Identifier, as in [ "
+                    + $"17, 4711 ]");
 }

@@ -84,8 +84,8 @@ internal sealed class FrontDoor
         {
             _log.Warning(
                 isOnlyLogged
-                    ? "let in a message from {0} that raft.tls.identities = on would refuse: {1}{2}"
-                    : "refused a message from {0}: {1}{2}",
+                    ? "accepted a message from {0} that raft.tls.identities = on would reject: {1}{2}"
+                    : "rejected a message from {0}: {1}{2}",
                 from, refusal.Reason, LinePace.Others(inSilence));
         }
 

@@ -28,7 +28,7 @@ internal sealed class HolderRules(IdentitySettings settings, bool checksHosts)
         {
             RaftMessageSerializer.FixedIdentifier => CheckOwn(holder, manifest, message),
             AkkaSerializers.Cluster when holder.Servers.IsEmpty && !settings.ClientsInCluster => new Refusal(
-                RefusalKind.NoServer, serializer, $"message '{Refusal.Clean(manifest)}' of Akka.Cluster", holder.ToString()),
+                RefusalKind.NoServer, serializer, $"Akka.Cluster message '{Refusal.Clean(manifest)}'", holder.ToString()),
             _ => null,
         };
 
@@ -48,7 +48,7 @@ internal sealed class HolderRules(IdentitySettings settings, bool checksHosts)
 
         var host = Refusal.Clean(name);
         var objection = settings.ObjectionTo(holder, host, port)
-            ?? (checksHosts && !holder.IsFor(host) ? $"is {holder}, and not for '{host}', where it says that it is" : null);
+            ?? (checksHosts && !holder.IsFor(host) ? $"is {holder}, and is not valid for the claimed host '{host}'" : null);
         return objection is null ? null : new Refusal(RefusalKind.Address, Text: objection);
     }
 
@@ -67,7 +67,7 @@ internal sealed class HolderRules(IdentitySettings settings, bool checksHosts)
                     return holder.Is(server) ? null : Impersonation(holder, manifest, $"'{Refusal.Clean(server)}'");
                 case Speaker.AnyServer when holder.Servers.IsEmpty:
                     return new Refusal(
-                        RefusalKind.NoServer, Text: $"answer '{Refusal.Clean(manifest)}'", Holder: holder.ToString());
+                        RefusalKind.NoServer, Text: $"response '{Refusal.Clean(manifest)}'", Holder: holder.ToString());
                 default:
                     return null;
             }
@@ -79,5 +79,5 @@ internal sealed class HolderRules(IdentitySettings settings, bool checksHosts)
     }
 
     private static Refusal Impersonation(CertificateHolder holder, ReadOnlySpan<byte> manifest, string claimed) =>
-        new(RefusalKind.Impersonation, Text: $"'{Refusal.Clean(manifest)}' of server {claimed}", Holder: holder.ToString());
+        new(RefusalKind.Impersonation, Text: $"'{Refusal.Clean(manifest)}' claiming to be from server {claimed}", Holder: holder.ToString());
 }

@@ -49,16 +49,16 @@ internal readonly record struct Refusal(RefusalKind Kind, int Serializer = 0, st
     /// <summary>The explanation to log for an operator.</summary>
     public string Reason => Kind switch
     {
-        RefusalKind.Malformed => "its bytes are none that Akka.Remote writes",
+        RefusalKind.Malformed => "it is not a valid Akka.Remote frame",
         RefusalKind.SystemMessage => $"it is a system message, such as a watch; {Opening(AkkaSerializers.SystemMessages)}",
-        RefusalKind.Selection => $"it goes to a selection of actors ('{Text}') that is not the group's; {Opening(Serializer)}",
-        RefusalKind.Elsewhere => $"it is for an actor of another system ('{Text}'): its sender knows this one by another address",
-        RefusalKind.TooLong => $"a path or manifest in it is too long ('{Text}')",
-        RefusalKind.Impersonation => $"it is a message {Text}, and the sender's certificate is {Holder}",
-        RefusalKind.NoServer => $"it is the {Text}, which only servers send, and the sender's certificate is {Holder}",
+        RefusalKind.Selection => $"it targets an actor selection ('{Text}') outside the group; {Opening(Serializer)}",
+        RefusalKind.Elsewhere => $"it is addressed to another actor system ('{Text}'): the sender uses a different address for this system",
+        RefusalKind.TooLong => $"it contains a path or manifest that is too long ('{Text}')",
+        RefusalKind.Impersonation => $"it is a message {Text}, but the sender's certificate is {Holder}",
+        RefusalKind.NoServer => $"it is the {Text}, which only servers may send, but the sender's certificate is {Holder}",
         RefusalKind.Address => $"it is a handshake, and the sender's certificate {Text}",
-        RefusalKind.Message => $"serializer {Serializer} is let in, its message '{Text}' is not; {Opening(Serializer)}",
-        _ => $"serializer {Serializer} (message '{Text}') is not let in; {Opening(Serializer)}",
+        RefusalKind.Message => $"serializer {Serializer} is allowed, but its message '{Text}' is not; {Opening(Serializer)}",
+        _ => $"serializer {Serializer} (message '{Text}') is not allowed; {Opening(Serializer)}",
     };
 
     /// <summary>Sanitizes untrusted bytes for logging: replaces non-printable characters and truncates the result.</summary>
@@ -75,5 +75,6 @@ internal readonly record struct Refusal(RefusalKind Kind, int Serializer = 0, st
     }
 
     private static string Opening(int serializer) =>
-        $"if your application needs it, add {serializer} to raft.door.serializers (docs/protect.md, The door)";
+        $"if your application needs it, add {serializer} to raft.inbound-filter.serializers (docs/protect.md, The inbound "
+            + $"filter)";
 }

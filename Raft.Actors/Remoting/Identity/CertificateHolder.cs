@@ -109,9 +109,9 @@ internal sealed class CertificateHolder
     /// <inheritdoc />
     public override string ToString() => this switch
     {
-        { Servers: [var server, ..] } => $"that of server {server}",
-        { Clients: [var client, ..] } => $"that of client {client}",
-        { _certificate: { } certificate } => $"({certificate.Subject}) nobody's by name",
+        { Servers: [var server, ..] } => $"issued to server {server}",
+        { Clients: [var client, ..] } => $"issued to client {client}",
+        { _certificate: { } certificate } => $"issued to no named server or client ({certificate.Subject})",
         _ => "missing",
     };
 

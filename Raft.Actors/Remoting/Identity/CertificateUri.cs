@@ -6,7 +6,7 @@ namespace Raft.Actors.Remoting.Identity;
 /// Formats and parses the subject alternative name URIs that identify servers and clients. See <c>raft.tls</c> in
 /// reference.conf.
 /// </summary>
-[SuppressMessage("Design", "CA1055", Justification = "A Uri would write the group's name in small letters.")]
+[SuppressMessage("Design", "CA1055", Justification = "System.Uri would convert the group name to lowercase.")]
 internal static class CertificateUri
 {
     private const string Scheme = "raft://";

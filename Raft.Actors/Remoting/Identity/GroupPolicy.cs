@@ -32,6 +32,6 @@ internal sealed class GroupPolicy(IdentitySettings identity) : IPeerPolicy
         var text = $"its certificate ({certificate.Subject}) {objection}";
         return identity.Mode == IdentityMode.On
             ? new PeerVerdict(holder, Refusal: text)
-            : new PeerVerdict(holder, Remark: $"which raft.tls.identities = on would refuse: {text}");
+            : new PeerVerdict(holder, Remark: $"which raft.tls.identities = on would reject: {text}");
     }
 }

@@ -60,8 +60,8 @@ internal sealed record IdentitySettings
         if (mode != IdentityMode.Off && files.IsEmpty)
         {
             throw new RaftConfigurationException(
-                $"{Section}.identities = '{raft.GetString("tls.identities")}' needs {Section}.authority: "
-                + "without it, every authority that this machine trusts could make any server's certificate");
+                $"{Section}.identities = '{raft.GetString("tls.identities")}' requires {Section}.authority: without it, any "
+                + $"certificate authority that this machine trusts could issue a certificate for any server");
         }
 
         return new IdentitySettings
@@ -83,7 +83,8 @@ internal sealed record IdentitySettings
 
     /// <summary>Returns the reason why a certificate is unacceptable, or null if it is acceptable.</summary>
     public string? ObjectionTo(CertificateHolder holder) => ClientsNeedNames && !holder.HasName
-        ? "names no server and no client (docs/protect.md, Certificates); raft.tls.clients = any takes it for a client's"
+        ? "identifies neither a server nor a client (docs/protect.md, Certificates); set raft.tls.clients = any to accept it "
+            + "as a client certificate"
         : null;
 
     /// <summary>
@@ -100,7 +101,7 @@ internal sealed record IdentitySettings
             || there.Any(server => holder.Servers.Contains(server.Name))
             || (!holder.Servers.IsEmpty && !holder.Servers.Any(own => Servers.Any(server => server.Name == own)))
                 ? null
-                : $"is {holder}, and by raft.servers {host}:{port} is the address of server {there[0].Name}";
+                : $"is {holder}, but raft.servers lists {host}:{port} as the address of server {there[0].Name}";
     }
 
     private static ImmutableArray<KnownServer> Addresses(Config config, string group) =>
@@ -124,14 +125,14 @@ internal sealed record IdentitySettings
                 [var group, var server] when ServerId.IsValid(group) && ServerId.IsValid(server) =>
                     [new HolderName(group, server)],
                 _ => throw new RaftConfigurationException(
-                    $"{Section}.servers: '{key}' is no server; use its id, as in n1, or \"GROUP/n1\""),
+                    $"{Section}.servers: '{key}' is not a valid server; use its ID, as in n1, or \"GROUP/n1\""),
             };
             var certificates = Texts(value);
             if (certificates.IsEmpty)
             {
                 throw new RaftConfigurationException(
-                    $"{Section}.servers.{key}: name its certificate by a DNS name, common name or URI in it, "
-                    + "or as sha256:THUMBPRINT");
+                    $"{Section}.servers.{key}: identify the certificate by its DNS name, common name or URI, or as "
+                    + $"sha256:THUMBPRINT");
             }
 
             listed.AddRange(

@@ -16,7 +16,7 @@ internal sealed class BurstSender
         _hasThread = hasThread;
         if (hasThread)
         {
-            new Thread(Run) { IsBackground = true, Name = "sends bursts" }.Start();
+            new Thread(Run) { IsBackground = true, Name = "burst sender" }.Start();
         }
     }
 

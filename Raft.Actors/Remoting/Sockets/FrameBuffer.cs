@@ -126,7 +126,8 @@ internal sealed class FrameBuffer(int maxFrame, bool littleEndian)
         return length >= 0 && length <= MaxFrame
             ? length
             : throw new InvalidDataException(
-                $"it sent a frame of {length} bytes, and at most {MaxFrame} are taken (maximum-frame-size; less in a handshake)");
+                $"the peer sent a frame of {length} bytes, but the limit is {MaxFrame} (maximum-frame-size; lower during the "
+                    + $"handshake)");
     }
 
     private void BeginLarge(int length, int there)

@@ -19,7 +19,7 @@ public sealed partial class SocketConnection
         // A TLS stream may have buffered data that is no longer in the socket, so polling the socket would miss it.
         if (IsOutgoing
             || _stream is not NetworkStream
-            || !_transport.Readers.TryStart($"reads {RemoteAddress}", () => ReadOnThread(listener), isReplacement))
+            || !_transport.Readers.TryStart($"reader {RemoteAddress}", () => ReadOnThread(listener), isReplacement))
         {
             // Do not read inline: data may already be available, and a caller that is replacing a blocked thread has other
             // threads to monitor.

@@ -24,7 +24,7 @@ namespace Raft.Actors.Remoting.Sockets;
 /// and Akka.Remote gates the address and retries. (The transport of Akka 1.5.74 runs CoordinatedShutdown instead.)
 /// Certificates are reloaded when their files change.</para>
 /// </remarks>
-[SuppressMessage("Design", "CA1001", Justification = "Akka.Remote ends a transport by Shutdown, which disposes all.")]
+[SuppressMessage("Design", "CA1001", Justification = "Akka.Remote stops a transport by calling Shutdown, which disposes everything.")]
 public sealed class SocketTransport : Transport
 {
     private static readonly TimeSpan PauseAfterFailedAccept = TimeSpan.FromMilliseconds(50);
@@ -134,9 +134,9 @@ public sealed class SocketTransport : Transport
             _server?.Dispose();
             _tls?.Dispose();
             var reason = failure.SocketErrorCode == SocketError.AddressAlreadyInUse
-                ? $"another process does; stop it, or set another {TlsSettings.Tcp}.port"
+                ? $"another process is using the port; stop it, or change {TlsSettings.Tcp}.port"
                 : failure.Message;
-            throw new RemoteTransportException($"cannot listen at {Settings.Hostname}:{Settings.Port}: {reason}", failure);
+            throw new RemoteTransportException($"failed to listen on {Settings.Hostname}:{Settings.Port}: {reason}", failure);
         }
     }
 
@@ -146,7 +146,7 @@ public sealed class SocketTransport : Transport
         ArgumentNullException.ThrowIfNull(remoteAddress);
         if (_isShutDown || _server is null)
         {
-            throw new RemoteTransportException("the transport does not listen", null);
+            throw new RemoteTransportException("the transport is not listening", null);
         }
 
         using var patience = new CancellationTokenSource(Settings.ConnectTimeout);
@@ -160,7 +160,7 @@ public sealed class SocketTransport : Transport
         {
             // Without an inner exception, Akka.Remote treats the address as unreachable, which is correct here.
             throw new InvalidAssociationException(failure is OperationCanceledException
-                ? $"no connection to {NameOf(remoteAddress)} within {Settings.ConnectTimeout.TotalSeconds:0.#} s"
+                ? $"failed to connect to {NameOf(remoteAddress)} within {Settings.ConnectTimeout.TotalSeconds:0.#} s"
                 : $"{failure.Message} {NameOf(remoteAddress)}");
         }
 
@@ -174,14 +174,14 @@ public sealed class SocketTransport : Transport
         try
         {
             var secure = await _tls.AsClientAsync(stream, remoteAddress.Host, check, patience.Token).ConfigureAwait(false);
-            Remark(remoteAddress.ToString(), $"TLS with {NameOf(remoteAddress)}", check);
+            Remark(remoteAddress.ToString(), $"a TLS connection to {NameOf(remoteAddress)}", check);
             return Open(socket, secure, remoteAddress, check, isOutgoing: true);
         }
         catch (Exception failure) when (ConnectionTrouble.IsOfConnection(failure))
         {
             socket.Dispose();
             var trouble = ConnectionTrouble.OfHandshake(failure, check.Refusal, Settings.ConnectTimeout);
-            var reason = $"no TLS with {NameOf(remoteAddress)}: {trouble}";
+            var reason = $"failed to establish TLS with {NameOf(remoteAddress)}: {trouble}";
             Tell(remoteAddress.ToString(), reason);
             throw new InvalidAssociationException(reason);
         }
@@ -231,7 +231,7 @@ public sealed class SocketTransport : Transport
         var remote = connection.RemoteAddress;
         if (_warnings.Forget(warning => warning.Peer == remote.ToString()))
         {
-            _log.Info("{0} with {1} works again", _tls is null ? "the connection" : "TLS", NameOf(remote));
+            _log.Info("{Connection} with {Peer} was restored", _tls is null ? "the connection" : "TLS", NameOf(remote));
         }
     }
 
@@ -248,20 +248,21 @@ public sealed class SocketTransport : Transport
             var how = failure is null ? "right after the TLS handshake" : ConnectionTrouble.Innermost(failure);
             Tell(
                 remote.ToString(),
-                $"{NameOf(remote)} ended the connection ({how}): it may not accept this server's certificate; its log says why");
+                $"{NameOf(remote)} closed the connection ({how}): it may have rejected this server's certificate; see its log "
+                    + $"for the reason");
         }
         else if (failure is InvalidDataException)
         {
             // A peer that sends invalid frames may keep reconnecting with different ports and lengths, so neither is part of
             // the rate limit key.
             var peer = connection.IsOutgoing ? remote.ToString() : $"from {remote.Host}";
-            Tell(peer, $"the connection with {NameOf(remote)} is given up: {failure.Message}", kind: "no frames");
+            Tell(peer, $"closed the connection with {NameOf(remote)}: {failure.Message}", kind: "invalid frame");
         }
     }
 
     /// <summary>Logs an unexpected exception on a connection.</summary>
     internal void Report(Exception failure, Address remote) =>
-        _log.Error(failure, "the connection with {0} failed", NameOf(remote));
+        _log.Error(failure, "the connection with {Peer} failed", NameOf(remote));
 
     private async Task AcceptAsync(Socket server, IAssociationEventListener listener)
     {
@@ -278,7 +279,7 @@ public sealed class SocketTransport : Transport
             catch (SocketException failure)
             {
                 // The process is out of file descriptors, or the peer has already disconnected.
-                Tell("accept", $"could not accept a connection: {failure.Message}");
+                Tell("accept", $"failed to accept a connection: {failure.Message}");
                 await Task.Delay(PauseAfterFailedAccept).ConfigureAwait(false);
             }
         }
@@ -312,13 +313,13 @@ public sealed class SocketTransport : Transport
             if (_tls is not null)
             {
                 var trouble = ConnectionTrouble.OfHandshake(failure, check?.Refusal, Settings.ConnectTimeout);
-                Tell($"from {peer}", $"refused a connection from {peer}: {trouble}");
+                Tell($"from {peer}", $"rejected a connection from {peer}: {trouble}");
             }
         }
         catch (Exception failure)
         {
             Drop(socket);
-            _log.Error(failure, "could not answer a connection from {0}", peer);
+            _log.Error(failure, "failed to set up a connection from {Peer}", peer);
         }
     }
 
@@ -340,7 +341,7 @@ public sealed class SocketTransport : Transport
     {
         if (check.Verdict.Remark is { } remark)
         {
-            Tell(peer, $"lets {what} be, {remark}");
+            Tell(peer, $"accepted {what}, {remark}");
         }
     }
 

@@ -97,7 +97,7 @@ internal sealed class ChunkStore : UntypedActor
         if (persistenceId != _owner)
         {
             throw new InvalidOperationException(
-                $"only the chunks of {_owner} are kept here; {persistenceId} needs another snapshot store");
+                $"this snapshot store holds only the chunks of {_owner}; {persistenceId} needs another snapshot store");
         }
     }
 }

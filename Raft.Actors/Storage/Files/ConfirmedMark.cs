@@ -79,8 +79,8 @@ internal sealed class ConfirmedMark : IDisposable
 
     /// <summary>Returns the error message for a journal that ends before the recorded sequence number.</summary>
     public static string Lost(string place, long last, long confirmed) =>
-        $"{place} ends with event {last}, and this server has confirmed event {confirmed} (the file '{FileName}' says so): "
-        + "what it has confirmed since is lost";
+        $"{place} ends with event {last}, but this server acknowledged event {confirmed} (according to the file "
+        + $"'{FileName}'): acknowledged events are lost";
 
     private byte[] Encode(long last)
     {

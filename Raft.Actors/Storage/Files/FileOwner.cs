@@ -63,7 +63,8 @@ internal readonly record struct FileOwner(uint? User, uint Group, UnixFileMode M
             {
                 var error = new Win32Exception(Marshal.GetLastPInvokeError());
                 throw new IOException(
-                    $"{path} cannot be given to user {user}, whose server is to write it: {error.Message}", error);
+                    $"failed to change the owner of {path} to user {user}, whose server must write to it: "
+                        + $"{error.Message}", error);
             }
         }
 

@@ -56,7 +56,7 @@ internal static class NewFile
         if (new FileInfo(path).LinkTarget is { } target)
         {
             throw new RaftConfigurationException(
-                $"{path} is a symbolic link to {target}, which this server did not make and does not follow: remove the link");
+                $"{path} is a symbolic link to {target}, which this server did not create and will not follow: remove the link");
         }
     }
 }

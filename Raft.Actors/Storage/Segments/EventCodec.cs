@@ -29,7 +29,7 @@ internal sealed class EventCodec(ExtendedActorSystem system)
 
     /// <summary>Encodes a row from another journal as a record body.</summary>
     public static EventBody WriteRow(JournalRow row) => Body(
-        row.Serializer ?? throw new InvalidDataException($"event {row.SequenceNr} does not say which serializer wrote it"),
+        row.Serializer ?? throw new InvalidDataException($"event {row.SequenceNr} has no serializer id"),
         row.Manifest,
         row.Writer,
         row.Bytes);

@@ -89,18 +89,18 @@ internal sealed class Segment : IDisposable
         var bytes = ReadWhole(path);
         if (SegmentHeader.TryDecode(bytes, out var from) is not { } header)
         {
-            throw new InvalidDataException($"{path} does not begin as a journal segment does: it is damaged, or not ours");
+            throw new InvalidDataException($"{path} has no valid segment header: it is damaged, or not a journal segment");
         }
 
         var scan = SegmentScan.Of(bytes, header, from);
         if (scan.Tail == SegmentTail.Followed || (isLast && scan.Tail == SegmentTail.Damaged))
         {
             var what = scan.Tail == SegmentTail.Followed
-                ? "holds later events"
-                : "what stands there is no write that a crash tore";
+                ? "contains later events"
+                : "the damage is not a torn write";
             throw new InvalidDataException(
-                $"{path} is damaged at byte {scan.End}, after event {scan.LastSequenceNr}, and {what}: "
-                + "restore the file, or remove this server's data and let it join anew");
+                $"{path} is damaged at byte {scan.End}, after event {scan.LastSequenceNr}, and {what}: restore the file, or "
+                + $"remove this server's data and let it rejoin");
         }
 
         var file = File.OpenHandle(
@@ -216,7 +216,7 @@ internal sealed class Segment : IDisposable
         return length <= Array.MaxLength
             ? File.ReadAllBytes(path)
             : throw new InvalidDataException(
-                $"{path} has {length} bytes, which no journal segment has: it is damaged, or not ours");
+                $"{path} has {length} bytes, which is too large: it is damaged, or not a journal segment");
     }
 
     public void Delete()
@@ -242,7 +242,7 @@ internal sealed class Segment : IDisposable
         }
 
         throw new InvalidDataException(
-            $"{Path} is damaged at byte {at}: restore the file, or remove this server's data and let it join anew");
+            $"{Path} is damaged at byte {at}: restore the file, or remove this server's data and let it rejoin");
     }
 
     private void ReadExactly(Span<byte> buffer, long at)

@@ -173,7 +173,7 @@ internal sealed class SegmentJournal : WriteJournalBase, IWithTimers
         }
         catch (IOException failed)
         {
-            _logger.Warning("{0} could not note how far its journal is confirmed: {1}", _persistenceId, failed.Message);
+            _logger.Warning("{Server} failed to record the last acknowledged journal event: {Reason}", _persistenceId, failed.Message);
         }
     }
 
@@ -233,7 +233,7 @@ internal sealed class SegmentJournal : WriteJournalBase, IWithTimers
         }
         catch (Exception failed)
         {
-            _logger.Warning(failed, "{0} could not delete the events up to {1}", _persistenceId, delete.ToSequenceNr);
+            _logger.Warning(failed, "{Server} failed to delete journal events up to {SequenceNr}", _persistenceId, delete.ToSequenceNr);
             answer = new DeleteMessagesFailure(failed, delete.ToSequenceNr);
         }
 
@@ -245,7 +245,7 @@ internal sealed class SegmentJournal : WriteJournalBase, IWithTimers
         if (persistenceId != _persistenceId)
         {
             throw new InvalidOperationException(
-                $"this journal is {_persistenceId}'s; {persistenceId} needs a journal of its own (raft.journal.plugin)");
+                $"this journal belongs to {_persistenceId}; {persistenceId} needs its own journal (raft.journal.plugin)");
         }
     }
 

@@ -198,15 +198,15 @@ internal sealed class SegmentedLog : IDisposable
         if (_segments is [var first, ..] && first.Header.FirstSequenceNr > DeletedTo + 1)
         {
             throw new InvalidDataException(
-                $"{_directory} lacks the events {DeletedTo + 1} to {first.Header.FirstSequenceNr - 1}, which nobody deleted: "
-                + "restore the journal, or remove this server's data and let it join anew");
+                $"{_directory} is missing events {DeletedTo + 1} to {first.Header.FirstSequenceNr - 1}, which were never "
+                + $"deleted: restore the journal, or remove this server's data and let it rejoin");
         }
 
         if (LastSequenceNr < confirmed)
         {
             throw new InvalidDataException(
                 ConfirmedMark.Lost(_segments.Count == 0 ? _directory : _segments[^1].Path, LastSequenceNr, confirmed)
-                + ": restore the journal, or remove this server's data and let it join anew");
+                + ": restore the journal, or remove this server's data and let it rejoin");
         }
     }
 
@@ -228,14 +228,14 @@ internal sealed class SegmentedLog : IDisposable
         var name = Path.GetFileNameWithoutExtension(path)["journal-".Length..];
         if (!long.TryParse(name, NumberStyles.None, CultureInfo.InvariantCulture, out var ordinal))
         {
-            throw new InvalidDataException($"{path} is no name of a journal segment: take the file away");
+            throw new InvalidDataException($"{path} is not a valid name for a journal segment: remove the file");
         }
 
         if (_segments.Count > 0 && ordinal != _segments[^1].Ordinal + 1)
         {
             throw new InvalidDataException(
-                $"{_directory} lacks {Segment.NameOf(_segments[^1].Ordinal + 1)}: "
-                + "restore it, or remove this server's data and let it join anew");
+                $"{_directory} is missing {Segment.NameOf(_segments[^1].Ordinal + 1)}: restore it, or remove this server's "
+                + $"data and let it rejoin");
         }
 
         var segment = Segment.Open(path, ordinal, isLast, _isReadOnly);
@@ -249,8 +249,8 @@ internal sealed class SegmentedLog : IDisposable
         if (_segments.Count > 1 && first > LastSequenceNr + 1)
         {
             throw new InvalidDataException(
-                $"{_segments[^2].Path} ends with event {LastSequenceNr}, and the next file begins with {first}: "
-                + "it is damaged; restore it, or remove this server's data and let it join anew");
+                $"{_segments[^2].Path} ends with event {LastSequenceNr}, but the next segment starts with {first}: the file "
+                + $"is damaged; restore it, or remove this server's data and let it rejoin");
         }
 
         _segments.ForEach(earlier => earlier.CutFrom(earlier == segment ? long.MaxValue : first));

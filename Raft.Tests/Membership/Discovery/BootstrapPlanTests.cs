@@ -35,15 +35,15 @@ public sealed class BootstrapPlanTests
     {
         Waits("exactly 3", View(1, 2), Seen(1), Seen(2));
         Waits("exactly 3", View(1, 2, 3, 4), Seen(1), Seen(2), Seen(3), Seen(4));
-        Waits("who it is", View(1, 2, 3, 4), Seen(1), Seen(2), Seen(3));
+        Waits("to identify itself", View(1, 2, 3, 4), Seen(1), Seen(2), Seen(3));
         Waits("has state", View(1, 2, 3), Seen(1), Seen(2), Seen(3) with { IsEmpty = false });
         Waits("has state", View(1, 2, 3, 4), Seen(1), Seen(2), Seen(3), Seen(4, 0) with { IsEmpty = false });
-        Waits("one number", View(1, 2, 3), Seen(1), Seen(2), Seen(3, expect: 5));
-        Waits("call themselves", View(1, 2, 3), Seen(1), Seen(2), Seen(3) with { Id = new ServerId("n1") });
+        Waits("agreement on the group's size", View(1, 2, 3), Seen(1), Seen(2), Seen(3, expect: 5));
+        Waits("duplicate server id", View(1, 2, 3), Seen(1), Seen(2), Seen(3) with { Id = new ServerId("n1") });
 
         var view = View(1, 2, 3, 4);
         Waits(
-            "who it is",
+            "to identify itself",
             view with { Members = view.Members.SetItem(3, new ClusterMember(Address(4), IsReachable: false)) },
             Seen(1),
             Seen(2),

@@ -77,7 +77,7 @@ public sealed class DiscoveryActorTests : Akka.TestKit.Xunit2.TestKit
         var end = DateTime.UtcNow + Quiet;
         while (end - DateTime.UtcNow is var left && left > TimeSpan.Zero)
         {
-            Assert.False(await node.ReceiveOneAsync(left) is T, $"asked for {typeof(T).Name} again");
+            Assert.False(await node.ReceiveOneAsync(left) is T, $"{typeof(T).Name} was sent again");
         }
     }
 

@@ -80,7 +80,7 @@ public sealed class FollowingTests
         _reading.OnRead(new Read("q", ReadConsistency.Follower));
         _bench.Machine.Load(Bench.Snapshot(1, 9), libraryOnly: false);
         _reading.AnswerOrAsk();
-        Assert.Matches("snapshot of entry 9", Outbox.One<Unavailable>().Message);
+        Assert.Matches("snapshot at index 9", Outbox.One<Unavailable>().Message);
     }
 
     [Fact]

@@ -52,7 +52,7 @@ public sealed class StateTests
         var empty = new Bench(isEmpty: true);
         var recovery = new JournalRecovery(empty.State, empty.Outbox, empty.Kept, empty.Compaction);
         recovery.Read(1, new EntriesAppended(Entries(1, 1, 1)));
-        Assert.Matches("names no group", Assert.Throws<InvalidOperationException>(recovery.Check).Message);
+        Assert.Matches("no group identity", Assert.Throws<InvalidOperationException>(recovery.Check).Message);
         recovery.Read(2, new JournalIdentified(new JournalIdentity(1), new GroupIdentity(1)));
         recovery.Check();
         Assert.Throws<InvalidOperationException>(() => recovery.Read(4, new HardStateChanged(2, default)));
@@ -66,7 +66,7 @@ public sealed class StateTests
         empty.Founding.OnBootstrap(new Bootstrap(Bench.Three));
         empty.Write();
         empty.Founding.Handle(new PledgeResponse(empty.From(Server2), null));
-        Assert.Matches("^n3 has not answered", empty.Serving.WhyNot);
+        Assert.Matches("^n3 has not responded", empty.Serving.WhyNot);
 
         empty.Founding.Handle(new PledgeResponse(empty.From(Server3), null));
         empty.Founding.EndIfBegun();
@@ -138,7 +138,7 @@ public sealed class StateTests
         var reports = new NodeReports(State, _bench.Machine, _bench.Serving, _bench.Kept, new ProposalQueue(new()));
         Assert.Null(reports.Status(null).NotServing);
         _bench.Machine.Lack();
-        Assert.Matches("has no state", reports.Status(null).NotServing);
+        Assert.Matches("has no trusted state", reports.Status(null).NotServing);
         State.Safety.Break("two leaders");
         Assert.Matches("two leaders", reports.Status(null).NotServing);
     }

@@ -43,7 +43,7 @@ public sealed class NodeConditionTests
         PauseAfterLife(Second);
         PauseAfterLife(Second);
 
-        Assert.InRange(PauseAfterLife(Second, Failure("as it wants") with { IsWanted = true }), 0.8 * Second, Second);
+        Assert.InRange(PauseAfterLife(Second, Failure("deliberate restart") with { IsWanted = true }), 0.8 * Second, Second);
         Assert.InRange(PauseAfterLife(Second), 1.6 * Second, 2 * Second);
     }
 
@@ -51,7 +51,7 @@ public sealed class NodeConditionTests
     public void It_serves_from_recovery_to_failure()
     {
         Assert.False(_condition.HasRecovered);
-        Assert.Equal(new Unavailable("it reads its journal"), _condition.NotDone);
+        Assert.Equal(new Unavailable("it is recovering from its journal"), _condition.NotDone);
 
         _condition.Recovered();
         Assert.True(_condition.HasRecovered);

@@ -115,7 +115,7 @@ public sealed class PartitionedEntitiesTests(ThreePartitions partitions) : IClas
         Offset[] offsets = [Offset.Sequence(1), Offset.FromEnd(1), new RaftOffset([1, 2])];
 
         Assert.All(offsets, offset => Assert.Contains(
-            "names no place in 3 partitions",
+            "is not valid for 3 partitions",
             Assert.Throws<ArgumentException>(() => _application.Queries.AllEvents(offset)).Message));
         Assert.All(["", "1,", "-1", "1, 2"], static text => Assert.Throws<FormatException>(() => RaftOffset.Parse(text)));
     }
@@ -180,7 +180,7 @@ public sealed class PartitionedEntitiesTests(ThreePartitions partitions) : IClas
 
         var refusal = Assert.Throws<RaftConfigurationException>(
             () => EntityProcess.Start(WithPartitions(now, group.ConfigOf(0))));
-        Assert.Contains($"AddPersistence(partitions: {before}), and now it is {now}", refusal.Message);
+        Assert.Contains($"AddPersistence(partitions: {before}), but the number is now {now}", refusal.Message);
 
         group.Start(0);
         await using var again = new Application(group[0]);
@@ -198,13 +198,13 @@ public sealed class PartitionedEntitiesTests(ThreePartitions partitions) : IClas
         await using var group = await StartAsync(partitions: 3);
         await using var whole = new LoneServer();
 
-        await RefusedAsync(group[0], files[..2], "No file has group 'entities-3' (partition 2)");
-        await RefusedAsync(group[0], [.. files, files[0]], "is the second backup of group 'entities-3' (partition 3)");
-        await RefusedAsync(whole.System, files[..1], "has a partition with 341 of the 1,024 slots");
+        await RefusedAsync(group[0], files[..2], "None of the files is a backup of group 'entities-3' (partition 2)");
+        await RefusedAsync(group[0], [.. files, files[0]], "is a second backup of group 'entities-3' (partition 3)");
+        await RefusedAsync(whole.System, files[..1], "contains a partition with 341 of the 1,024 slots");
         await using var used = await StartAsync(partitions: 3);
         await (await used.Application.StartAsync("apples")).WriteAsync("in partition 3");
         await EntityBackup.WriteAsync(used[0], used.StateDirectoryOf(0, "entities-3.p2"), directory["other.db"]);
-        await RefusedAsync(group[0], [.. files[..2], directory["other.db"]], "is from other servers");
+        await RefusedAsync(group[0], [.. files[..2], directory["other.db"]], "is from a different deployment");
         await RefusedAsync(used[0], files, "not of this backup");
         await WriteAsync(used.Application, "goes-on");
         Assert.Equal(written, await EntityBackup.RestoreAsync(group[0], files));

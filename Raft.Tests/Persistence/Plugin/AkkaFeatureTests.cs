@@ -72,7 +72,7 @@ public sealed class AkkaFeatureTests(EntityGroup group)
         entity.Actor.Tell(new Action<ListActor>(static actor =>
         {
             actor.PersistAsync("c", static _ => { });
-            throw new InvalidOperationException("The actor restarts while its write is open.");
+            throw new InvalidOperationException("The actor restarts while its write is in flight.");
         }));
 
         Assert.Equal(4, await entity.WriteAsync("d"));

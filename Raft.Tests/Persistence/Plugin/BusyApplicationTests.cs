@@ -36,7 +36,7 @@ public sealed class BusyApplicationTests(EntityGroup group) : IClassFixture<Enti
         {
             // Send from a thread outside any dispatcher chain, so that the server needs a thread of its own.
             Array.ForEach(servers, server => server.Tell(new ApplyBarrier(), new Listener(answered)));
-            var answers = servers.Select(_ => answered.TryTake(out var answer, 10_000) ? answer : "no answer").ToList();
+            var answers = servers.Select(_ => answered.TryTake(out var answer, 10_000) ? answer : "no response").ToList();
             Assert.Contains(answers, static answer => answer is Applied);
         }
     }

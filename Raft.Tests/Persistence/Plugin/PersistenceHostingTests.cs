@@ -182,7 +182,7 @@ public sealed class PersistenceHostingTests : IDisposable
     [Theory]
     [InlineData("raft.persistence.lanes = 0", "raft.persistence.lanes = '0'")]
     [InlineData("raft.persistence.lanes = many", "raft.persistence.lanes = 'many'")]
-    [InlineData("raft.persistence.lane = 2", "the nearest is raft.persistence.lanes")]
+    [InlineData("raft.persistence.max-batch-in-flight = 2", "the closest match is raft.persistence.max-batches-in-flight")]
     [InlineData("raft.persistence.write-timeout = 1s", "resend-after = '1000 ms'")]
     [InlineData("raft.persistence.page-bytes = 1MiB", "page-bytes = '1048576'")]
     [InlineData("raft.intake.max-command-bytes = 32KiB", "entities need at least 64KiB")]

@@ -125,7 +125,7 @@ public sealed class EntityStoreTests
 
     [Theory]
     [InlineData("user_version = 3", "has format 3")]
-    [InlineData("application_id = 0", "is no database of Raft.Persistence")]
+    [InlineData("application_id = 0", "is not a Raft.Persistence database")]
     public void A_file_of_a_newer_version_or_of_another_program_is_refused(string pragma, string message)
     {
         using var replica = new Replica();

@@ -95,7 +95,7 @@ internal sealed class ShopLoad : IAsyncDisposable
     {
         Release1.Reserved or Release2.Reserved or Release3.Reserved => 1,
         Release4.Reserved reserved => reserved.Added,
-        var other => throw new InvalidOperationException($"entry {applied.Index} was answered by '{other}'"),
+        var other => throw new InvalidOperationException($"entry {applied.Index} returned the unexpected result '{other}'"),
     };
 
     private async Task ReserveAsync()

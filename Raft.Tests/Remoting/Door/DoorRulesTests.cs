@@ -55,7 +55,7 @@ public sealed class DoorRulesTests
     {
         var refusal = Check(Payload(serializer, manifest, [1, 2]))!.Value;
         Assert.Equal((RefusalKind.Serializer, serializer, manifest), (refusal.Kind, refusal.Serializer, refusal.Text));
-        Assert.Contains($"add {serializer} to raft.door.serializers", refusal.Reason, StringComparison.Ordinal);
+        Assert.Contains($"add {serializer} to raft.inbound-filter.serializers", refusal.Reason, StringComparison.Ordinal);
         Assert.Null(Check(Payload(serializer, manifest, [1, 2]), serializer));
         Assert.NotNull(Check(Payload(serializer, manifest, [1, 2]), serializer + 1));
     }

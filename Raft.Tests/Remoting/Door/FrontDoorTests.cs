@@ -10,21 +10,21 @@ public sealed class FrontDoorTests : DoorTest
 
     private static Dictionary<string, Action<FrontDoorTests>> Attacks { get; } = new()
     {
-        ["any type, to nobody"] = static test => test.To("/user/nobody").Tell(Forgery.Json(MarkerName)),
-        ["any type, to the supervisor"] = static test => test.To("/user/raft-g").Tell(Forgery.Json(MarkerName)),
-        ["any type, to a selection"] = static test => test.Selected("/user/raft-g").Tell(Forgery.Json(MarkerName)),
-        ["any type, in an Identify"] = static test =>
+        ["arbitrary type to a nonexistent actor"] = static test => test.To("/user/nobody").Tell(Forgery.Json(MarkerName)),
+        ["arbitrary type to the supervisor"] = static test => test.To("/user/raft-g").Tell(Forgery.Json(MarkerName)),
+        ["arbitrary type to a selection"] = static test => test.Selected("/user/raft-g").Tell(Forgery.Json(MarkerName)),
+        ["arbitrary type in an Identify"] = static test =>
             test.To("/user/raft-g").Tell(new Forgery(16, "ID", Forgery.Json(MarkerName).AsField())),
-        ["the node's own word, as JSON"] = static test =>
+        ["internal node message as JSON"] = static test =>
             test.To("/user/raft-g").Tell(Forgery.Json("Raft.Actors.Node.NodeFailed, Raft.Actors", ",\"Reason\":\"no\"")),
-        ["an actor, deployed from afar"] = static test => _ = test.StrangersSystem.ActorOf(
+        ["remote deployment of an actor"] = static test => _ = test.StrangersSystem.ActorOf(
             Props.Create(static () => new MarkerActor())
                 .WithDeploy(new Deploy(new RemoteScope(Address.Parse(test.ServersAddress))))),
         ["poison"] = static test => test.To("/user/raft-g").Tell(PoisonPill.Instance),
-        ["poison, to a selection"] = static test => test.Selected("/user/raft-g").Tell(PoisonPill.Instance),
-        ["poison, to the node"] = static test => test.Selected("/user/raft-g/*").Tell(PoisonPill.Instance),
+        ["PoisonPill to a selection"] = static test => test.Selected("/user/raft-g").Tell(PoisonPill.Instance),
+        ["PoisonPill to the node"] = static test => test.Selected("/user/raft-g/*").Tell(PoisonPill.Instance),
         ["kill"] = static test => test.To("/user/raft-g").Tell(Kill.Instance),
-        ["a stop"] = static test => ((IInternalActorRef)test.To("/user/raft-g")).Stop(),
+        ["Stop system message"] = static test => ((IInternalActorRef)test.To("/user/raft-g")).Stop(),
     };
 
     [Theory]
@@ -42,7 +42,7 @@ public sealed class FrontDoorTests : DoorTest
         await ServesAsync();
         await ServesAsync();
         Assert.Equal((made, deployed), (Marker.Made, MarkerActor.Made));
-        Assert.Contains(Lines, static line => line.Contains("refused a message from", StringComparison.Ordinal));
+        Assert.Contains(Lines, static line => line.Contains("rejected a message from", StringComparison.Ordinal));
         Assert.InRange(Lines.Count, 1, 2);
     }
 
@@ -62,7 +62,7 @@ public sealed class FrontDoorTests : DoorTest
         Assert.Empty(Lines);
         To("/user/raft-g").Tell(PoisonPill.Instance);
         await ServesAsync();
-        Assert.Contains("serializer 16 is let in, its message 'PP' is not", Assert.Single(Lines), StringComparison.Ordinal);
+        Assert.Contains("serializer 16 is allowed, but its message 'PP' is not", Assert.Single(Lines), StringComparison.Ordinal);
     }
 
     [Fact]

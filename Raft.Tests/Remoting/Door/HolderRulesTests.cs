@@ -30,10 +30,10 @@ public sealed class HolderRulesTests : IDisposable
     }
 
     [Theory]
-    [InlineData("raft://bank/server/n3", "that of server 'n3' of group 'bank'")]
-    [InlineData("raft://other/server/n1", "that of server 'n1' of group 'other'")]
-    [InlineData("raft://bank/client/n1", "that of client 'n1' of group 'bank'")]
-    [InlineData("spiffe://bank/server/n1", "nobody's by name")]
+    [InlineData("raft://bank/server/n3", "issued to server 'n3' of group 'bank'")]
+    [InlineData("raft://other/server/n1", "issued to server 'n1' of group 'other'")]
+    [InlineData("raft://bank/client/n1", "issued to client 'n1' of group 'bank'")]
+    [InlineData("spiffe://bank/server/n1", "issued to no named server or client")]
     public void No_other_certificate_may_send_in_a_servers_name(string uri, string named)
     {
         var holder = Holder(uri);
@@ -42,7 +42,7 @@ public sealed class HolderRulesTests : IDisposable
             var refusal = Check(holder, message)!.Value;
             Assert.Equal(RefusalKind.Impersonation, refusal.Kind);
             Assert.Contains(named, refusal.Reason, StringComparison.Ordinal);
-            Assert.Contains("of server 'n1' of group 'bank'", refusal.Reason, StringComparison.Ordinal);
+            Assert.Contains("claiming to be from server 'n1' of group 'bank'", refusal.Reason, StringComparison.Ordinal);
             Assert.True(refusal.IsOfIdentity);
 
             // The message is also rejected inside an actor selection, and when an operator has put the Raft serializer on the
@@ -104,11 +104,11 @@ public sealed class HolderRulesTests : IDisposable
     [Theory]
     [InlineData("127.0.0.1", 4053, Own, null)]
     [InlineData("127.0.0.1", 4053, "raft://bank/server/n9", null)]
-    [InlineData("127.0.0.1", 4053, "raft://bank/server/n2", "by raft.servers 127.0.0.1:4053 is the address of server 'n1'")]
-    [InlineData("127.0.0.1", 4053, "raft://bank/client/app", "by raft.servers 127.0.0.1:4053 is the address of server 'n1'")]
+    [InlineData("127.0.0.1", 4053, "raft://bank/server/n2", "raft.servers lists 127.0.0.1:4053 as the address of server 'n1'")]
+    [InlineData("127.0.0.1", 4053, "raft://bank/client/app", "raft.servers lists 127.0.0.1:4053 as the address of server 'n1'")]
     [InlineData("127.0.0.1", 5000, "raft://bank/client/app", null)]
-    [InlineData("10.0.0.1", 4053, Own, "not for '10.0.0.1'")]
-    [InlineData("evil.example", 4053, Own, "not for 'evil.example'")]
+    [InlineData("10.0.0.1", 4053, Own, "not valid for the claimed host '10.0.0.1'")]
+    [InlineData("evil.example", 4053, Own, "not valid for the claimed host 'evil.example'")]
     public void A_handshake_says_where_its_sender_is(string host, int port, string uri, string? reason)
     {
         byte[] origin = [.. Field(1, "raft"), .. Field(2, host), .. Varint(3, port), .. Field(4, "ssl.tcp")];
@@ -122,7 +122,7 @@ public sealed class HolderRulesTests : IDisposable
 
         // With hostname validation off, only raft.servers is checked.
         Assert.Equal(
-            reason is null || reason.StartsWith("not for", StringComparison.Ordinal),
+            reason is null || reason.StartsWith("not valid for", StringComparison.Ordinal),
             Rules(checksHosts: false).Check(Handshake(origin), Holder(uri)) is null);
         Assert.Null(new DoorRules(new DoorSettings()).Check(Handshake(origin), peer: null));
     }

@@ -38,7 +38,7 @@ public sealed class StrangersTests() : DoorTest(Sizes)
         await ServesAsync();
 
         // All unknown manifests count as one kind.
-        Assert.Equal(5, Lines.Count(static line => line.Contains("that makes no sense", StringComparison.Ordinal)));
+        Assert.Equal(5, Lines.Count(static line => line.Contains("dropped a malformed message", StringComparison.Ordinal)));
         Assert.InRange(Lines.Count, 5, 6);
         Assert.All(Lines, static line => Assert.True(line.Length < 2000 && !line.Any(char.IsControl), line));
     }
@@ -88,7 +88,7 @@ public sealed class StrangersTests() : DoorTest(Sizes)
         // The frames alone total 160 MB, and Akka.NET copies them into several buffers on both sides.
         Assert.InRange(GC.GetTotalAllocatedBytes(precise: true) - before, 0, 3_000_000_000);
         await ServesAsync();
-        var told = Assert.Single(Lines, static line => line.Contains("refused a request", StringComparison.Ordinal));
+        var told = Assert.Single(Lines, static line => line.Contains("rejected a request", StringComparison.Ordinal));
         Assert.InRange(told.Length, 1, 1500);
         Assert.DoesNotContain('\u001b', told);
         Assert.InRange(Lines.Count, 1, 3);
@@ -119,7 +119,7 @@ public sealed class StrangersTests() : DoorTest(Sizes)
         await ServesAsync();
         Assert.Equal(known.Term, (await To("/user/raft-g").Ask<RaftStatus>(new GetStatus(), Patience)).Term);
         Assert.Contains(
-            Lines, static line => line.Contains("refused to shut down for akka.tcp://stranger@", StringComparison.Ordinal));
+            Lines, static line => line.Contains("rejected a shutdown request from akka.tcp://stranger@", StringComparison.Ordinal));
     }
 
     [Fact]
@@ -136,7 +136,7 @@ public sealed class StrangersTests() : DoorTest(Sizes)
         var early = await StartAsync(more: """
             akka.remote.dot-netty.tcp.transport-class = "Akka.Remote.Transport.DotNetty.TcpTransport, Akka.Remote"
             """);
-        Assert.Contains("there is no door in front of Akka.Remote", Assert.Single(Doors(early)), StringComparison.Ordinal);
+        Assert.Contains("Akka.Remote has no inbound filter", Assert.Single(Doors(early)), StringComparison.Ordinal);
         await ServersSystem.Terminate();
         Assert.Empty(Doors(await StartAsync()));
 

@@ -51,7 +51,7 @@ public sealed class IdentitySettingsTests : IDisposable
     [Fact]
     public void A_certificate_without_a_name_counts_as_a_clients_only_if_a_setting_says_so()
     {
-        Assert.Contains("names no server and no client", Create("").ObjectionTo(Holder()), StringComparison.Ordinal);
+        Assert.Contains("identifies neither a server nor a client", Create("").ObjectionTo(Holder()), StringComparison.Ordinal);
         Assert.Null(Create("").ObjectionTo(Holder("raft://kv/client/app")));
         Assert.Null(Create("").ObjectionTo(Holder("raft://kv/server/n1")));
         Assert.Null(Create("clients = any").ObjectionTo(Holder()));
@@ -69,7 +69,7 @@ public sealed class IdentitySettingsTests : IDisposable
         foreach (var uri in new[] { "raft://kv/server/n2", "raft://kv/client/app" })
         {
             Assert.Contains(
-                "is the address of server 'n1' of group 'kv'",
+                "as the address of server 'n1' of group 'kv'",
                 settings.ObjectionTo(Holder(uri), "h1", 4053),
                 StringComparison.Ordinal);
         }

@@ -52,21 +52,21 @@ internal sealed record GroupHistory(
         (string Text, bool IsWarning)? line = observed switch
         {
             LeaderChanged { LeaderId.IsNone: true } changed => ($"no leader is known in term {changed.Term}", true),
-            LeaderChanged changed => ($"{changed.LeaderId} leads term {changed.Term}", false),
+            LeaderChanged changed => ($"{changed.LeaderId} became leader in term {changed.Term}", false),
             MembershipChanged { IsCommitted: true } changed =>
                 ($"the members are {string.Join(", ", changed.Configuration.Servers.Select(InWords))}", false),
-            HeartbeatFailed failed => ($"{failed.Follower} does not answer", true),
-            HeartbeatResumed resumed => ($"{resumed.Follower} answers again", false),
+            HeartbeatFailed failed => ($"{failed.Follower} stopped responding", true),
+            HeartbeatResumed resumed => ($"{resumed.Follower} is responding again", false),
             SnapshotProgress { Activity: SnapshotActivity.Taken } taken =>
-                ($"{taken.ServerId} has taken a snapshot up to entry {taken.Index}", false),
+                ($"{taken.ServerId} took a snapshot up to entry {taken.Index}", false),
             SnapshotProgress { Activity: SnapshotActivity.Sent } sent =>
-                ($"{sent.Peer} has the snapshot up to entry {sent.Index}", false),
+                ($"{sent.Peer} received the snapshot up to entry {sent.Index}", false),
             SnapshotProgress { Activity: SnapshotActivity.Installed } installed =>
-                ($"{installed.ServerId} has installed the snapshot up to entry {installed.Index}", false),
+                ($"{installed.ServerId} installed the snapshot up to entry {installed.Index}", false),
             SnapshotProgress { Activity: SnapshotActivity.Failed, Peer.IsNone: true } failed =>
-                ($"{failed.ServerId} could not take a snapshot", true),
+                ($"{failed.ServerId} failed to take a snapshot", true),
             SnapshotProgress { Activity: SnapshotActivity.Failed } failed =>
-                ($"the snapshot did not get to {failed.Peer}", true),
+                ($"failed to send the snapshot to {failed.Peer}", true),
             _ => null,
         };
         return line is not { } known ? this
@@ -78,5 +78,5 @@ internal sealed record GroupHistory(
     }
 
     private static string InWords(Server server) =>
-        server.Suffrage == Suffrage.Voter ? server.Id.Value : $"{server.Id} (without a vote)";
+        server.Suffrage == Suffrage.Voter ? server.Id.Value : $"{server.Id} (nonvoter)";
 }

@@ -62,7 +62,7 @@ internal sealed class DashboardEndpoints(IActorRef history, ServerHealth health,
         }
         catch (AskTimeoutException)
         {
-            const string Busy = "this server is too busy to say how the group is, or it stops";
+            const string Busy = "this server is too busy to report the group's status, or is shutting down";
             await JsonAnswer.ErrorAsync(context, StatusCodes.Status503ServiceUnavailable, Busy, Outcome.NotDone);
             return;
         }

@@ -17,14 +17,14 @@ internal sealed class EntryEndpoints(RaftGateway gateway, EndpointSettings setti
         long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) && number > 0
             ? number
             : throw new RequestRefusedException(
-                StatusCodes.Status400BadRequest, $"{what} must be a number, 1 or more; /status names it");
+                StatusCodes.Status400BadRequest, $"{what} must be a positive integer; see /status for its value");
 
     private async Task SkipAsync(HttpContext context)
     {
         var target = context.Features.GetRequired<RequestTargetFeature>().Target;
         target.Allow("term");
         var skip = new SkipEntry(
-            Number((string?)context.Request.RouteValues["index"], "the index of an entry"),
+            Number((string?)context.Request.RouteValues["index"], "the entry index"),
             Number(target.Parameter("term"), "the parameter 'term'"));
         await (await gateway.AdministerAsync(skip, Deadline.After(settings.RequestTimeout), context.RequestAborted) switch
         {

@@ -56,10 +56,10 @@ internal sealed class LockEndpoints
     /// Rejects a renewal or release without an owner. Unlike an acquisition, it cannot use a generated owner name.
     /// </summary>
     private static string NoOwner() => throw new RequestRefusedException(
-        StatusCodes.Status400BadRequest, "the parameter 'owner' is missing; use the one that POST was answered");
+        StatusCodes.Status400BadRequest, "the parameter 'owner' is missing; use the one that POST returned");
 
     private static RequestRefusedException NoToken() => new(
-        StatusCodes.Status400BadRequest, "the parameter 'token' is missing; use the one that POST was answered");
+        StatusCodes.Status400BadRequest, "the parameter 'token' is missing; use the one that POST returned");
 
     private static Task DoneAsync(HttpContext context, object body) =>
         JsonAnswer.WriteAsync(context, StatusCodes.Status200OK, body);
@@ -69,7 +69,7 @@ internal sealed class LockEndpoints
         Refused refused =>
             JsonAnswer.ErrorAsync(context, StatusCodes.Status400BadRequest, refused.Reason, Outcome.NotDone),
         Expired or Outdated => JsonAnswer.ErrorAsync(
-            context, StatusCodes.Status410Gone, "this owner's time is over, and another one may have the lock", Outcome.NotDone),
+            context, StatusCodes.Status410Gone, "this owner's hold has expired, and another owner may have the lock", Outcome.NotDone),
         _ => throw new NotSupportedException(answer.GetType().Name),
     };
 
@@ -180,9 +180,9 @@ internal sealed class LockEndpoints
                 case Waiting waiting when patience.Remaining == TimeSpan.Zero:
                     await HeldAsync(
                         context,
-                        $"'{name}' is not free yet, {waiting.Ahead} ahead of {wanted.Owner} in line; " + (wanted.IsNamed
-                            ? $"ask again with this owner within {PlaceIsKept / 1000} s to keep the place"
-                            : "with an owner of your own you could ask again and keep the place"));
+                        $"'{name}' is not free yet, with {waiting.Ahead} waiters ahead of {wanted.Owner}; " + (wanted.IsNamed
+                            ? $"retry with the same owner within {PlaceIsKept / 1000} s to keep the queue position"
+                            : "pass the parameter 'owner' to keep the queue position across retries"));
                     return false;
                 case Waiting waiting:
                     await line.TurnAsync(name, claim, waiting, patience.Remaining, aborted);
@@ -210,7 +210,7 @@ internal sealed class LockEndpoints
         catch (GatewayFailureException failure)
         {
             throw new GatewayFailureException(new GatewayAnswer.Silent(
-                $"the lock was taken, but its value may not be set; send the request again ({failure.Message})",
+                $"the lock was acquired, but its value may not be set; send the request again ({failure.Message})",
                 Outcome.Unknown,
                 TimedOut: false));
         }
@@ -276,7 +276,7 @@ internal sealed class LockEndpoints
         if (!long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var delta))
         {
             throw new RequestRefusedException(
-                StatusCodes.Status400BadRequest, $"add '{RequestTarget.Shortened(text)}' must be a whole number");
+                StatusCodes.Status400BadRequest, $"add '{RequestTarget.Shortened(text)}' must be an integer");
         }
 
         var name = LockRequest.NameIn(target);

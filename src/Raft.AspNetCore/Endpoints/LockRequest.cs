@@ -81,5 +81,5 @@ internal sealed record LockRequest(
         : T.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number)
             ? number
             : throw new RequestRefusedException(
-                StatusCodes.Status400BadRequest, $"{name} '{RequestTarget.Shortened(text)}' must be a whole number");
+                StatusCodes.Status400BadRequest, $"{name} '{RequestTarget.Shortened(text)}' must be a non-negative integer");
 }

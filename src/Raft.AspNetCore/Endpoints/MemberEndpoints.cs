@@ -36,8 +36,8 @@ internal sealed class MemberEndpoints(RaftGateway gateway, ActorSystem system, E
     private static ServerId Id(string? text) => ServerId.IsValid(text)
         ? new ServerId(text)
         : throw Refused(
-            $"'{RequestTarget.Shortened(text ?? string.Empty)}' is not a server id: "
-            + $"use 1 to {ServerId.MaxLength} characters out of A-Z a-z 0-9 . _ -");
+            $"'{RequestTarget.Shortened(text ?? string.Empty)}' is not a valid server id: use 1 to {ServerId.MaxLength} "
+            + $"characters from A-Z a-z 0-9 . _ -");
 
     private static RequestRefusedException Refused(string reason) => new(StatusCodes.Status400BadRequest, reason);
 

@@ -173,7 +173,7 @@ internal sealed partial class SnapshotEndpoints(RaftGateway gateway, EndpointSet
         var expected = target.Parameter("from") ?? gateway.Group;
         if (!ServerId.IsValid(expected))
         {
-            throw Refused($"from '{RequestTarget.Shortened(expected)}' is not the name of a group");
+            throw Refused($"from '{RequestTarget.Shortened(expected)}' is not a valid group name");
         }
 
         // The file can be as large as the state, but it is streamed: only Kestrel's read-ahead is in memory.
@@ -188,17 +188,17 @@ internal sealed partial class SnapshotEndpoints(RaftGateway gateway, EndpointSet
         if (head.Group != expected)
         {
             throw Refused(target.Parameter("from") is null
-                ? $"the snapshot is of group '{head.Group}', but this is '{gateway.Group}'; "
-                    + $"if you mean it, say ?from={head.Group}"
-                : $"the snapshot is of group '{head.Group}', not of '{expected}', as 'from' says");
+                ? $"the snapshot belongs to group '{head.Group}', but this is '{gateway.Group}'; to import it anyway, add "
+                    + $"?from={head.Group}"
+                : $"the snapshot belongs to group '{head.Group}', but 'from' is '{expected}'");
         }
 
         var content = head.Content;
         if (target.Parameter("from") is null && await ForeignIdentityAsync(content, aborted) is { } own)
         {
             throw Refused(
-                $"the snapshot is of another group of the name '{head.Group}' (identity {content.Configuration.Identity}; "
-                + $"this group's is {own}); if you mean it, say ?from={head.Group}");
+                $"the snapshot belongs to a different group that is also named '{head.Group}' (identity "
+                + $"{content.Configuration.Identity}; this group's is {own}); to import it anyway, add ?from={head.Group}");
         }
 
         await CheckVersionAsync(content, aborted);
@@ -224,9 +224,9 @@ internal sealed partial class SnapshotEndpoints(RaftGateway gateway, EndpointSet
             if (deadline.Remaining <= Pause)
             {
                 throw new RequestRefusedException(StatusCodes.Status409Conflict, status is null ? silence! :
-                    $"the snapshot's state is of version {needed}, "
-                    + $"but this group is at version {status.Configuration.StateMachineVersion}: "
-                    + "run software that supports it on all servers (see /members at the leader)");
+                    $"the snapshot has state machine version {needed}, but this group is at version "
+                    + $"{status.Configuration.StateMachineVersion}: upgrade all servers to software that supports it (see "
+                    + $"/members on the leader)");
             }
 
             await Task.Delay(Pause, aborted);
@@ -262,7 +262,7 @@ internal sealed partial class SnapshotEndpoints(RaftGateway gateway, EndpointSet
         }
         catch (EndOfStreamException)
         {
-            throw Refused($"the snapshot file is cut off: it should have {content.Bytes} bytes of content");
+            throw Refused($"the snapshot file is truncated: it should have {content.Bytes} bytes of content");
         }
         catch (RaftRequestException outOfStep)
         {
@@ -288,7 +288,7 @@ internal sealed partial class SnapshotEndpoints(RaftGateway gateway, EndpointSet
 
             return await body.ReadAsync(new byte[1], aborted) == 0
                 ? await gateway.AskLeaderAsync(step, Patience, aborted)
-                : throw Refused("the snapshot file is followed by something else; send the file alone");
+                : throw Refused("the snapshot file is followed by unexpected data; send only the file");
         }
     }
 

@@ -67,7 +67,7 @@ internal sealed class StatusEndpoints(RaftGateway gateway, ServerHealth health, 
     // Probes are unauthenticated, and a reason may quote an exception from the application's state machine, including its
     // data.
     private async Task<string?> ShownAsync(string? reason, HttpContext context) =>
-        reason is null || await process.MaySeeReasons(context) ? reason : "the reason takes the right to read";
+        reason is null || await process.MaySeeReasons(context) ? reason : "the read role is required to see the reason";
 
     private async Task LiveAsync(HttpContext context)
     {

@@ -28,7 +28,7 @@ internal static class ClientAsk
         }
         catch (TimeoutException)
         {
-            throw new AskTimeoutException($"no answer within {timeout}");
+            throw new AskTimeoutException($"no response within {timeout}");
         }
         finally
         {

@@ -49,7 +49,7 @@ internal sealed class RaftGateway(ActorSystem system, string group, IActorRef ra
         if (deadline.Remaining == TimeSpan.Zero)
         {
             return new GatewayAnswer.Silent(
-                "the request's time was over before the command was sent", Outcome.NotDone, TimedOut: true);
+                "the request timed out before the command was sent", Outcome.NotDone, TimedOut: true);
         }
 
         var apply = new Apply(command) { Session = session, TraceParent = Traces.Current };
@@ -109,12 +109,12 @@ internal sealed class RaftGateway(ActorSystem system, string group, IActorRef ra
             {
                 RaftStatus status => (status, null),
                 RaftFailure failure => (null, failure.Message),
-                var other => (null, $"the node answers with {other.GetType().Name}, which is not a status"),
+                var other => (null, $"the node responded with {other.GetType().Name} instead of a status"),
             };
         }
         catch (AskTimeoutException)
         {
-            return (null, $"the node does not answer within {patience.TotalSeconds:0} s");
+            return (null, $"the node did not respond within {patience.TotalSeconds:0} s");
         }
     }
 
@@ -145,14 +145,14 @@ internal sealed class RaftGateway(ActorSystem system, string group, IActorRef ra
         {
             return new GatewayAnswer.Silent(
                 withoutAnswer == Outcome.Unknown
-                    ? "the command was not known to be committed within the request's time; it may have been, or may yet be"
-                    : "the read was not answered within the request's time; try again",
+                    ? "the request timed out before the command was known to be committed; it may have been, or may yet be"
+                    : "the read timed out; try again",
                 withoutAnswer,
                 TimedOut: true);
         }
         catch (Exception failure) when (failure is not OperationCanceledException)
         {
-            return new GatewayAnswer.Silent($"the node could not be asked: {failure.Message}", withoutAnswer, TimedOut: false);
+            return new GatewayAnswer.Silent($"failed to send the request to the node: {failure.Message}", withoutAnswer, TimedOut: false);
         }
 
         return reply switch
@@ -165,7 +165,7 @@ internal sealed class RaftGateway(ActorSystem system, string group, IActorRef ra
                 or ChangesRead or RestoreBegun or RestoreBlockTaken or SnapshotRestored or SnapshotPiece or EntrySkipped =>
                 new GatewayAnswer.Answered((IRaftReply)reply),
             _ => new GatewayAnswer.Silent(
-                $"the node answered with {reply.GetType().Name}, which is not an answer to {request.GetType().Name}",
+                $"the node responded with {reply.GetType().Name}, which is not a valid response to {request.GetType().Name}",
                 withoutAnswer,
                 TimedOut: false),
         };

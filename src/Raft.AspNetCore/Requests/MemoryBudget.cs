@@ -55,7 +55,8 @@ internal sealed class RequestMemory(MemoryBudget budget)
         {
             throw new RequestRefusedException(
                 StatusCodes.Status503ServiceUnavailable,
-                $"there is no room for {bytes} bytes beside other large requests (host.http.max-memory); try again");
+                $"failed to reserve {bytes} bytes, because other large requests are in progress (host.http.max-memory); try "
+                    + $"again");
         }
 
         _held = bytes;

@@ -35,13 +35,13 @@ internal sealed record RequestSource(string Method, string Path, string Host, st
 
         if (Origin is { } origin && !IsPageOf(origin, Host))
         {
-            return $"a web page of '{RequestTarget.Shortened(origin)}' (Origin) sent this request, "
-                + $"but only pages of '{RequestTarget.Shortened(Host)}' may change anything here";
+            return $"rejected a cross-origin request from '{RequestTarget.Shortened(origin)}' (Origin): only pages of "
+                + $"'{RequestTarget.Shortened(Host)}' may make changes";
         }
 
         return FetchSite is not (null or "same-origin" or "none")
-            ? $"a web page of another site sent this request (Sec-Fetch-Site: {RequestTarget.Shortened(FetchSite)}), "
-                + "but only this server's own pages may change anything here"
+            ? $"rejected a request from another site (Sec-Fetch-Site: {RequestTarget.Shortened(FetchSite)}): only this "
+                + $"server's own pages may make changes"
             : null;
     }
 

@@ -94,7 +94,7 @@ internal sealed record RequestTarget(string Path, ImmutableArray<KeyValuePair<st
             {
                 var known = names.IsEmpty ? "none" : string.Join(", ", names.ToArray());
                 throw new RequestRefusedException(
-                    StatusCodes.Status400BadRequest, $"the parameter '{Shortened(name)}' is unknown here; known: {known}");
+                    StatusCodes.Status400BadRequest, $"the parameter '{Shortened(name)}' is unknown for this endpoint; allowed: {known}");
             }
 
             for (var j = 0; j < i; j++)

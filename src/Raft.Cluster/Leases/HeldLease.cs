@@ -15,7 +15,7 @@ internal sealed class HeldLease
         (_resource, _lost) = (resource, lost);
         _registration = resource.Lost.Register(() => Interlocked.Exchange(ref _lost, null)?.Invoke(
             new LeaseException(
-                $"Lease '{resource.Name}' is lost: the group was out of reach for too long, or this process stood still")));
+                $"Lease '{resource.Name}' was lost: the group was unreachable for too long, or this process was paused")));
     }
 
     public bool IsHeld => _resource.IsHeld;

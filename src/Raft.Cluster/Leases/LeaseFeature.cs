@@ -18,7 +18,7 @@ internal class LeaseFeature(string name, RaftLeaseOption lease) : RaftFeature(na
     public override void Validate(RaftBuilder builder, Config settings)
     {
         var group = builder.Locks?.Group
-            ?? throw new RaftConfigurationException($"{Name} keeps its lease among the builder's locks; call AddLocks too.");
+            ?? throw new RaftConfigurationException($"{Name} stores its lease in the builder's lock group; call AddLocks too.");
         if (!settings.GetBoolean("raft.client-only"))
         {
             LeaseGroup.CheckTimes(ConfigPath, lease.OperationTimeout, RaftSettings.Create(settings, group));
@@ -44,8 +44,8 @@ internal class LeaseFeature(string name, RaftLeaseOption lease) : RaftFeature(na
             var isHeld = await probe.Acquire().WaitAsync(cancellation).ConfigureAwait(false);
             await probe.Release().WaitAsync(cancellation).ConfigureAwait(false);
             return isHeld
-                ? HealthCheckResult.Healthy("The group gives leases")
-                : HealthCheckResult.Degraded($"Another process at {own} has this process's lease");
+                ? HealthCheckResult.Healthy("Acquired and released a lease")
+                : HealthCheckResult.Degraded($"Another process at {own} holds this process's lease");
         }
         catch (LeaseException failure)
         {

@@ -102,9 +102,9 @@ internal sealed record LeaseGroup(
         if (operationTimeout < election)
         {
             throw new RaftConfigurationException(
-                $"Lease '{lease}': lease-operation-timeout = {operationTimeout}: the group may need {election} to elect "
-                + $"a leader (raft.heartbeat-timeout = {group.HeartbeatTimeout}, "
-                + $"raft.election-timeout = {group.ElectionTimeout}); use more");
+                $"Lease '{lease}': lease-operation-timeout = {operationTimeout}: the group may need {election} to elect a "
+                + $"leader (raft.heartbeat-timeout = {group.HeartbeatTimeout}, raft.election-timeout = "
+                + $"{group.ElectionTimeout}); increase the timeout");
         }
     }
 }

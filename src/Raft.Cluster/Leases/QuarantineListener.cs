@@ -22,7 +22,8 @@ internal sealed class QuarantineListener : UntypedActor
             && _cluster.State.Members.Any(member => member.Address == notice.RemoteAddress))
         {
             Context.GetLogger().Warning(
-                "{0} has quarantined this member: the cluster went on without it. It downs itself", notice.RemoteAddress);
+                "{Member} quarantined this member, so the cluster has continued without it. This member is downing "
+                    + "itself", notice.RemoteAddress);
             _cluster.Down(_cluster.SelfAddress);
             Context.Stop(Self);
         }

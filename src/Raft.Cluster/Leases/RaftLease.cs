@@ -15,7 +15,7 @@ namespace Raft.Cluster.Leases;
 /// Specify this type as <c>lease-class</c>; docs/coordination.md describes the settings. Instances are thread-safe.
 /// </remarks>
 [SuppressMessage(
-    "Design", "CA1001", Justification = "Akka disposes no lease; a semaphore and a source without a timer are only memory")]
+    "Design", "CA1001", Justification = "Akka never disposes a lease; a semaphore and a CancellationTokenSource without a timer hold only memory")]
 public sealed class RaftLease : Lease
 {
     private readonly Func<CoordinationClient> _client;
@@ -101,7 +101,7 @@ public sealed class RaftLease : Lease
         catch (Exception failure) when (failure is OperationCanceledException or RaftRequestException { IsPermanent: false })
         {
             throw new LeaseTimeoutException(
-                $"Lease '{Settings.LeaseName}': the group did not answer within {timeout}. Nothing is held.", failure);
+                $"Lease '{Settings.LeaseName}': the group did not respond within {timeout}. The lease is not held.", failure);
         }
         catch (Exception failure) when (failure is RaftRequestException or CoordinationException or ObjectDisposedException)
         {
@@ -135,8 +135,8 @@ public sealed class RaftLease : Lease
         catch (TimeoutException late)
         {
             throw new LeaseTimeoutException(
-                $"Lease '{Settings.LeaseName}' is given back here, but the group has not answered within "
-                + $"{Settings.TimeoutSettings.OperationTimeout}; others may have to wait until its time is over.",
+                $"Lease '{Settings.LeaseName}' was released locally, but the group did not respond within "
+                + $"{Settings.TimeoutSettings.OperationTimeout}; other processes may have to wait until it expires.",
                 late);
         }
         finally

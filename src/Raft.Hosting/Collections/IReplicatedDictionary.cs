@@ -26,7 +26,7 @@ namespace Raft.Collections;
 /// var entry = await stock.GetAsync("apples");
 /// </code>
 /// </example>
-[SuppressMessage("Naming", "CA1711", Justification = "It is a dictionary, though none whose calls could block.")]
+[SuppressMessage("Naming", "CA1711", Justification = "It is a dictionary, but it cannot implement the blocking IDictionary interface.")]
 public interface IReplicatedDictionary<TKey, TValue>
     where TKey : notnull
     where TValue : notnull

@@ -62,7 +62,7 @@ public sealed class Coordinator(CoordinationLimits? limits = null) : IStateMachi
     /// <exception cref="ArgumentException">The query is not bytes.</exception>
     public object? Query(object query)
     {
-        var bytes = query as ReadOnlyMemory<byte>? ?? throw new ArgumentException("A query is bytes", nameof(query));
+        var bytes = query as ReadOnlyMemory<byte>? ?? throw new ArgumentException("The query must be bytes", nameof(query));
         return CoordinationJson.Answer(bytes.Span, name => _resources.GetValueOrDefault(name) is { } held
             ? new ResourceInfo(held.Holders, held.Line)
             : new ResourceInfo([], []));

@@ -186,7 +186,7 @@ public sealed class RaftBuilder
     {
         if (_locks is { } known)
         {
-            throw new InvalidOperationException($"Group '{known.Group}' holds the locks already; call AddLocks once.");
+            throw new InvalidOperationException($"Locks were already added, in group '{known.Group}'; call AddLocks only once.");
         }
 
         Add(GroupDefinition.BuiltIn(nameof(AddLocks), group, partitions, static _ => new Coordinator(), isWatched: false), []);
@@ -267,7 +267,7 @@ public sealed class RaftBuilder
         if (!_groups.TryAdd(group.Name, group))
         {
             throw new ArgumentException(
-                $"{_groups[group.Name].AddedBy} has added a group '{group.Name}' already; give {group.AddedBy} another name.");
+                $"{_groups[group.Name].AddedBy} has already added a group '{group.Name}'; pass another name to {group.AddedBy}.");
         }
 
         Types.AddRange(subtypes);
@@ -283,7 +283,7 @@ public sealed class RaftBuilder
         _ = new DictionaryFormat<TKey, TValue>(name);
         if (_dictionaryGroups.TryGetValue(name, out var other) && other != group)
         {
-            throw new ArgumentException($"Group '{other}' has a dictionary '{name}' too; rename one.", nameof(name));
+            throw new ArgumentException($"Group '{other}' already has a dictionary '{name}'; rename one of them.", nameof(name));
         }
 
         var wanted = GroupDefinition.BuiltIn(
@@ -295,7 +295,8 @@ public sealed class RaftBuilder
         else if (wanted.IsPartitioned)
         {
             _groups[group] = known.Partitions is null || known.Partitions == partitions ? wanted : throw new ArgumentException(
-                $"Another dictionary gives group '{group}' {known.Partitions} partitions; use one number.", nameof(partitions));
+                $"Another dictionary already set {known.Partitions} partitions for group '{group}'; use the same "
+                    + $"number.", nameof(partitions));
         }
 
         _dictionaryGroups[name] = group;
@@ -321,6 +322,6 @@ public sealed class RaftBuilder
             type.Assembly.GetTypes(), one => one is { IsAbstract: false, IsGenericType: false } && one.IsAssignableTo(type));
         return derived.Length > 0
             ? derived
-            : throw new ArgumentException($"No type of {type.Assembly.GetName().Name} derives from {type}; list each by itself.");
+            : throw new ArgumentException($"No type in {type.Assembly.GetName().Name} derives from {type}; list the concrete types individually.");
     }
 }

@@ -61,8 +61,8 @@ internal static class RaftServices
             return names is [var only]
                 ? provider.GetRequiredKeyedService<IReplicatedDictionary<TKey, TValue>>(only)
                 : throw new InvalidOperationException(
-                    $"The dictionaries {string.Join(", ", names)} have the same types; "
-                    + $"say which you mean: [FromKeyedServices(\"{names[0]}\")].");
+                    $"The dictionaries {string.Join(", ", names)} have the same types; select one with "
+                    + $"[FromKeyedServices(\"{names[0]}\")].");
         });
     }
 
@@ -139,8 +139,8 @@ internal static class RaftServices
         return all.Any(group => group.Name == main && group.IsPartitioned == isPartitioned) ? main
             : (matching.Count > 0 ? matching : candidates) is [var only] ? only.Name
             : throw new InvalidOperationException(
-                $"The host has several groups ({string.Join(", ", candidates.Select(static group => group.Name))}); name one by "
-                + $"[FromKeyedServices(…)], or set {RuntimeSettings.SectionName}:Group to the one that is meant without a key.");
+                $"The host has several groups ({string.Join(", ", candidates.Select(static group => group.Name))}); select "
+                + $"one with [FromKeyedServices(…)], or set {RuntimeSettings.SectionName}:Group to the default group.");
     }
 
     private sealed record DictionaryName<TKey, TValue>(string Value);

@@ -185,7 +185,7 @@ internal sealed class RuntimeSettings
             Config.GetBoolean($"{ListeningAddress.Tcp}.enable-ssl", false)
                 || IdentitySettings.Create(Config).AuthorityFiles.IsEmpty,
             $"{ListeningAddress.Tcp}.ssl.certificate.path", string.Empty,
-            "name the .pfx file of this process, because raft.tls.authority is set");
+            "set it to this process's .pfx file, because raft.tls.authority is set");
         RaftRemoting.RequireCertificate(Config);
     }
 
@@ -220,8 +220,8 @@ internal sealed class RuntimeSettings
         return ListeningAddress.IsIn(Config)
             ? IsClientOnly ? $"{ListeningAddress.Tcp}.port = 0" : Config.Empty
             : throw new RaftConfigurationException(IsClientOnly
-                ? $"{ListeningAddress.HostAndPort}: not set; say where the servers reach this client with their responses, "
-                    + "such as 10.0.0.9 with port 0 for any free one"
+                ? $"{ListeningAddress.HostAndPort}: not set; set the address at which servers can send responses to this "
+                    + $"client, such as 10.0.0.9 with port 0 for any free port"
                 : $"raft.servers has no address of server '{GroupSections.Of(Config, Builder.Groups[0].Name)
                     .GetString("raft.server-id")}' to listen at; add it, or set {ListeningAddress.HostAndPort}");
     }

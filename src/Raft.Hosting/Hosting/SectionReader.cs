@@ -68,7 +68,7 @@ internal sealed partial class SectionReader(
 
     // These two messages omit the value, because it may be a password under the wrong key.
     private static RaftConfigurationException Unknown(IConfigurationSection given, IEnumerable<string> known) => new(
-        $"{given.Path} is no setting; the nearest is {ConfigurationPath.GetParentPath(given.Path)}:"
+        $"{given.Path} is not a known setting; the closest match is {ConfigurationPath.GetParentPath(given.Path)}:"
         + known.MinBy(key => ConfigurationKeys.Edits(given.Key.ToUpperInvariant(), key.ToUpperInvariant())));
 
     private static IEnumerable<IConfigurationSection> Children(IConfigurationSection given) => string.IsNullOrEmpty(given.Value)
@@ -76,7 +76,7 @@ internal sealed partial class SectionReader(
         : throw new RaftConfigurationException($"{given.Path} is a section and takes no value; set the keys below it");
 
     private static string Text(IConfigurationSection given) => given.GetChildren().FirstOrDefault() is { } below
-        ? throw new RaftConfigurationException($"{below.Path} is no setting; {given.Path} takes a single value")
+        ? throw new RaftConfigurationException($"{below.Path} is not a known setting; {given.Path} takes a single value")
         : given.Value ?? string.Empty;
 
     private static Config HoconOf(IConfigurationSection given)
@@ -151,7 +151,7 @@ internal sealed partial class SectionReader(
             var path = prefix + key;
             if (isOfGroup && (ConfigurationKeys.IsShared(path) || Shorthands.Contains(path)))
             {
-                throw new RaftConfigurationException($"{child.Path}: all groups share it; move it to {root.Path}:{Pascal(key)}");
+                throw new RaftConfigurationException($"{child.Path}: this setting is shared by all groups; move it to {root.Path}:{Pascal(key)}");
             }
 
             if (child.Exists() && !Shorthands.Contains(path))
@@ -232,7 +232,8 @@ internal sealed partial class SectionReader(
             .Select(static server => Address.Parse(server.Address))
             .FirstOrDefault() ?? throw Wrong(
                 root.GetSection("Listen"),
-                $"{root.Path}:Servers does not list {root.Path}:ServerId; say in {root.Path}:Address where the others reach it");
+                $"{root.Path}:Servers does not list {root.Path}:ServerId; set {root.Path}:Address to the address at which "
+                    + $"other servers reach this one");
         return $$"""
             {{Tcp}} {
               hostname = {{Quote(own.Host!)}}, port = {{own.Port}}

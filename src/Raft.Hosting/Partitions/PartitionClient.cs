@@ -171,7 +171,7 @@ public sealed class PartitionClient
         _ = RaftExtension.Get(system);
         RaftSettings.Check(
             settings.Validate().ClusterRole is null, nameof(settings.ClusterRole), settings.ClusterRole ?? string.Empty,
-            $"a partitioned state is found by {nameof(settings.Contacts)}");
+            $"a partitioned group can be located only through {nameof(settings.Contacts)}");
         return new GroupAccess(
             settings,
             (partition, address) => ((ExtendedActorSystem)system).Provider.ResolveActorRef(

@@ -14,7 +14,7 @@ namespace Raft.Persistence.Client;
 /// The persistence plugins' client for one group. It resends a command after a failure or timeout, and all its reads are
 /// linearizable. Failures are thrown as <see cref="RaftPersistenceException"/>. Thread-safe.
 /// </summary>
-[SuppressMessage("Design", "CA1001", Justification = "A semaphore without a wait handle holds nothing.")]
+[SuppressMessage("Design", "CA1001", Justification = "A SemaphoreSlim whose wait handle is never used needs no disposal.")]
 internal sealed class EntityClient
 {
     private readonly RaftClient _client;
@@ -142,13 +142,13 @@ internal sealed class EntityClient
         {
             // The outcome is unknown, because an earlier attempt may have had a different result.
             NotAccepted refusal =>
-                throw new RaftPersistenceException($"The group does not accept it: {refusal.Reason}.", Outcome.Unknown),
+                throw new RaftPersistenceException($"The group rejected the request: {refusal.Reason}.", Outcome.Unknown),
             T expected => expected,
             _ => throw Unreadable(new MalformedMessageException($"it is {answer.GetType().Name} and not {typeof(T).Name}")),
         };
 
     private static RaftPersistenceException Unreadable(MalformedMessageException error) =>
-        new($"The group's answer cannot be read: {error.Message}. Its servers must run EntityLog.", Outcome.Unknown, error);
+        new($"Failed to decode the group's response: {error.Message}. Its servers must run EntityLog.", Outcome.Unknown, error);
 
     /// <summary>Reads from this process's server if possible, and otherwise from the leader.</summary>
     private async Task<ReadResult> ReadAsync(EntityQuery query, TimeSpan? deadline, CancellationToken cancellation)
@@ -206,8 +206,8 @@ internal sealed class EntityClient
 
     private TimeSpan TimeUntil(TimeSpan deadline) => deadline - Now is { Ticks: > 0 } left
         ? left
-        : throw new RaftPersistenceException($"The time was over before it could be sent to group {Name}.");
+        : throw new RaftPersistenceException($"The deadline passed before the request could be sent to group {Name}.");
 
     private RaftPersistenceException FailureOf(RaftRequestException failure) =>
-        new($"Group {Name} does not serve: {failure.Message}.", failure.Outcome, failure);
+        new($"The request to group {Name} failed: {failure.Message}.", failure.Outcome, failure);
 }

@@ -91,7 +91,7 @@ internal sealed class EntityGroups(ImmutableArray<EntityClient> all, PartitionCl
             var held = await Task.WhenAll(reads).ConfigureAwait(false);
             return new PersistenceHealthCheckResult(
                 PersistenceHealthStatus.Healthy,
-                $"Group '{Settings.Group}' answers",
+                $"Group '{Settings.Group}' is responding",
                 Data: new Dictionary<string, object>
                 {
                     ["entities"] = held.Sum(static one => one.Entities),

@@ -16,22 +16,22 @@ internal sealed class EntityMetrics(string group)
     };
 
     private static readonly Histogram<double> WriteDuration = Meter.CreateHistogram(
-        "raft.persistence.write.duration", "s", "From a write's arrival until its answer.", null, Moments);
+        "raft.persistence.write.duration", "s", "The time from a write's arrival at the journal until its response.", null, Moments);
 
     private static readonly Histogram<double> RecoveryDuration = Meter.CreateHistogram(
-        "raft.persistence.recovery.duration", "s", "How long the replay of an entity's events takes.", null, Moments);
+        "raft.persistence.recovery.duration", "s", "The time taken to replay an entity's events.", null, Moments);
 
     private static readonly Counter<long> Events = Meter.CreateCounter<long>(
         "raft.persistence.events", "{event}", "Events that entities wrote, by result: stored, rejected, conflict or failed.");
 
     private static readonly Counter<long> Commands = Meter.CreateCounter<long>(
-        "raft.persistence.commands", "{command}", "Commands that carried events to the group, without their copies.");
+        "raft.persistence.commands", "{command}", "Commands that carried events to the group, excluding retries.");
 
     private static readonly Counter<long> Reads = Meter.CreateCounter<long>(
-        "raft.persistence.reads", "{read}", "Pages and other answers that were read, by source: own or leader.");
+        "raft.persistence.reads", "{read}", "Pages and other query results that were read, by source: own or leader.");
 
     private static readonly Counter<long> Failures = Meter.CreateCounter<long>(
-        "raft.persistence.failures", "{failure}", "Other work that failed, by activity: recovery, deletion or snapshot.");
+        "raft.persistence.failures", "{failure}", "Failed operations other than writes, by activity: recovery, deletion or snapshot.");
 
     private readonly KeyValuePair<string, object?> _group = new("group", group);
 

@@ -50,7 +50,7 @@ internal sealed class SnapshotClient(EntityClient client)
     }
 
     private static string Checked(string entity) => EntityLimits.ProblemOfEntity(entity) is { } problem
-        ? throw new RaftPersistenceException($"The group cannot hold this entity: {problem}.")
+        ? throw new RaftPersistenceException($"The group cannot store this entity: {problem}.")
         : entity;
 
     /// <summary>
@@ -82,7 +82,7 @@ internal sealed class SnapshotClient(EntityClient client)
         await client.ApplyAsync<EntityAnswer>(change, deadline).ConfigureAwait(false) is SnapshotsChanged changed
             ? changed.Revision
             : throw new RaftPersistenceException(
-                $"Another incarnation has changed the snapshots of '{change.Entity}' meanwhile.", Outcome.Unknown)
+                $"Another incarnation concurrently changed the snapshots of '{change.Entity}'.", Outcome.Unknown)
             {
                 IsConflict = true,
             };

@@ -150,8 +150,8 @@ internal sealed class OpenWrite : INoSerializationVerificationNeeded
 
             var write = new EntityWrite(Entity!, _writer, LastNumber, ImmutableCollectionsMarshal.AsImmutableArray(events));
             var size = write.Size;
-            var problem = atom.PersistenceId != Entity ? $"the same request has events of '{Entity}'"
-                : size > _maxSize ? $"it has {size} bytes, and a command has room for {_maxSize} (raft.intake.max-command-bytes)"
+            var problem = atom.PersistenceId != Entity ? $"the same request contains events of '{Entity}'"
+                : size > _maxSize ? $"it has {size} bytes, but a command can hold only {_maxSize} (raft.admission.max-command-bytes)"
                 : EntityLimits.ProblemOf(write);
             if (problem is not null)
             {

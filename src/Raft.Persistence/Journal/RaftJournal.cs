@@ -58,7 +58,7 @@ internal sealed class RaftJournal : WriteJournalBase
     {
         if (EntityLimits.ProblemOfEntity(entity) is { } problem)
         {
-            throw new RaftPersistenceException($"The group cannot hold this entity: {problem}.");
+            throw new RaftPersistenceException($"The group cannot store this entity: {problem}.");
         }
 
         var answered = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -141,7 +141,7 @@ internal sealed class RaftJournal : WriteJournalBase
         && await _groups.For(newer.Entity).ReadAsync<EntityAnswer>(newer).ConfigureAwait(false) is SnapshotPart;
 
     private static RaftPersistenceException DeletedMeanwhile(ReadHistory read, HistoryPage page) =>
-        new($"The events of '{read.Entity}' up to {page.DeletedTo} were deleted during its recovery. Start it again.");
+        new($"The events of '{read.Entity}' up to {page.DeletedTo} were deleted during its recovery. Restart the actor.");
 
     private async Task DeleteAsync(DeleteMessagesTo delete)
     {

@@ -93,7 +93,7 @@ internal sealed class WriteActor(EntityGroups groups) : UntypedActor
 
         write.After = _incarnations.AfterOf(write);
         var failure = _incarnations.EarlierFailureOf(write) ?? (write.Bytes > 0 && _waiting.IsOver(write.Place)
-            ? FailureOf(write, $"{_waiting.Of(write.Place)} bytes wait for it ({EntitySettings.Path}.max-waiting-bytes)")
+            ? FailureOf(write, $"{_waiting.Of(write.Place)} bytes are already queued for it ({EntitySettings.Path}.max-waiting-bytes)")
             : null);
         if (failure is null && write.NextPiece())
         {
@@ -147,7 +147,7 @@ internal sealed class WriteActor(EntityGroups groups) : UntypedActor
             ready.Dequeue();
             if (now - write.Arrival >= _settings.WriteTimeout)
             {
-                End(write, FailureOf(write, $"earlier writes took all of {EntitySettings.Path}.write-timeout"));
+                End(write, FailureOf(write, $"{EntitySettings.Path}.write-timeout elapsed while waiting for earlier writes"));
                 continue;
             }
 
@@ -207,12 +207,12 @@ internal sealed class WriteActor(EntityGroups groups) : UntypedActor
                 End(write, null);
                 break;
             case WriteFate.Invalid:
-                End(write, FailureOf(write, "its servers take the write for malformed; they may run another version"));
+                End(write, FailureOf(write, "its servers consider the write malformed; they may run a different version"));
                 break;
             default:
                 // Report a failure and never a rejection. After a rejection, the actor would continue with a stale state.
-                var conflict = $"Another incarnation of '{write.Entity}' has written: the group has its events up to "
-                    + $"{result.Highest}, and this actor knows them up to {write.After}. Start the actor again.";
+                var conflict = $"Another incarnation of '{write.Entity}' has written events: the group has them up to "
+                    + $"{result.Highest}, but this actor only up to {write.After}. Restart the actor.";
                 var isFinal = result.Fate == WriteFate.Refused && result.Highest > write.After;
                 var outcome = isFinal ? Outcome.NotDone : Outcome.Unknown;
                 End(write, new RaftPersistenceException(conflict, outcome) { IsConflict = true });

@@ -88,7 +88,7 @@ internal static class EntityCodec
                 writer.Signed(items.EndPosition);
                 break;
             default:
-                throw new ArgumentException($"{command.GetType().Name} has no bytes.", nameof(command));
+                throw new ArgumentException($"{command.GetType().Name} has no binary encoding.", nameof(command));
         }
     }
 
@@ -164,7 +164,7 @@ internal static class EntityCodec
                 WriteQuery(ref writer, read.Query);
                 break;
             default:
-                throw new ArgumentException($"{query.GetType().Name} has no bytes.", nameof(query));
+                throw new ArgumentException($"{query.GetType().Name} has no binary encoding.", nameof(query));
         }
     }
 
@@ -185,7 +185,7 @@ internal static class EntityCodec
         37 => new FindStart(reader.OptionalText(), reader.Index(), reader.Index()),
         38 => new ReadEntities(reader.Index(), reader.Int()),
         39 => new ReadStatistics(),
-        _ => throw new MalformedMessageException($"{kind} is no kind of query"),
+        _ => throw new MalformedMessageException($"{kind} is not a known kind of query"),
     };
 
     private static void WriteAnswer(ref WireWriter writer, EntityAnswer answer)
@@ -270,7 +270,7 @@ internal static class EntityCodec
                 WriteAnswer(ref writer, versioned.Result);
                 break;
             default:
-                throw new ArgumentException($"{answer.GetType().Name} has no bytes.", nameof(answer));
+                throw new ArgumentException($"{answer.GetType().Name} has no binary encoding.", nameof(answer));
         }
     }
 
@@ -296,6 +296,6 @@ internal static class EntityCodec
         75 => new EntityStatistics(reader.Index(), reader.Index(), reader.Index(), reader.Index()),
         76 => new WrittenOn(reader.Index()),
         77 => new RestoreProgress(reader.Index(), reader.Bool()),
-        _ => throw new MalformedMessageException($"{kind} is no kind of answer"),
+        _ => throw new MalformedMessageException($"{kind} is not a known kind of result"),
     };
 }

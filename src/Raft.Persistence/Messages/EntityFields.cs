@@ -142,5 +142,5 @@ internal static class EntityFields
     }
 
     public static WriteResult Result(this ref WireReader reader) =>
-        new((WriteFate)reader.Choice((byte)WriteFate.Invalid, "fate of a write"), reader.Index());
+        new((WriteFate)reader.Choice((byte)WriteFate.Invalid, "write status"), reader.Index());
 }

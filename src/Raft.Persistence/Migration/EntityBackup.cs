@@ -55,7 +55,7 @@ public static class EntityBackup
         ArgumentNullException.ThrowIfNull(group);
         if (File.Exists(file))
         {
-            throw new IOException($"{file} exists. A backup replaces no file: choose another name.");
+            throw new IOException($"{file} already exists. A backup never overwrites a file; choose another name.");
         }
 
         RefuseIfOutvoted(stateDirectory);
@@ -130,7 +130,7 @@ public static class EntityBackup
 
             if (groups.All.FirstOrDefault(one => !backups.ContainsKey(one)) is { } missing)
             {
-                throw new RaftPersistenceException($"No file has group {missing.Name}. Name one backup of each partition.");
+                throw new RaftPersistenceException($"None of the files is a backup of group {missing.Name}. Pass one backup of each partition.");
             }
 
             // Dry run: out-of-order items change nothing, but a partition that is in use refuses them. This fails before any
@@ -193,8 +193,9 @@ public static class EntityBackup
     /// </summary>
     private static EntityClient GroupOf(EntityGroups groups, SlotRange? slots, string path) =>
         groups.All.FirstOrDefault(group => group.Slots == slots) ?? throw new RaftPersistenceException(
-            $"{path} has {(slots is { } some ? $"a partition with {some.Count} of the 1,024 slots" : "a whole group")}, and "
-            + $"AddPersistence has {groups.Settings.Partitions} partitions. Set it as it was for that file.");
+            $"{path} contains {(slots is { } some ? $"a partition with {some.Count} of the 1,024 slots" : "a whole group")}, "
+            + $"but AddPersistence has {groups.Settings.Partitions} partitions. Use the number that the file was written "
+            + $"with.");
 
     private static void Open(EntityGroups groups, string path, Dictionary<EntityClient, BackupFile> backups)
     {
@@ -204,12 +205,12 @@ public static class EntityBackup
             var group = GroupOf(groups, backup.Partition?.Slots, path);
             if (backups.Values.Any(other => other.Partition?.Map != backup.Partition?.Map))
             {
-                throw new RaftPersistenceException($"{path} is from other servers than the files before it. Name one set.");
+                throw new RaftPersistenceException($"{path} is from a different deployment than the preceding files. Pass backups of one deployment only.");
             }
 
             if (!backups.TryAdd(group, backup))
             {
-                throw new RaftPersistenceException($"{path} is the second backup of group {group.Name}. Name only one.");
+                throw new RaftPersistenceException($"{path} is a second backup of group {group.Name}. Pass only one.");
             }
         }
         catch
@@ -247,7 +248,7 @@ public static class EntityBackup
         {
             if (groups.Now > deadline)
             {
-                throw new RaftPersistenceException($"{source.Path} stays empty. Take the backup from a replica that keeps up.");
+                throw new RaftPersistenceException($"{source.Path} is still empty. Take the backup from a replica that has caught up.");
             }
 
             await Task.Delay(LookInterval, cancellation).ConfigureAwait(false);
@@ -269,8 +270,8 @@ public static class EntityBackup
         if (!new StateMark(held.LastPosition, held.Changes).Reaches(own))
         {
             throw new RaftPersistenceException(
-                $"{source.Path} has changes that the group lacks, at offset {own.Position} of {held.LastPosition}. It is of "
-                + "another group, or from before a restore. Name the directory of a server that runs.");
+                $"{source.Path} has changes that the group does not have, at offset {own.Position} of {held.LastPosition}. It "
+                + $"belongs to another group, or predates a restore. Pass the directory of a running server.");
         }
     }
 
@@ -283,8 +284,8 @@ public static class EntityBackup
             if (group.Now > deadline)
             {
                 throw new RaftPersistenceException(
-                    $"{source.Path} stays behind its group, at offset {own.Position} of {held.LastPosition}. "
-                    + "Take the backup from a server that runs and keeps up.");
+                    $"{source.Path} is lagging behind its group, at offset {own.Position} of {held.LastPosition}. Take the "
+                    + $"backup from a running server that has caught up.");
             }
 
             await Task.Delay(LookInterval, cancellation).ConfigureAwait(false);

@@ -23,7 +23,7 @@ internal sealed class EntityImport(IEntitySource source, EntityClient group, str
         catch (Exception failure) when (failure is not OperationCanceledException || !cancellation.IsCancellationRequested)
         {
             throw new RaftPersistenceException(
-                $"The import stops at '{entity}'; mend the cause, and run it again. {failure.Message}", Outcome.Unknown, failure);
+                $"The import stopped at '{entity}'; fix the cause and run it again. {failure.Message}", Outcome.Unknown, failure);
         }
     }
 

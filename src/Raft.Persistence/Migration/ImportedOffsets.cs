@@ -23,8 +23,9 @@ internal static class ImportedOffsets
             {
                 throw new RaftPersistenceException(
                     $"Group {group.Name} already has {held.Entities} entities and offsets up to {held.LastPosition}, which a "
-                    + "query could not tell from the source's. Import into new servers. Or, with RunAsync, set "
-                    + $"{nameof(ImportOptions.AllowOverlappingOffsets)} and reset the offset of every projection yourself.");
+                    + $"query could not distinguish from the source's offsets. Import into new servers. Or, with RunAsync, "
+                    + $"set {nameof(ImportOptions.AllowOverlappingOffsets)} and reset the offset of every projection "
+                    + $"yourself.");
             }
         }
 

@@ -26,8 +26,8 @@ internal sealed class ProjectionCarryOver(ActorSystem application, StoredProject
         if (EpochOf(end) == 0)
         {
             throw Failure(
-                $"the group had data before the import, so its offset {TextOf(end)} cannot be told from one of the source. "
-                + "Set the projection's offset yourself, or import into a new group");
+                $"the group had data before the import, so its offset {TextOf(end)} cannot be distinguished from an offset of "
+                + $"the source. Set the projection's offset yourself, or import into a new group");
         }
 
         var state = await _group.ReadAsync<EntityState>(new ReadEntity(_id), null, cancellation).ConfigureAwait(false);
@@ -75,8 +75,8 @@ internal sealed class ProjectionCarryOver(ActorSystem application, StoredProject
         }
 
         return newest ?? throw Failure(
-            $"{nameof(projection.GetOffset)} found no offset in its newest snapshot or the events after that. Check the "
-            + "persistence id and the types. A projection that has stored no offset needs no carry-over");
+            $"{nameof(projection.GetOffset)} found no offset in its newest snapshot or in later events. Check the persistence "
+            + $"id and the types. A projection that has stored no offset needs no carry-over");
 
         void Consider(object payload, SnapshotHeader? snapshot) =>
             newest = projection.GetOffset(payload) is { } offset ? new Checkpoint(payload, offset, snapshot) : newest;
@@ -110,8 +110,8 @@ internal sealed class ProjectionCarryOver(ActorSystem application, StoredProject
         if (appended.Results[0] is { Fate: not WriteFate.Stored } result)
         {
             throw Failure(
-                $"its event {highest + 1} was not stored ({result.Fate}), and its highest number is {result.Highest}. Stop "
-                + "the projection, check the event's size, and try again");
+                $"its event {highest + 1} was not stored ({result.Fate}), and its highest sequence number is "
+                + $"{result.Highest}. Stop the projection, check the event's size, and try again");
         }
     }
 

@@ -29,7 +29,8 @@ internal sealed class SourceJournal : IEntitySource
         if (options.Queries is not (ICurrentPersistenceIdsQuery and ICurrentEventsByPersistenceIdQuery))
         {
             throw new ArgumentException(
-                $"{options.Queries} cannot list current persistence ids and their events. Use one that can.", nameof(options));
+                $"{options.Queries} does not support the CurrentPersistenceIds and CurrentEventsByPersistenceId queries. Use "
+                    + $"a read journal that does.", nameof(options));
         }
 
         var config = system.Settings.Config;
@@ -37,7 +38,7 @@ internal sealed class SourceJournal : IEntitySource
         if (config.GetConfig(bindings) is { IsEmpty: false } bound && bound.AsEnumerable().Any())
         {
             throw new ArgumentException(
-                $"{bindings} is not empty. Leave it out for the import, or each event would be adapted twice.", nameof(options));
+                $"{bindings} is not empty. Remove it for the import, or each event would be adapted twice.", nameof(options));
         }
 
         var persistence = Akka.Persistence.Persistence.Instance.Apply(system);
@@ -65,8 +66,8 @@ internal sealed class SourceJournal : IEntitySource
         if (!events.Select(static one => one.SequenceNr).SequenceEqual(envelopes.Select(static one => one.SequenceNr)))
         {
             throw new InvalidDataException(
-                $"After number {after} a replay gives {events.Count} events, and a query gives {envelopes.Count}. Stop the "
-                + $"source's writers, and set {_options.Journal}.replay-filter.mode = off.");
+                $"After sequence number {after}, a replay returned {events.Count} events but a query returned "
+                + $"{envelopes.Count}. Stop the source's writers, and set {_options.Journal}.replay-filter.mode = off.");
         }
 
         return [.. events.Zip(envelopes, (replayed, envelope) => new StoredEvent(

@@ -98,16 +98,16 @@ internal sealed class PageReader(EntityClient client, ILoggingAdapter logger, bo
         if (offset > lastPosition)
         {
             throw new RaftPersistenceException(
-                $"Offset {offset} is beyond the last one of group {client.Name}, {lastPosition}. It comes "
-                + "from another journal, or the group was restored from a backup. Build the projection again.");
+                $"Offset {offset} is beyond the last offset of group {client.Name}, {lastPosition}. It comes from another "
+                + $"journal, or the group was restored from a backup. Rebuild the projection.");
         }
 
         if (OffsetEpoch.StartOf(OffsetEpoch.Of(lastPosition)) is var first && offset > 0 && offset < first)
         {
             throw new RaftPersistenceException(
-                $"Offset {offset} is not one of group {client.Name}, whose offsets have started at {first} since its import. It "
-                + "comes from the journal that was imported. Set it to the import's LastOffset, call "
-                + "JournalImport.CarryOverAsync if the projection stores it in the journal, or build the projection again.");
+                $"Offset {offset} does not belong to group {client.Name}, whose offsets have started at {first} since its "
+                + $"import. It comes from the journal that was imported. Set it to the import's LastOffset, call "
+                + $"JournalImport.CarryOverAsync if the projection stores it in the journal, or rebuild the projection.");
         }
     }
 
@@ -124,7 +124,7 @@ internal sealed class PageReader(EntityClient client, ILoggingAdapter logger, bo
             }
             catch (RaftPersistenceException failure) when (isLive && EntityClient.IsTransient(failure))
             {
-                logger.Warning("A live query waits. {0}", failure.Message);
+                logger.Warning("A live query failed to read a page and will retry. {Reason}", failure.Message);
                 await Task.Delay(client.Settings.ResendAfter, cancellation).ConfigureAwait(false);
             }
         }
@@ -134,6 +134,6 @@ internal sealed class PageReader(EntityClient client, ILoggingAdapter logger, bo
         ? version
         : throw new RaftPersistenceException(
             $"Group {client.Name} was restored from a backup or lost its data while this query ran. Its last offset was "
-            + $"{_version.LastPosition}, and now it is {version.LastPosition}. A projection whose offset is within the restore's "
-            + "LastOffset can start again from there. Build any other projection again.");
+            + $"{_version.LastPosition}, and now it is {version.LastPosition}. A projection whose offset is within the "
+            + $"restore's LastOffset can resume from that offset. Rebuild any other projection.");
 }

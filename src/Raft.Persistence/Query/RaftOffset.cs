@@ -26,7 +26,7 @@ public sealed class RaftOffset : Offset, IEquatable<RaftOffset>
         _positions = [.. positions];
         if (_positions is [] || _positions.Min() < 0)
         {
-            throw new ArgumentException($"'{this}' is no offset; give each partition a position from 0 on.", nameof(positions));
+            throw new ArgumentException($"'{this}' is not a valid offset; specify a non-negative position for each partition.", nameof(positions));
         }
     }
 
@@ -44,7 +44,7 @@ public sealed class RaftOffset : Offset, IEquatable<RaftOffset>
 
         long PositionOf(string part) => long.TryParse(part, NumberStyles.None, CultureInfo.InvariantCulture, out var position)
             ? position
-            : throw new FormatException($"'{text}' is no offset; it must be whole numbers with commas, such as 4711,4690,0.");
+            : throw new FormatException($"'{text}' is not a valid offset; expected comma-separated integers, such as 4711,4690,0.");
     }
 
     /// <summary>

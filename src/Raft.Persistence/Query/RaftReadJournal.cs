@@ -160,8 +160,9 @@ public sealed class RaftReadJournal :
         null or NoOffset or Sequence { Value: <= 0 } => new long[_groups.All.Length],
         RaftOffset { Positions: var positions } when positions.Count == _groups.All.Length => positions,
         _ => throw new ArgumentException(
-            $"The offset '{offset}' ({offset.GetType().Name}) names no place in {_groups.All.Length} partitions; use NoOffset or "
-            + $"a {nameof(RaftOffset)} of them, or ask each by {nameof(ByPartition)}().",
+            $"The offset '{offset}' ({offset.GetType().Name}) is not valid for {_groups.All.Length} partitions; use NoOffset "
+            + $"or a {nameof(RaftOffset)} with one position per partition, or query each partition through "
+            + $"{nameof(ByPartition)}().",
             nameof(offset)),
     };
 

@@ -85,8 +85,8 @@ internal sealed class RaftSnapshotStore : UntypedActor
             if (_groups.Unstored.Has(Sender, entity, number))
             {
                 throw new RaftPersistenceException(
-                    $"The snapshot of '{entity}' has the number {number} of an event that was not stored, so it could hide "
-                    + "another incarnation's event. Save it after the next stored event.");
+                    $"The snapshot of '{entity}' has the sequence number {number} of an event that was not stored, so it "
+                    + $"could hide another incarnation's event. Save it after the next stored event.");
             }
 
             // Serialize now rather than when the request is dequeued, because many actors pass a state object that they keep
@@ -96,7 +96,7 @@ internal sealed class RaftSnapshotStore : UntypedActor
             if (_waiting.IsOver(place, bytes.Length))
             {
                 throw new RaftPersistenceException(
-                    $"The snapshot of '{entity}' has {bytes.Length} bytes, and {_waiting.Of(place)} wait already; "
+                    $"The snapshot of '{entity}' has {bytes.Length} bytes, and {_waiting.Of(place)} bytes are already queued; "
                     + $"{EntitySettings.Path}.max-waiting-bytes allows {_groups.Settings.MaxWaitingBytes}.");
             }
 

@@ -23,7 +23,8 @@ internal sealed class IncomingState(IEventStore store) : IStateMachineRestore
         if (reader.Byte() is not TransferFormat.Version and var version)
         {
             throw new InvalidDataException(
-                $"The entities come in format {version}, and this software reads {TransferFormat.Version}. Update this server.");
+                $"The entity state transfer has format {version}, but this version reads only format "
+                    + $"{TransferFormat.Version}. Upgrade this server.");
         }
 
         for (; reader.Remaining > 0; _items++)
@@ -36,7 +37,7 @@ internal sealed class IncomingState(IEventStore store) : IStateMachineRestore
     {
         if (!_hasEnded)
         {
-            throw new InvalidDataException($"The transfer of entities breaks off after {_items} items.");
+            throw new InvalidDataException($"The entity state transfer ended prematurely after {_items} items.");
         }
     }
 
@@ -60,7 +61,7 @@ internal sealed class IncomingState(IEventStore store) : IStateMachineRestore
     {
         if (_hasEnded || (_begin is null) != (item is TransferBegin) || (item is TransferEnd end && end.Items != _items))
         {
-            throw new InvalidDataException($"Item {_items} of a transfer of entities is a misplaced {item.GetType().Name}.");
+            throw new InvalidDataException($"Item {_items} of the entity state transfer is an unexpected {item.GetType().Name}.");
         }
 
         if (item is SnapshotRow snapshot)
@@ -108,7 +109,8 @@ internal sealed class IncomingState(IEventStore store) : IStateMachineRestore
         if (!_own.Reaches(begin.From) || !StateMark.Of(begin.Totals).Reaches(_own))
         {
             throw new InvalidDataException(
-                $"The changes lead from {begin.From} to {StateMark.Of(begin.Totals)}, but the entities here are at {_own}.");
+                $"The state transfer covers the changes from {begin.From} to {StateMark.Of(begin.Totals)}, but the local "
+                    + $"state is at {_own}.");
         }
     }
 }

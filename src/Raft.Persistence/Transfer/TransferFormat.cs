@@ -79,7 +79,7 @@ internal static class TransferFormat
                 writer.Index(end.Items);
                 break;
             default:
-                throw new ArgumentException($"{item.GetType().Name} is no item of a transfer.", nameof(item));
+                throw new ArgumentException($"{item.GetType().Name} is not a state transfer item.", nameof(item));
         }
     }
 
@@ -106,6 +106,6 @@ internal static class TransferFormat
         4 => new PartRow(reader.Index(), reader.Index(), reader.Int(), reader.Bytes()),
         5 => new EventRow(reader.Index(), reader.Index(), reader.Index(), reader.Int(), reader.Text(), reader.Event()),
         6 => new TransferEnd(reader.Index()),
-        var kind => throw new MalformedMessageException($"{kind} is no kind of item in a transfer of entities"),
+        var kind => throw new MalformedMessageException($"{kind} is not a known item type in an entity state transfer"),
     };
 }

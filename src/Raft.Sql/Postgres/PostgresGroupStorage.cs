@@ -84,9 +84,8 @@ internal sealed class PostgresGroupStorage : GroupStorage
             if (error is DbException or SocketException or TimeoutException or IOException)
             {
                 throw new RaftConfigurationException(
-                    $"raft.storage.connection-string: {place}: {error.Message.TrimEnd('.')}; "
-                    + "check that the server runs, that the connection "
-                    + "string names it, and that the user may create tables there",
+                    $"raft.storage.connection-string: {place}: {error.Message.TrimEnd('.')}; check that the database server "
+                    + $"is running, that the connection string is correct, and that the user may create tables there",
                     error);
             }
 
@@ -151,7 +150,7 @@ internal sealed class PostgresGroupStorage : GroupStorage
             Default("Command Timeout", 10);
             Default("Timeout", 5);
             RaftSettings.Check(
-                !string.IsNullOrEmpty(builder.Host), "raft.storage.connection-string", "…", "must name the Host");
+                !string.IsNullOrEmpty(builder.Host), "raft.storage.connection-string", "…", "must specify the Host");
             return builder;
 
             void Default(string keyword, object value)
@@ -167,8 +166,8 @@ internal sealed class PostgresGroupStorage : GroupStorage
         {
             // The connection string is omitted from the message because it may contain a password.
             throw new RaftConfigurationException(
-                $"raft.storage.connection-string: {error.Message}; "
-                + "write it as in Host=db;Database=raft;Username=raft;Password=secret",
+                $"raft.storage.connection-string: {error.Message}; use the form "
+                + $"Host=db;Database=raft;Username=raft;Password=secret",
                 error);
         }
     }
@@ -212,7 +211,7 @@ internal sealed class PostgresGroupStorage : GroupStorage
         if (reader.GetBoolean(2))
         {
             throw new RaftConfigurationException(
-                $"raft.storage.connection-string: {place} is a standby, which takes no writes; name the primary");
+                $"raft.storage.connection-string: {place} is a read-only standby; connect to the primary");
         }
 
         void Require(string setting, bool holds)

@@ -108,7 +108,7 @@ internal sealed class SqliteDatabase
     }
 
     private RaftConfigurationException Unusable(SqliteException error) => new(
-        $"{File} cannot be used ({error.Message}); it must be a SQLite file of ours that this process may write to, on a local "
-        + "disk with free space (raft.storage.directory)",
+        $"{File} cannot be used ({error.Message}); it must be a SQLite file created by this library, writable by this "
+        + $"process, and on a local disk with free space (raft.storage.directory)",
         error);
 }

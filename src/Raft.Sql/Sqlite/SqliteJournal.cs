@@ -9,7 +9,7 @@ namespace Raft.Sql.Sqlite;
 /// <summary>A Raft journal stored in a SQLite file and accessed through Akka.Persistence.Sql.</summary>
 internal sealed class SqliteJournal : IJournalFiles
 {
-    private const string Advice = ": restore it, or remove this server's data and let it join anew";
+    private const string Advice = ": restore it, or remove this server's data and let it rejoin the group";
 
     private readonly string _directory;
     private readonly string _persistenceId;

@@ -20,7 +20,7 @@ internal static class SqliteJournalCheck
     {
         var log = file + "-wal";
         return !File.Exists(file) && File.Exists(log) && new FileInfo(log).Length > 0
-            ? $"{log} is there without {file}"
+            ? $"{log} exists, but {file} is missing"
             : WriteAheadLogCheck.Problem(log);
     }
 
@@ -49,13 +49,13 @@ internal static class SqliteJournalCheck
                 last = LastSequenceNr(connection, persistenceId);
                 if (Scalar<long>(connection, DeletedInBetween, persistenceId) is > 0 and var row)
                 {
-                    return $"{place} is damaged: event {row} is marked as deleted, and an earlier one is not";
+                    return $"{place} is damaged: event {row} is marked as deleted, but an earlier one is not";
                 }
             }
             else if (Scalar<string>(connection, "SELECT MIN(name) FROM sqlite_master") is { } other)
             {
-                return $"{place} has no table {JournalTable.Name}, and has {other.ReplaceLineEndings(" ")}: "
-                    + "it is damaged, or another file";
+                return $"{place} has no table {JournalTable.Name}, but contains {other.ReplaceLineEndings(" ")}: it is "
+                    + $"damaged, or it is not a journal";
             }
 
             return last < confirmed ? ConfirmedMark.Lost(place, last, confirmed) : null;

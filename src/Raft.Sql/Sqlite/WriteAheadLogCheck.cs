@@ -47,7 +47,7 @@ internal static class WriteAheadLogCheck
         {
             // SQLite fsyncs the header before it writes the first frame.
             return file.Length > HeaderBytes
-                ? "its header is damaged, so that SQLite would drop all that was committed since the file was begun"
+                ? "its header is damaged, so SQLite would discard every transaction committed to it"
                 : null;
         }
 

@@ -51,7 +51,7 @@ internal sealed class WriteAheadLogInterceptor(string? schema) : ConnectionInter
     {
         if (_isGone && schema is null)
         {
-            throw Gone(connection, "the server stays out until it is stopped, the file is back, and it is started again");
+            throw Gone(connection, "the server stays unavailable until you stop it, restore the file, and start it again");
         }
     }
 
@@ -64,8 +64,8 @@ internal sealed class WriteAheadLogInterceptor(string? schema) : ConnectionInter
             throw Gone(
                 connection,
                 schema is null
-                    ? "nothing is written to it any more"
-                    : "the server goes on with a new file, which has no snapshot yet");
+                    ? "all further writes are rejected"
+                    : "the server continues with a new file, which has no snapshot yet");
         }
 
         Prepare(connection);
@@ -78,7 +78,7 @@ internal sealed class WriteAheadLogInterceptor(string? schema) : ConnectionInter
     }
 
     private static IOException Gone(DbConnection connection, string what) =>
-        new($"{connection.DataSource} was deleted, moved or replaced while this server runs: {what}");
+        new($"{connection.DataSource} was deleted, moved or replaced while this server was running: {what}");
 
     /// <summary>Sets the durability pragmas and verifies that they took effect.</summary>
     /// <exception cref="RaftConfigurationException">The database did not accept the pragmas.</exception>
@@ -99,9 +99,9 @@ internal sealed class WriteAheadLogInterceptor(string? schema) : ConnectionInter
         if (mode != "wal" || synchronous != SynchronousFull)
         {
             throw new RaftConfigurationException(
-                $"{connection.DataSource}: SQLite keeps journal_mode={mode} and synchronous={synchronous}, "
-                + "and a Raft journal needs wal and 2 (FULL), or an acknowledged write could be lost; "
-                + "let raft.storage.directory name a directory of a local disk");
+                $"{connection.DataSource}: SQLite reports journal_mode={mode} and synchronous={synchronous}, but a Raft "
+                + $"journal needs wal and 2 (FULL), or an acknowledged write could be lost; set raft.storage.directory to a "
+                + $"directory on a local disk");
         }
     }
 }

@@ -24,7 +24,7 @@ internal sealed record Flaw(
         thrown.Index == 0 ? "At the beginning" : $"At {NameOf(commands, thrown.Index)}",
         [$"threw {thrown.Message}"],
         thrown.IsFromApply
-            ? "Every server would stop at this command. Answer a command that you cannot take."
+            ? "Every server would stop at this command. To reject a command, return an error result instead."
             : "A server that cannot write or read its snapshots never compacts its log, or cannot start.",
         thrown.InnerException);
 

@@ -99,7 +99,8 @@ internal sealed class ObjectForms
             if (now.TryGetValue(member.Name, out var number) && number != member.Value.GetDecimal())
             {
                 yield return
-                    $"{name}.{member.Name} was {member.Value} and is {number}: numbers are stored, so give it the old one";
+                    $"{name}.{member.Name} changed from {member.Value} to {number}: enums are stored as numbers, so restore "
+                        + $"the old value";
             }
         }
     }

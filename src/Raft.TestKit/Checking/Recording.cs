@@ -72,8 +72,8 @@ internal sealed class Recording(string file, Func<IStateMachine> factory, IReadO
                 otherFormat ??= new Flaw(
                     "its results equal the recording, but its state cannot be compared",
                     $"After {LastCommand}",
-                    [$"the format is {ValueText.Of(replayed.State?.Format)}, recorded was {ValueText.Of(format)}"],
-                    $"{origins}\nIf the state has a new shape on purpose, delete the file to record it again.");
+                    [$"the format is {ValueText.Of(replayed.State?.Format)}, but {ValueText.Of(format)} was recorded"],
+                    $"{origins}\nIf the format was changed intentionally, delete the file to record it again.");
             }
         }
 
@@ -87,12 +87,12 @@ internal sealed class Recording(string file, Func<IStateMachine> factory, IReadO
         if (replayed.Result != recorded.Result)
         {
             var (now, before) = TextDifference.Between(replayed.Result, recorded.Result);
-            yield return $"the result is {now}, recorded was {before}";
+            yield return $"the result is {now}, but {before} was recorded";
         }
 
         if (replayed.State?.Format == recorded.State?.Format && replayed.State != recorded.State)
         {
-            yield return $"the state's hash is {replayed.State!.Hash}, recorded was {recorded.State!.Hash}";
+            yield return $"the state's hash is {replayed.State!.Hash}, but {recorded.State!.Hash} was recorded";
         }
     }
 
@@ -136,10 +136,10 @@ internal sealed class Recording(string file, Func<IStateMachine> factory, IReadO
         catch (Exception error) when (error is JsonException or PayloadException)
         {
             return new Flaw(
-                $"{file} is no recording that this build can read",
+                $"{file} is not a recording that this build can read",
                 $"After {_applied.Count} commands",
                 [error.Message],
-                "Give Replay a file of its own, and a command of each type that was recorded.",
+                "Use a separate file for Replay, and pass a command of each type that was recorded.",
                 error);
         }
     }

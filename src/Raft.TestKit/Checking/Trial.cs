@@ -56,12 +56,12 @@ internal sealed class Trial(Subject subject, Func<object, string> describe)
             {
                 var (one, other) = TextDifference.Between(Seen.Answers[place], answers[place]);
                 return IsNotDeterministic(
-                    $"At {Flaw.NameOf(names.Value, place + 1)}", [$"answered {one} on one, {other} on the other"]);
+                    $"At {Flaw.NameOf(names.Value, place + 1)}", [$"returned {one} on one instance, {other} on the other"]);
             }
         }
 
         var differences = Seen.End.Against(
-            end, subject.ComparesSnapshots, static (what, one, other) => $"{what}: {one} on one, {other} on the other");
+            end, subject.ComparesSnapshots, static (what, one, other) => $"{what}: {one} on one instance, {other} on the other");
         return differences.Count == 0 ? null : IsNotDeterministic("After the last command", differences);
     }
 
@@ -78,10 +78,10 @@ internal sealed class Trial(Subject subject, Func<object, string> describe)
                 var (one, other) = TextDifference.Between(answer, Seen.Answers[index - 1]);
                 var here = $"At {Flaw.NameOf(names.Value, index)}";
                 return restoredAt == 0
-                    ? IsNotDeterministic(here, [$"answered {one} on one, {other} on the other"])
+                    ? IsNotDeterministic(here, [$"returned {one} on one instance, {other} on the other"])
                     : Forgets(
                         $"{here}, after restoring the snapshot of {Flaw.NameOf(names.Value, restoredAt)}",
-                        [$"answered {one}, not {other}"]);
+                        [$"returned {one}, not {other}"]);
             }
 
             if (index == commands.Count || random.Next(commands.Count) < MostSnapshots)
@@ -170,11 +170,11 @@ internal sealed class Trial(Subject subject, Func<object, string> describe)
         {
             return new Flaw(
                 "its snapshot changes while it is read",
-                $"The snapshot of {here} was read twice, alone and beside later commands",
+                $"The snapshot of {here} was read twice: once on its own, and once while later commands were applied",
                 shown,
                 """
-                Commands go on while a snapshot is read.
-                Copy in TakeSnapshot what they may change, or use immutable collections.
+                Commands continue to be applied while a snapshot is read.
+                In TakeSnapshot, copy whatever they may change, or use immutable collections.
                 """);
         }
 
@@ -183,10 +183,10 @@ internal sealed class Trial(Subject subject, Func<object, string> describe)
         if (Differences(untouched, instance.Look(last)) is [_, ..] changed)
         {
             return new Flaw(
-                "a restore that is given up changes its state",
+                "an abandoned restore changes its state",
                 $"The snapshot of {here} was added and then disposed without Complete",
                 changed,
-                "Only IStateMachineRestore.Complete may change the state. Gather it aside until then.");
+                "Only IStateMachineRestore.Complete may change the state. Buffer the restored data until then.");
         }
 
         fresh.Restore(blocks, index);
@@ -198,7 +198,7 @@ internal sealed class Trial(Subject subject, Func<object, string> describe)
         instance.Restore(blocks, index);
         return Differences(before, instance.Look(index)) is [_, ..] left
             ? new Flaw(
-                "a restore leaves something of the old state",
+                "a restore keeps part of the old state",
                 $"After restoring the snapshot of {here} over a later state",
                 left,
                 "IStateMachineRestore.Complete must replace the whole state, not add to it.")
@@ -206,22 +206,22 @@ internal sealed class Trial(Subject subject, Func<object, string> describe)
     }
 
     private static Flaw IsNotDeterministic(string place, IReadOnlyList<string> what) => new(
-        "it is not deterministic: two instances that got the same commands differ",
+        "it is not deterministic: two instances that applied the same commands differ",
         place,
         what,
         """
-        The second ran a little later, in another thread and culture, and got the commands in batches.
-        Apply may use the command and the state alone: no clock (use Command.Timestamp or LogTime), no Random, no Guid.NewGuid,
-        no culture, no order of a HashSet or Dictionary.
+        The second instance ran slightly later, on another thread with another culture, and received the commands in batches.
+        Apply may depend only on the command and the state: no clock (use Command.Timestamp or LogTime), no Random,
+        no Guid.NewGuid, no culture, no order of a HashSet or Dictionary.
         """);
 
     private static Flaw Forgets(string place, IReadOnlyList<string> what) => new(
-        "its snapshot does not hold its whole state",
+        "its snapshot does not contain its whole state",
         place,
         what,
         """
-        The snapshot forgets it, or the restore does not read it.
-        If the state does not depend on a field (a cache, a counter for people), name it in IgnoredFields.
+        The snapshot omits this value, or the restore does not read it.
+        If a field is not part of the state (a cache, a diagnostic counter), list it in IgnoredFields.
         """);
 
     private IReadOnlyList<string> Differences(Sight expected, Sight found) => expected.Against(

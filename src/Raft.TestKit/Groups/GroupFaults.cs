@@ -88,12 +88,12 @@ internal sealed class GroupFaults
                 Later(duration, () => _group.Start(server));
                 break;
             case 1:
-                Note($"{server.Id} is cut off", duration);
+                Note($"{server.Id} is isolated", duration);
                 _group.Isolate(server);
                 Later(duration, () => _group.Reconnect(server));
                 break;
             case 2 when server.IsUp:
-                Note($"{server.Id} stands still", duration);
+                Note($"{server.Id} is paused", duration);
                 server.Life!.PausedUntil = until;
                 break;
             case 3:

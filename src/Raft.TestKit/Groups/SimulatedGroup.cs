@@ -161,7 +161,7 @@ internal sealed class SimulatedGroup
 
     private string CreateStateDirectory(SimulatedServer server) => _plan.StateDirectory() is { } root
         ? Directory.CreateDirectory(Path.Combine(root, server.Id.Value)).FullName
-        : throw new InvalidOperationException("a state on disk needs a directory; set RaftTestGroup.StateDirectory");
+        : throw new InvalidOperationException("a durable state machine needs a directory; set RaftTestGroup.StateDirectory");
 
     private void DeleteStateDirectory(SimulatedServer server) => Directory.Delete(CreateStateDirectory(server), recursive: true);
 

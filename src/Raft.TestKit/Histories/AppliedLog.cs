@@ -51,7 +51,7 @@ internal sealed class AppliedLog(Func<object, string> describe)
                 "Apply must not throw",
                 $"At {entries} ({string.Join("; ", texts)})",
                 [$"{server} threw {thrown.GetType().Name}: {thrown.Message}"],
-                "Every server would stop at this command. Answer a command that you cannot take.",
+                "Every server would stop at this command. To reject a command, return an error result instead.",
                 thrown));
             throw;
         }
@@ -87,8 +87,9 @@ internal sealed class AppliedLog(Func<object, string> describe)
         Report(new Flaw(
             "its replicas differ",
             $"At entry {entry.Index} ({entry.Text})",
-            [$"{first.Server} answered {one}, {entry.Server} answered {other}"],
-            "Apply is not deterministic, or a snapshot does not hold the whole state. StateMachineCheck says which."));
+            [$"{first.Server} returned {one}, {entry.Server} returned {other}"],
+            "Apply is not deterministic, or a snapshot does not contain the whole state. Run StateMachineCheck to find out "
+                + "which."));
     }
 }
 

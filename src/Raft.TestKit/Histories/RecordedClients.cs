@@ -91,7 +91,7 @@ internal sealed class RecordedClients
             if (answer is RaftFailure { IsPermanent: true } and not StateMachineFailed)
             {
                 _log.Report(new Flaw(
-                    "the group refuses what it is asked", $"At {_log.Describe(asked)}", [((RaftFailure)answer).Message],
+                    "the group permanently refuses a request", $"At {_log.Describe(asked)}", [((RaftFailure)answer).Message],
                     "A real group would refuse it too."));
             }
 
@@ -103,8 +103,8 @@ internal sealed class RecordedClients
             _log.Report(new Flaw(
                 "the history is not linearizable",
                 $"At entry {told.Index} ({told.Text})",
-                [$"entry {earliest} was answered before this one was sent"],
-                "This is a bug of RaftAkka and not of your state machine. Please report it."));
+                [$"entry {earliest} had completed before this request was sent"],
+                "This is a bug in RaftAkka, not in your state machine. Please report it."));
         }
 
         _latest = Math.Max(_latest, told.Index);

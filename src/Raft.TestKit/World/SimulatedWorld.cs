@@ -58,7 +58,7 @@ internal sealed class SimulatedWorld
     }
 
     /// <summary>The world that is being constructed or is running on this thread.</summary>
-    public static SimulatedWorld Current => _current ?? throw new InvalidOperationException("no world runs on this thread");
+    public static SimulatedWorld Current => _current ?? throw new InvalidOperationException("no simulated world is running on this thread");
 
     public ulong Seed { get; }
 
@@ -225,7 +225,7 @@ internal sealed class SimulatedWorld
         if (_events.Count > MostEvents)
         {
             throw new InvalidOperationException(
-                $"after {Steps} steps, at {Elapsed}, {_events.Count} messages and timers are under way: a storm of them");
+                $"message storm: after {Steps} steps, at {Elapsed}, {_events.Count} messages and timers are pending");
         }
 
         FireWhatIsDue();
@@ -321,7 +321,7 @@ internal sealed class SimulatedWorld
         if (Environment.CurrentManagedThreadId != _thread)
         {
             throw new InvalidOperationException(
-                "another thread reaches into the simulated world: it would no longer be deterministic");
+                "the simulated world was accessed from another thread, which would make it nondeterministic");
         }
     }
 

@@ -86,7 +86,7 @@ internal static class CompareCommand
                     var run = await RunAsync(side, workload, directory, warmUp, seconds, comparison);
                     for (var attempt = 1; attempt < Attempts && IsLeaderLost(run); attempt++)
                     {
-                        Progress($"round {round} of {rounds}, {workload.Name}, {side.Name}: {run.Summary}; again");
+                        Progress($"round {round} of {rounds}, {workload.Name}, {side.Name}: {run.Summary}; retrying");
                         run = await RunAsync(side, workload, directory, warmUp, seconds, comparison);
                     }
 

@@ -45,6 +45,6 @@ internal sealed record ComparedWorkload(string Key, string Name, int Clients, in
             .OrderBy(static workload => workload.Clients),
         _ => Usual.Concat(Further).FirstOrDefault(workload => workload.Key == key) is { } workload
             ? [workload]
-            : throw new UsageException($"--workloads {key}: use some of {string.Join(",", Keys)}"),
+            : throw new UsageException($"--workloads {key}: use one or more of {string.Join(",", Keys)}"),
     };
 }

@@ -52,15 +52,15 @@ internal static class RestCommand
         if (woken.Count > 0)
         {
             Console.WriteLine(
-                $"the first command to {woken.Count} resting group(s): {Comparison.Median(woken):0.0} ms in the median, "
-                + $"{woken.Max():0.0} at most");
+                $"the first command to {woken.Count} quiescent group(s): median {Comparison.Median(woken):0.0} ms, maximum "
+                + $"{woken.Max():0.0}");
         }
 
         var victim = led.Index().MaxBy(static server => server.Item);
         clock.Restart();
         processes.Kill(victim.Index);
         await AwaitLeadersAsync(processes, groups, every: TimeSpan.FromMilliseconds(100));
-        Console.WriteLine($"kill -9 of the leader of {victim.Item}: all have a leader after {clock.Elapsed.TotalSeconds:0.00} s");
+        Console.WriteLine($"kill -9 of the leader of {victim.Item} group(s): all have a leader after {clock.Elapsed.TotalSeconds:0.00} s");
         await ShowUseAsync(processes, time);
     }
 
@@ -91,7 +91,7 @@ internal static class RestCommand
             // Read the resident memory first, because measuring the heap forces a garbage collection.
             var resident = node.WorkingSet / MiB;
             var (resting, heap) = ((await NumbersAsync(node, "groups"))[1], (await NumbersAsync(node, "memory"))[0]);
-            Console.WriteLine($"  {resident:0} MiB resident, {heap:0} on the heap; {resting} rest");
+            Console.WriteLine($"  {resident:0} MiB resident, {heap:0} on the heap; {resting} groups quiescent");
         }
     }
 

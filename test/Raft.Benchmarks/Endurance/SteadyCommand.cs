@@ -28,7 +28,7 @@ internal static class SteadyCommand
         foreach (var side in sides.Where(side => side.Name.Contains(line.Text("only", ""), StringComparison.OrdinalIgnoreCase)))
         {
             Console.WriteLine(
-                $"{side.Name}: {Clients} clients for {minutes} minutes beside {hogs} threads that compute without a pause");
+                $"{side.Name}: {Clients} clients for {minutes} minutes alongside {hogs} busy-spinning threads");
             await RunAsync(side, line.Directory("steady"), minutes, hogs);
         }
 

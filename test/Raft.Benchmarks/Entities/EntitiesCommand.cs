@@ -47,14 +47,14 @@ internal static class EntitiesCommand
             Print($"{count} writing: events/s", pairs, static run => run.Result.OperationsPerSecond, "N0");
             Print("p50, ms", pairs, static run => run.Result.P50, "N2");
             Print("p99, ms", pairs, static run => run.Result.P99, "N2");
-            Print("processor per event, us", pairs, static run => run.Processor.TotalMicroseconds / run.Result.Operations, "N0");
+            Print("CPU time per event, us", pairs, static run => run.Processor.TotalMicroseconds / run.Result.Operations, "N0");
         }
 
         var recoveries = await InTurnAsync((side, _) => side.RecoverAsync(most, events));
         Print($"recovery of {most} with {events} events: events/s", recoveries, time => most * events / time.TotalSeconds, "N0");
         if (await ours.LeaderAsync() != leader)
         {
-            Console.WriteLine("\nThe leader has changed meanwhile: run it again.");
+            Console.WriteLine("\nThe leader changed during the benchmark: run it again.");
             return 1;
         }
 

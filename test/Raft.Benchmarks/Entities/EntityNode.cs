@@ -61,7 +61,7 @@ internal sealed class EntityNode(ActorSystem system)
         ["position"] => $"{await OwnPositionAsync()}",
         ["memory"] => $"{Environment.WorkingSet >> 20} MiB (peak {Process.GetCurrentProcess().PeakWorkingSet64 >> 20} MiB, "
             + $"live objects {GC.GetTotalMemory(forceFullCollection: true) >> 20} MiB)",
-        _ => throw new UsageException($"entity-node: '{words[0]}' is no command"),
+        _ => throw new UsageException($"entity-node: unknown command '{words[0]}'"),
     };
 
     private async Task<string> RoleAsync() =>
@@ -101,7 +101,7 @@ internal sealed class EntityNode(ActorSystem system)
             var appended = await group.ApplyAsync<EventsAppended>(new AppendEvents([.. writes]), null, stop);
             latencies[place] = appended.Results.All(static result => result.Fate == WriteFate.Stored)
                 ? (clock.Elapsed - begun).TotalMilliseconds
-                : throw new InvalidOperationException("the group has refused a write");
+                : throw new InvalidOperationException("the group refused a write");
         });
         return WorkloadResult.Of(latencies, 0, clock.Elapsed.TotalSeconds) with { Operations = entities };
     }

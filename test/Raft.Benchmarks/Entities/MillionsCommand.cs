@@ -32,7 +32,7 @@ internal static class MillionsCommand
         await AwaitAllEventsAsync(group[follower]);
         await RestartAsync("After kill -9", losesDisk: false);
         await RestartAsync("With an empty disk", losesDisk: true);
-        Console.WriteLine($"\nThe memory of the leader, which also made the load: {await leader.AskAsync("memory")}.");
+        Console.WriteLine($"\nThe memory of the leader, which also generated the load: {await leader.AskAsync("memory")}.");
         return 0;
 
         string Files() =>

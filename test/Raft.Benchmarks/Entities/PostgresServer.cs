@@ -29,7 +29,7 @@ internal sealed class PostgresServer : IDisposable
     public PostgresServer(string directory)
     {
         var version = (Directory.Exists(Versions) ? Directory.GetDirectories(Versions).Max() : null)
-            ?? throw new UsageException($"No PostgreSQL is below {Versions}: apt-get install postgresql");
+            ?? throw new UsageException($"PostgreSQL was not found in {Versions}: apt-get install postgresql");
         var port = ProcessGroup.FreePorts(1)[0];
         _directory = Directory.CreateDirectory(directory).FullName;
         string[] command = ["bash", "-c", Script, "bash", Path.Combine(version, "bin"), _directory, $"{port}"];

@@ -132,7 +132,7 @@ internal static class FailoverCommand
             }
         }
 
-        throw new TimeoutException($"nothing was committed within {Longest.TotalSeconds:0} s of the leader's end");
+        throw new TimeoutException($"nothing was committed within {Longest.TotalSeconds:0} s of killing the leader");
     }
 
     /// <summary>Waits until a restarted server has caught up with the leader.</summary>

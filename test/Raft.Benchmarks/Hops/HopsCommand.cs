@@ -17,7 +17,7 @@ internal static class HopsCommand
     {
         var line = new CommandOptions("hops", options, "seconds", "journal", "directory");
         var seconds = (int)line.Number("seconds", 5);
-        Console.WriteLine($"one Apply of {Bytes} B, step by step; each step by itself, in this process");
+        Console.WriteLine($"one Apply of {Bytes} B, step by step; each step measured in isolation, in this process");
         Console.WriteLine($"{"step",-66}{"us",9}{"B allocated",13}");
         foreach (var step in await StepsOfAnApply.MeasureAsync(Bytes))
         {
@@ -34,13 +34,12 @@ internal static class HopsCommand
             await leader.AskAsync($"round-trip {group.AddressOf(group.IndexOf(follower))} {Bytes} {seconds}"));
         var append = WorkloadResult.Decode(
             await leader.AskAsync($"append {Path.Combine(group.DirectoryOf(0), "floor")} {Bytes} {seconds}"));
-        Print("Akka.Remote: a message there and back, median", roundTrip.P50 * 1000, null);
+        Print("Akka.Remote: message round trip, median", roundTrip.P50 * 1000, null);
         Print("append to a file and fdatasync, median", append.P50 * 1000, null);
 
         Console.WriteLine();
         Console.WriteLine(
-            $"{"a command as a whole, three processes",-66}{"p50 us",9}{"commands/s",13}{"leader us",11}"
-                + $"{"leader B",10}{"follower us",13}{"follower B",12}");
+            $"{"end-to-end cost of a command, three processes",-66}{"p50 us",9}{"commands/s",13}{"leader us",11}{"leader B",10}{"follower us",13}{"follower B",12}");
         foreach (var clients in (int[])[1, 64])
         {
             await leader.AskAsync($"mixed {clients} {Bytes} 0 0 {seconds}");

@@ -32,10 +32,10 @@ internal static class StepsOfAnApply
         {
             await HopAsync(system, "mailbox: client to node, node to replicator (one hop)", ""),
             Measure($"command: encode", Encode(bytes)),
-            Measure($"intake: room, accept, commit, let go", Intake(system, bytes)),
-            Measure($"log: append one entry and show it", LogAppend(bytes)),
+            Measure($"admission: check capacity, accept, commit, release", Intake(system, bytes)),
+            Measure($"log: append one entry and publish a view", LogAppend(bytes)),
             Measure($"log: slice of {Batch} entries for a replicator", Slice(bytes)),
-            Measure($"journal queue: gather one entry, begin, complete", Queue(bytes)),
+            Measure($"journal queue: add one entry, begin, complete", Queue(bytes)),
             Measure(
                 $"serializer: journal event of one entry, write",
                 Write(Serializer(system), new EntriesAppended(SampleEntries.Of(1, bytes)))),
@@ -54,9 +54,9 @@ internal static class StepsOfAnApply
             Measure(
                 $"serializer: AppendEntries of {Batch} entries, read",
                 Read(Serializer(system), SampleEntries.Append(SampleEntries.Of(Batch, bytes)))),
-            Measure($"quorum: count an answer", Quorum()),
+            Measure($"quorum: count a response", Quorum()),
             await HopAsync(
-                system, "mailbox: node to state machine, on a thread of its own, or back", "raft.state-machine-dispatcher"),
+                system, "mailbox: node to state machine on a dedicated thread, or back", "raft.state-machine-dispatcher"),
         };
         await system.Terminate();
         return steps;

@@ -27,7 +27,7 @@ internal static class MetricsCommand
         var turns = line.Number("turns", 40);
         if (turns < 4)
         {
-            throw new UsageException($"--turns {turns}: use 4 or more, so that one with a listener has two neighbours");
+            throw new UsageException($"--turns {turns}: use 4 or more, so that a turn with a listener lies between two turns without one");
         }
 
         Console.WriteLine(
@@ -45,8 +45,8 @@ internal static class MetricsCommand
                 rates.Where(rate => rate.IsListened == isListened).Select(static rate => rate.PerSecond));
             Console.WriteLine(string.Create(
                 CultureInfo.InvariantCulture,
-                $"{clients,4} outstanding: {Median(true):0}/s with a listener, {Median(false):0}/s without; "
-                    + $"ratio of neighbours {Comparison.Median(ratios):0.000}"));
+                $"{clients,4} outstanding: {Median(true):0}/s with a listener, {Median(false):0}/s without; ratio to adjacent "
+                    + $"turns {Comparison.Median(ratios):0.000}"));
         }
 
         return 0;

@@ -60,7 +60,7 @@ internal sealed class PartitionsCommand(CommandOptions line)
             }
         }
 
-        throw new TimeoutException($"the leaders are not {(mustBeEven ? "even" : "elected")} after {Patience}");
+        throw new TimeoutException($"the leaders were not {(mustBeEven ? "even" : "elected")} after {Patience}");
     }
 
     private static string Counts(string[][] led) => string.Join('+', led.Select(static ids => ids.Length));
@@ -81,13 +81,13 @@ internal sealed class PartitionsCommand(CommandOptions line)
     private async Task AgainstOneGroupAsync(SlowSync? disk)
     {
         var runs = await CompareAsync(
-            disk is null ? "The disk as it is" : $"{SlowSync.Milliseconds} ms for a sync",
+            disk is null ? "Disk at full speed" : $"{SlowSync.Milliseconds} ms per fsync",
             [Place.AtLeaders, Place.Anywhere],
             new("8 partitions", 8, () => new PartitionProcesses(_directory, Servers, 8, _hocon, disk)),
             new("one group", 1, () => new PartitionProcesses(_directory, Servers, 0, _hocon, disk)));
         if (disk is not null && runs.Exists(static run => run.Median < SlowSync.Milliseconds))
         {
-            throw new InvalidOperationException("commands were faster than a sync, so the preloaded library had no effect");
+            throw new InvalidOperationException("commands were faster than an fsync, so the preloaded library had no effect");
         }
     }
 
@@ -151,7 +151,7 @@ internal sealed class PartitionsCommand(CommandOptions line)
     {
         const int Count = 16;
         using var group = new PartitionProcesses(_directory, servers: 5, Count, _hocon);
-        Console.WriteLine($"\nkill -9 of the server with the most leaders; {Count} partitions at rest, {group.Count} processes");
+        Console.WriteLine($"\nkill -9 of the server with the most leaders; {Count} quiescent partitions, {group.Count} processes");
         group.StartAll();
         var led = await LeadersAsync(group, Count, mustBeEven: true);
         for (var round = 0; round < _rounds; round++)
@@ -160,11 +160,11 @@ internal sealed class PartitionsCommand(CommandOptions line)
             var clock = Stopwatch.StartNew();
             group.Kill(victim);
             var rest = await LeadersAsync(group, Count);
-            Console.WriteLine($"{Counts(led)}: taken over {clock.Elapsed.TotalSeconds:0.00} s after the kill of n{victim + 1}");
+            Console.WriteLine($"{Counts(led)}: failover completed {clock.Elapsed.TotalSeconds:0.00} s after n{victim + 1} was killed");
             clock.Restart();
             group.Start(victim);
             led = await LeadersAsync(group, Count, mustBeEven: true);
-            Console.WriteLine($"{Counts(rest)}: even {clock.Elapsed.TotalSeconds:0.0} s after its start, as {Counts(led)}");
+            Console.WriteLine($"{Counts(rest)}: rebalanced to {Counts(led)} {clock.Elapsed.TotalSeconds:0.0} s after the server restarted");
         }
     }
 

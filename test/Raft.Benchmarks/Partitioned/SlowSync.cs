@@ -41,7 +41,7 @@ internal sealed class SlowSync : IDisposable
         compiler.WaitForExit();
         if (compiler.ExitCode != 0)
         {
-            throw new InvalidOperationException("cc cannot build the library that slows syncs down; see its error output");
+            throw new InvalidOperationException("cc failed to build the library that slows down fsync; see its error output");
         }
     }
 

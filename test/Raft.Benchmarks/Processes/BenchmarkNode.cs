@@ -208,7 +208,7 @@ internal sealed class BenchmarkNode
                 var answer = await _raft.Ask<object>(_filled.Put(key, bytes), LongTime);
                 if (answer is not Applied)
                 {
-                    throw new InvalidOperationException($"key {key} was not written: {answer}");
+                    throw new InvalidOperationException($"failed to write key {key}: {answer}");
                 }
             }
 
@@ -292,7 +292,7 @@ internal sealed class BenchmarkNode
         }
 
         var random = new Random(client);
-        var keys = _filled ?? throw new InvalidOperationException("the key-value store is to be filled first");
+        var keys = _filled ?? throw new InvalidOperationException("the key-value store must be filled first");
         // Write to a separate, bounded key range, so that the measured state keeps its size.
         return () => keys.Put(keys.Keys + random.Next(OwnKeys), bytes);
     }

@@ -16,7 +16,7 @@ internal sealed class CommandOptions
             _values[options[i].TrimStart('-')] = isKnown && i + 1 < options.Length
                 ? options[i + 1]
                 : throw new UsageException(
-                    $"{command}: '{options[i]}' is not an option with its value; use "
+                    $"{command}: option '{options[i]}' is unknown or has no value; use "
                         + $"{string.Join(", ", names.Select(static name => $"--{name} X"))}");
         }
     }

@@ -47,7 +47,7 @@ internal sealed class NodeProcess : IDisposable
         }
         catch (IOException closed)
         {
-            throw new InvalidOperationException("a server's process has ended; see its error output", closed);
+            throw new InvalidOperationException("a server process has exited; see its error output", closed);
         }
 
         if (await _process.StandardOutput.ReadLineAsync().WaitAsync(patience ?? Patience) is { } answer)
@@ -56,7 +56,7 @@ internal sealed class NodeProcess : IDisposable
         }
 
         await _process.WaitForExitAsync();
-        throw new InvalidOperationException($"a server's process ended with exit code {_process.ExitCode}; see its error output");
+        throw new InvalidOperationException($"a server process exited with code {_process.ExitCode}; see its error output");
     }
 
     public async Task<NodeStatus> StatusAsync() => NodeStatus.Decode(await AskAsync("status"));

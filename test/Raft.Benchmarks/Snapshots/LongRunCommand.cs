@@ -27,8 +27,8 @@ internal static class LongRunCommand
         var leader = await group.LeaderAsync();
         var index = Enumerable.Range(0, servers).First(i => group[i] == leader);
         Console.WriteLine(
-            $"{servers} server(s), journal {journal}, {CommandBytes} B a command, {Outstanding} outstanding; the leader's "
-                + $"figures");
+            $"{servers} server(s), journal {journal}, {CommandBytes} B per command, {Outstanding} outstanding; measured on "
+                + $"the leader");
         Console.WriteLine($"{"entries",12}{"ops/s",10}{"memory MiB",12}{"journal MiB",13}{"snapshots MiB",15}{"snapshot at",14}");
         while (true)
         {
@@ -65,9 +65,9 @@ internal static class LongRunCommand
 
         Console.WriteLine(string.Create(
             CultureInfo.InvariantCulture,
-            $"restart: leads after {elected.TotalSeconds:0.00} s and has applied all {ready.LastApplied} entries, "
-                + $"{before.CommitIndex - before.SnapshotIndex} of them not in its snapshot, after "
-                + $"{clock.Elapsed.TotalSeconds:0.00} s, process start included"));
+            $"restart: elected after {elected.TotalSeconds:0.00} s; applied all {ready.LastApplied} entries "
+                + $"({before.CommitIndex - before.SnapshotIndex} of them not in the snapshot) after "
+                + $"{clock.Elapsed.TotalSeconds:0.00} s, including process startup"));
         return 0;
     }
 

@@ -81,10 +81,10 @@ internal static class SnapshotCommand
 
         var elapsed = clock.Elapsed;
         Write($"installed on an empty follower in {elapsed.TotalSeconds:0.0} s ({size / elapsed.TotalSeconds / 1e6:0} MB/s)");
-        Write($"leader's live memory: {before:0} MiB before, {most:0} MiB at most during it (+{most - before:0})");
+        Write($"leader's live memory: {before:0} MiB before, {most:0} MiB at peak during the transfer (+{most - before:0})");
         var withState = await MemoryAsync(follower);
         Write(
-            $"follower's live memory: {mostOfFollower:0} MiB at most during it, {withState:0} MiB with the state "
+            $"follower's live memory: {mostOfFollower:0} MiB at peak during the transfer, {withState:0} MiB with the state "
                 + $"(+{Math.Max(0, mostOfFollower - withState):0})");
         for (var round = 0; round < CheckRounds; round++)
         {

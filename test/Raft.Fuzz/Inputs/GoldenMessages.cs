@@ -22,7 +22,7 @@ internal static class GoldenMessages
     private static ImmutableArray<GoldenMessage> Read()
     {
         using var stream = typeof(GoldenMessages).Assembly.GetManifestResourceStream("messages.txt")
-            ?? throw new InvalidOperationException("the golden messages are not in this assembly");
+            ?? throw new InvalidOperationException("the golden messages are not embedded in this assembly");
         using var reader = new StreamReader(stream);
         var lines = reader.ReadToEnd().Split('\n', StringSplitOptions.RemoveEmptyEntries);
         return

@@ -21,7 +21,7 @@ internal static class Allocation
         var allocated = GC.GetAllocatedBytesForCurrentThread() - before;
         if (allocated > Base + (PerByte * length))
         {
-            throw new FuzzFindingException($"{length} bytes ({what}) made {allocated} bytes of objects");
+            throw new FuzzFindingException($"an input of {length} bytes ({what}) allocated {allocated} bytes");
         }
     }
 }

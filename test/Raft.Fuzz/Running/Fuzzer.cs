@@ -58,7 +58,7 @@ internal sealed record FuzzReport(string Target, ulong First, long Inputs, TimeS
 {
     /// <inheritdoc />
     public override string ToString() => Finding is null
-        ? $"{Target}: {Inputs} inputs from seed {First} in {Elapsed.TotalSeconds:F0} s, and nothing that may not be"
-        : $"{Target}: the input of seed {First + (ulong)Inputs}, or those before it from {First} on: {Finding.Message}"
+        ? $"{Target}: {Inputs} inputs from seed {First} in {Elapsed.TotalSeconds:F0} s, no findings"
+        : $"{Target}: failed at seed {First + (ulong)Inputs} (or at an earlier seed, starting at {First}): {Finding.Message}"
             + (Finding.InnerException is { } cause ? $"{Environment.NewLine}{cause}" : string.Empty);
 }

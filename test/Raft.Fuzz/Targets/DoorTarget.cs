@@ -38,7 +38,7 @@ internal sealed class DoorTarget : IFuzzTarget
         }
         catch (Exception unexpected)
         {
-            throw new FuzzFindingException($"frame {Convert.ToHexString(frame)}: the door threw", unexpected);
+            throw new FuzzFindingException($"frame {Convert.ToHexString(frame)}: the inbound filter threw", unexpected);
         }
 
         if (refusal is null)
@@ -67,7 +67,7 @@ internal sealed class DoorTarget : IFuzzTarget
 
         if (wrong is not null)
         {
-            throw new FuzzFindingException($"frame {Convert.ToHexString(frame)} was let in, and Akka.NET reads {wrong}");
+            throw new FuzzFindingException($"frame {Convert.ToHexString(frame)} was admitted, but Akka.NET parses it as {wrong}");
         }
     }
 
@@ -85,7 +85,7 @@ internal sealed class DoorTarget : IFuzzTarget
             && new LooseReader(container.Merged(1)) is var receipt
             && (receipt.Has(2) || receipt.Number(1) != ulong.MaxValue))
         {
-            return "a receipt of system messages";
+            return "an acknowledgment of system messages";
         }
 
         if (!container.Has(2))
@@ -95,7 +95,7 @@ internal sealed class DoorTarget : IFuzzTarget
 
         var envelope = new LooseReader(container.Merged(2));
         return envelope.Number(5) != ulong.MaxValue
-            ? $"the number {envelope.Number(5)}"
+            ? $"a message with sequence number {envelope.Number(5)}"
             : WrongIn(envelope.Merged(2), isSelected: false);
     }
 

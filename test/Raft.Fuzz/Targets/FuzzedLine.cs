@@ -79,12 +79,13 @@ internal sealed class FuzzedLine(FuzzedArrivals arrivals, Socket socket) : IHand
     {
         if (ev is not InboundPayload { Payload: var payload })
         {
-            _fault ??= _isToEnd ? null : "a connection ended on which nothing but frames had come";
+            _fault ??= _isToEnd ? null : "a connection was closed although it had carried only valid frames";
             _ended.SetResult();
         }
         else if (!_expected.TryDequeue(out var expected) || !payload.Span.SequenceEqual(expected))
         {
-            _fault ??= $"a frame of {payload.Length} bytes came out, and {expected?.Length ?? -1} had gone in (-1: none)";
+            _fault ??= $"a frame of {payload.Length} bytes was delivered, but one of {expected?.Length ?? -1} bytes was sent "
+                + $"(-1: none)";
         }
     }
 
@@ -110,7 +111,7 @@ internal sealed class FuzzedLine(FuzzedArrivals arrivals, Socket socket) : IHand
         }
         catch (SocketException failure)
         {
-            throw new FuzzFindingException("a connection ended on which nothing but frames had come", failure);
+            throw new FuzzFindingException("a connection was closed although it had carried only valid frames", failure);
         }
 
         return !_isToEnd;
@@ -121,7 +122,7 @@ internal sealed class FuzzedLine(FuzzedArrivals arrivals, Socket socket) : IHand
     {
         if (await Task.WhenAny(_ended.Task, Task.Delay(Patience)) != _ended.Task)
         {
-            throw new FuzzFindingException("a connection goes on after a length that cannot be");
+            throw new FuzzFindingException("a connection stayed open after an invalid frame length");
         }
 
         await RequireArrivalAsync();
@@ -136,7 +137,7 @@ internal sealed class FuzzedLine(FuzzedArrivals arrivals, Socket socket) : IHand
         {
             if (DateTime.UtcNow > end)
             {
-                throw new FuzzFindingException($"{_expected.Count} frames did not come out");
+                throw new FuzzFindingException($"{_expected.Count} frames were not delivered");
             }
         }
 

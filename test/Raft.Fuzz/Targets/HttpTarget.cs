@@ -65,7 +65,7 @@ internal sealed class HttpTarget(ServersUnderFire servers) : IFuzzTarget
         if ((line.Length > 0 && !isAnswer) || (isAnswer && line[9..12] is "500" or "502"))
         {
             throw new FuzzFindingException(
-                $"{Convert.ToHexString(request)} ({Encoding.Latin1.GetString(request)}) is answered '{line}'");
+                $"{Convert.ToHexString(request)} ({Encoding.Latin1.GetString(request)}) got the response '{line}'");
         }
     }
 
@@ -128,7 +128,7 @@ internal sealed class HttpTarget(ServersUnderFire servers) : IFuzzTarget
         catch (OperationCanceledException silent)
         {
             throw new FuzzFindingException(
-                $"{Encoding.Latin1.GetString(request)} is not answered in {Patience.TotalSeconds} s", silent);
+                $"{Encoding.Latin1.GetString(request)} got no response within {Patience.TotalSeconds} s", silent);
         }
     }
 }

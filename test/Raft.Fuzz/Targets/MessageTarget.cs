@@ -48,11 +48,11 @@ internal sealed class MessageTarget : IFuzzTarget
         var written = _serializer.ToBinary(message);
         var again = Read(written, _serializer.Manifest(message))
             ?? throw new FuzzFindingException(
-                $"{manifest} {Convert.ToHexString(bytes)}: what was read of it is refused when it is written");
+                $"{manifest} {Convert.ToHexString(bytes)}: the message was rejected after being serialized again");
         if (!_serializer.ToBinary(again).AsSpan().SequenceEqual(written))
         {
             throw new FuzzFindingException(
-                $"{manifest} {Convert.ToHexString(bytes)}: what was read of it is written as another message");
+                $"{manifest} {Convert.ToHexString(bytes)}: the message changed in a serialization round trip");
         }
     }
 
@@ -68,7 +68,7 @@ internal sealed class MessageTarget : IFuzzTarget
         }
         catch (Exception unexpected)
         {
-            throw new FuzzFindingException($"{manifest} {Convert.ToHexString(bytes)}: not the one exception", unexpected);
+            throw new FuzzFindingException($"{manifest} {Convert.ToHexString(bytes)}: unexpected exception type", unexpected);
         }
     }
 

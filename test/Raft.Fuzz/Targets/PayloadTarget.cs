@@ -132,7 +132,7 @@ internal sealed class PayloadTarget : IFuzzTarget
         }
         catch (Exception unexpected)
         {
-            throw new FuzzFindingException($"payload {Convert.ToHexString(bytes)}: not the one exception", unexpected);
+            throw new FuzzFindingException($"payload {Convert.ToHexString(bytes)}: unexpected exception type", unexpected);
         }
     }
 
@@ -148,7 +148,7 @@ internal sealed class PayloadTarget : IFuzzTarget
         var own = type.Assembly == typeof(Trap).Assembly;
         if (depth > MaxDepth || (own && !PayloadSamples.Listed.Contains(type) && !type.IsArray) || !(own || IsPlain(type, depth)))
         {
-            throw new FuzzFindingException($"an object of the type {type} came out of a payload, {depth} deep");
+            throw new FuzzFindingException($"a payload produced an object of type {type} at depth {depth}");
         }
 
         if (value is IEnumerable many)

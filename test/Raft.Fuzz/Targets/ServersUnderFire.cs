@@ -84,7 +84,7 @@ internal sealed class ServersUnderFire : IDisposable
             {
                 var said = servers.LastWords();
                 servers.Dispose();
-                throw new InvalidOperationException($"the servers did not start: {said}");
+                throw new InvalidOperationException($"the servers failed to start: {said}");
             }
 
             await Task.Delay(200);
@@ -132,7 +132,7 @@ internal sealed class ServersUnderFire : IDisposable
         if (before is not null && await StateAsync() is var now && now != before)
         {
             throw new FuzzFindingException(
-                $"the group was{Environment.NewLine}{before}{Environment.NewLine}and is{Environment.NewLine}{now}");
+                $"the group's state changed from{Environment.NewLine}{before}{Environment.NewLine}to{Environment.NewLine}{now}");
         }
     }
 
@@ -142,14 +142,14 @@ internal sealed class ServersUnderFire : IDisposable
     {
         if (_process.HasExited)
         {
-            throw new FuzzFindingException($"the process ended with {_process.ExitCode}: {LastWords()}");
+            throw new FuzzFindingException($"the process exited with code {_process.ExitCode}: {LastWords()}");
         }
 
         _process.Refresh();
         if (_process.WorkingSet64 > MaxMemory)
         {
             throw new FuzzFindingException(
-                $"the process has {_process.WorkingSet64 / MiB} MiB of memory; {MaxMemory / MiB} are allowed");
+                $"the process uses {_process.WorkingSet64 / MiB} MiB of memory; the limit is {MaxMemory / MiB} MiB");
         }
 
         if (Interlocked.Read(ref _written) > MaxOutput)
@@ -212,11 +212,11 @@ internal sealed class ServersUnderFire : IDisposable
             var body = await answer.Content.ReadAsStringAsync();
             return answer.IsSuccessStatusCode
                 ? body
-                : throw new FuzzFindingException($"GET /{path} is answered {(int)answer.StatusCode}: {body} {LastWords()}");
+                : throw new FuzzFindingException($"GET /{path} returned {(int)answer.StatusCode}: {body} {LastWords()}");
         }
         catch (Exception silent) when (silent is HttpRequestException or TaskCanceledException)
         {
-            throw new FuzzFindingException($"GET /{path} is not answered; the process said: {LastWords()}", silent);
+            throw new FuzzFindingException($"GET /{path} got no response; recent process output: {LastWords()}", silent);
         }
     }
 

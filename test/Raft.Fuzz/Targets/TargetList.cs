@@ -27,7 +27,7 @@ internal sealed class TargetList : IAsyncDisposable
     /// <exception cref="FormatException">No target has this name.</exception>
     public Task<IFuzzTarget> FindAsync(string name) => ByName.TryGetValue(name, out var make)
         ? make(this)
-        : throw new FormatException($"there is no target '{name}'");
+        : throw new FormatException($"unknown target '{name}'");
 
     /// <inheritdoc />
     public async ValueTask DisposeAsync()

@@ -37,7 +37,7 @@ internal sealed class Client : ISimulatedClient
     public bool IsFinished { get; private set; }
 
     public string Waits =>
-        _waitingFor == 0 ? $"client {_number} waits for nothing" : $"client {_number} waits for operation {_waitingFor}";
+        _waitingFor == 0 ? $"client {_number} has no pending operation" : $"client {_number} is waiting for operation {_waitingFor}";
 
     public void Finish() => _isFinishing = true;
 
@@ -123,7 +123,7 @@ internal sealed class Client : ISimulatedClient
             {
                 _history.Report(
                     $"a leader of term {verified.Term} was verified with commit index {verified.CommitIndex}, but entry "
-                        + $"{acknowledged} was acknowledged before it was asked");
+                        + $"{acknowledged} was acknowledged before the request");
             }
         });
     }
@@ -153,7 +153,7 @@ internal sealed class Client : ISimulatedClient
 
             if (++answers > 1)
             {
-                _history.Report($"operation {id} was answered twice, the second time with {MessageText.Of(answer)}");
+                _history.Report($"operation {id} received a second response: {MessageText.Of(answer)}");
                 return;
             }
 
@@ -200,7 +200,7 @@ internal sealed class Client : ISimulatedClient
                 if (result.Index < acknowledgedBefore)
                 {
                     _history.Report(
-                        $"{operation} was answered from entry {result.Index}, but entry {acknowledgedBefore} was acknowledged "
+                        $"{operation} was served at index {result.Index}, but entry {acknowledgedBefore} was acknowledged "
                             + $"before it was called");
                 }
 
@@ -217,6 +217,6 @@ internal sealed class Client : ISimulatedClient
     {
         byte[] bytes => BitConverter.ToInt64(bytes),
         ReadOnlyMemory<byte> bytes => BitConverter.ToInt64(bytes.Span),
-        _ => throw new InvalidOperationException($"a register answered {result}"),
+        _ => throw new InvalidOperationException($"a register returned the unexpected result {result}"),
     };
 }

@@ -16,7 +16,7 @@ internal sealed class ClientProcess(SimulatedWorld world, double clockRate) : Ti
 
     public override long GetTimestamp() => (long)(world.Now * clockRate);
 
-    public override DateTimeOffset GetUtcNow() => throw new NotSupportedException("nothing may rest on a client's wall clock");
+    public override DateTimeOffset GetUtcNow() => throw new NotSupportedException("nothing may depend on a client's wall clock");
 
     public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
     {
@@ -61,7 +61,7 @@ internal sealed class ClientProcess(SimulatedWorld world, double clockRate) : Ti
         {
             if (period != Timeout.InfiniteTimeSpan && period > TimeSpan.Zero)
             {
-                throw new NotSupportedException("a timer fires once");
+                throw new NotSupportedException("periodic timers are not supported");
             }
 
             var change = ++_changes;

@@ -37,7 +37,7 @@ internal sealed class EntityClient : ISimulatedClient
 
     public bool IsFinished { get; private set; }
 
-    public string Waits => $"entity {_entity} of process {_number} has not recovered once more";
+    public string Waits => $"entity {_entity} of process {_number} has not completed its final recovery";
 
     public void Finish() => _isFinishing = true;
 

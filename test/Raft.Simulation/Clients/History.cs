@@ -108,7 +108,7 @@ internal sealed class History(RaftRules rules, ReadDeadlines reads)
         {
             if (_unanswered.TryGetValue(id, out var life) && life.IsAlive)
             {
-                Report($"{Text(id)} came to {life}, which lives, and no message is lost here, but it was never answered");
+                Report($"{Text(id)} arrived at {life}, which is still running, but got no response although no message was lost");
                 return;
             }
         }

@@ -57,7 +57,7 @@ internal sealed class LeaseReader
             if (answer is ReadResult result && result.Index < acknowledged)
             {
                 _history.Report(
-                    $"a lease read of {server.Id} was answered from entry {result.Index}, but entry {acknowledged} was "
+                    $"a lease read on {server.Id} was served at index {result.Index}, but entry {acknowledged} was "
                         + $"acknowledged before it was called");
             }
         }, () => _history.Said(id));

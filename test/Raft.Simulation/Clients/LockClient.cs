@@ -43,7 +43,7 @@ internal sealed class LockClient : ISimulatedClient
 
     public bool IsFinished { get; private set; }
 
-    public string Waits => $"{_name} has not had every lock once more";
+    public string Waits => $"{_name} has not completed its final acquisition of every lock";
 
     public void Finish()
     {

@@ -80,7 +80,7 @@ internal sealed class LockGroup(
             if (away + TimeSpan.FromMilliseconds(2) < timeToLive)
             {
                 history.Report(
-                    $"{owner} was told that its life is over, which was renewed {away} before and lasts {timeToLive}");
+                    $"{owner} was reported as expired {away} after its last renewal, but its time to live is {timeToLive}");
             }
         }
     }
@@ -113,7 +113,7 @@ internal sealed class LockGroup(
             cancellation.ThrowIfCancellationRequested();
             if (process.GetElapsedTime(begun) >= timeout)
             {
-                throw new RaftRequestException(new DeadlinePassed(Outcome.Unknown, attempts, "the simulated group is silent"));
+                throw new RaftRequestException(new DeadlinePassed(Outcome.Unknown, attempts, "the simulated group did not respond"));
             }
         }
     }

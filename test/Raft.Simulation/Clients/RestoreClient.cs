@@ -51,7 +51,7 @@ internal sealed class RestoreClient : ISimulatedClient
     /// </summary>
     public bool IsFinished => _isFinishing && !_isBusy;
 
-    public string Waits => $"client {_number} restores";
+    public string Waits => $"client {_number} has a restore in progress";
 
     public void Finish() => _isFinishing = true;
 

@@ -42,7 +42,7 @@ internal sealed class SessionClient : ISimulatedClient
 
     public string Waits => _session == 0
         ? $"client {_number} has no session"
-        : $"client {_number} waits for commands {string.Join(", ", _inFlight.Keys)} of session {_session}";
+        : $"client {_number} is waiting for commands {string.Join(", ", _inFlight.Keys)} of session {_session}";
 
     public void Finish() => _isFinishing = true;
 
@@ -150,7 +150,7 @@ internal sealed class SessionClient : ISimulatedClient
                 OnExpired(call);
                 break;
             case AnswerNotKept when call.IsWaiting && call.Session == _session:
-                _history.Report($"{call} is waited for and was answered by {answer}");
+                _history.Report($"{call} is still pending, but got the response {answer}");
                 break;
             case RaftFailure:
                 // The failure applies only to this attempt.
@@ -164,7 +164,7 @@ internal sealed class SessionClient : ISimulatedClient
         var said = (applied.Index, applied.Term, Client.Number(applied.Result));
         if (call.First is { } first && first != said)
         {
-            _history.Report($"{call} was first answered with {first} and then with {said}");
+            _history.Report($"{call} first returned {first} and then {said}");
         }
 
         if (call.First is not null)
@@ -220,7 +220,8 @@ internal sealed class SessionClient : ISimulatedClient
         if (!_isClosed && unused + TimeSpan.FromMilliseconds(2) < _timeout)
         {
             _history.Report(
-                $"{call} was told that its session has expired, which was used {unused} before and lives for {_timeout}");
+                $"{call} was rejected as expired {unused} after its session was last used, but the session timeout is "
+                    + $"{_timeout}");
         }
     }
 

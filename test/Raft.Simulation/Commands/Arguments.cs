@@ -30,7 +30,7 @@ internal sealed class Arguments
             }
             else if (!names.Contains(arguments[i]))
             {
-                throw new UsageException($"there is no option {arguments[i]}");
+                throw new UsageException($"unknown option {arguments[i]}");
             }
             else if (i + 1 == arguments.Count)
             {
@@ -61,7 +61,7 @@ internal sealed class Arguments
         where T : struct, IParsable<T> =>
         T.TryParse(text, CultureInfo.InvariantCulture, out var number)
             ? number
-            : throw new UsageException($"{name} cannot be '{text}'");
+            : throw new UsageException($"invalid value '{text}' for {name}");
 }
 
 /// <summary>The exception thrown for an invalid command line.</summary>

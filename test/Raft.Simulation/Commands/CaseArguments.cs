@@ -61,7 +61,7 @@ internal static class CaseArguments
         {
             if (!int.TryParse(number, CultureInfo.InvariantCulture, out var fault) || fault < 1 || fault > whole.Faults.Count)
             {
-                throw new UsageException($"there is no fault {number}: the seed has the faults 1 to {whole.Faults.Count}");
+                throw new UsageException($"there is no fault {number}: the seed has faults 1 to {whole.Faults.Count}");
             }
 
             chosen.Add(fault);

@@ -25,12 +25,12 @@ internal static class HashesCommand
             var parallel = arguments.Number("--parallel") ?? Environment.ProcessorCount;
             if (arguments.Values.Count > 0)
             {
-                throw new UsageException("hashes --check takes no seeds: it runs those of the record");
+                throw new UsageException("hashes --check takes no seeds: it runs the recorded ones");
             }
 
             return parallel is >= 1 and <= 1000
                 ? Check((int)parallel)
-                : throw new UsageException($"--parallel cannot be '{parallel}'; use 1 to 1000 threads");
+                : throw new UsageException($"invalid value '{parallel}' for --parallel; use 1 to 1000 threads");
         }
 
         if (arguments.Values.Count != 2)
@@ -56,7 +56,7 @@ internal static class HashesCommand
                 || !ulong.TryParse(parts[1], NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var hash)
                 || !recorded.TryAdd(seed, hash))
             {
-                throw new FormatException($"'{line}' in {file} is not a new seed and its hash; renew the file (docs/testing.md)");
+                throw new FormatException($"'{line}' in {file} is malformed or repeats a seed; regenerate the file (docs/testing.md)");
             }
         }
 
@@ -95,7 +95,7 @@ internal static class HashesCommand
 
         Console.WriteLine(string.Create(
             CultureInfo.InvariantCulture,
-            $"{recorded.Count} seeds, {differences.Count} differ from the record, {clock.Elapsed.TotalSeconds:0} s"));
+            $"{recorded.Count} seeds, {differences.Count} differ from the recorded hashes, {clock.Elapsed.TotalSeconds:0} s"));
         return differences.Count > 0 ? 1 : 0;
     }
 }

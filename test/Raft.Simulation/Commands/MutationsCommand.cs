@@ -27,7 +27,7 @@ internal static partial class MutationsCommand
         try
         {
             Copy(root, copy);
-            Build(copy, "the library as it is", Simulation);
+            Build(copy, "the unmodified library", Simulation);
             Console.WriteLine("| bug | seeds | found as |\n|---|---|---|");
             foreach (var mutation in Mutation.All.Where(
                 mutation => only.Any(part => mutation.Name.Contains(part, StringComparison.OrdinalIgnoreCase))))
@@ -68,7 +68,7 @@ internal static partial class MutationsCommand
         if (right.Split(mutation.Right).Length != 2)
         {
             throw new InvalidOperationException(
-                $"'{mutation.Name}': the text does not stand exactly once in {mutation.File}; bring the mutation up to date");
+                $"'{mutation.Name}': the text does not occur exactly once in {mutation.File}; update the mutation");
         }
 
         File.WriteAllText(file, right.Replace(mutation.Right, mutation.Wrong, StringComparison.Ordinal));
@@ -154,7 +154,7 @@ internal static partial class MutationsCommand
             }
         }
 
-        throw new InvalidOperationException("run it from within the repository: it needs the library's source");
+        throw new InvalidOperationException("run this command inside the repository, because it needs the library's source");
     }
 
     private static void Copy(string root, string copy)

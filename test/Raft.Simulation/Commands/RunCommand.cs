@@ -22,7 +22,7 @@ internal static class RunCommand
         var total = new Totals(options, seeds, time, clock);
 
         // Print the first seed now, because a run that runs out of memory prints nothing more.
-        Console.WriteLine($"seeds from {from} on, {parallel} at a time");
+        Console.WriteLine($"starting at seed {from}, {parallel} at a time");
         SeedThreads.Run((int)parallel, SeedThreads.From(from).TakeWhile((_, begun) => MayBegin(begun)), seed =>
         {
             total.Begin(seed);

@@ -19,7 +19,7 @@ internal static class ScenariosCommand
         {
             if (!File.Exists(file))
             {
-                throw new UsageException($"there is no file {file}");
+                throw new UsageException($"file not found: {file}");
             }
 
             Console.WriteLine($"== {Path.GetFileName(file)}");

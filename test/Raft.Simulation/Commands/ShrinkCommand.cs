@@ -14,7 +14,7 @@ internal static class ShrinkCommand
         var seed = arguments.Seed(0);
         if (seed is (>= PartitionSimulation.FirstSeed and < Swarm.FirstCheckedSeed) or >= CorruptionSimulation.FirstSeed)
         {
-            Console.WriteLine("This seed draws its faults as it runs. It cannot be shrunk, only replayed.");
+            Console.WriteLine("This seed generates its faults as it runs. It cannot be shrunk, only replayed.");
             return 2;
         }
 
@@ -24,7 +24,7 @@ internal static class ShrinkCommand
         };
         if (shrinker.Shrink() is not { } smallest)
         {
-            Console.WriteLine($"seed {seed} breaks no rule");
+            Console.WriteLine($"seed {seed} violates no invariant");
             return 0;
         }
 

@@ -56,7 +56,7 @@ internal sealed class CorruptionRules(SimulatedWorld world)
     {
         if (!_writes.TryGetValue(index, out var known) || known.Write != write)
         {
-            Violate($"write {write} was applied or acknowledged at index {index}, but the log has another entry there");
+            Violate($"write {write} was applied or acknowledged at index {index}, but the log has a different entry there");
         }
     }
 
@@ -101,7 +101,7 @@ internal sealed class CorruptionRules(SimulatedWorld world)
         var states = check.Replicas.Where(static one => one.Hash is not null).GroupBy(static one => one.Hash).ToList();
         if (states.Count > 1 && !check.Replicas.Any(IsWrong))
         {
-            Violate($"false alarm: all states were right, but {check.Summary}");
+            Violate($"false alarm: all states were correct, but {check.Summary}");
         }
 
         if (states.Count > 1 && check.Outcome is not (CheckOutcome.Outvoted or CheckOutcome.NoMajority))
@@ -114,11 +114,11 @@ internal sealed class CorruptionRules(SimulatedWorld world)
         {
             if (check.Source.IsNone && check.Replicas.Count(static one => one.Outcome == ReplicaOutcome.Agrees) < quorum)
             {
-                Violate($"{outvoted.ServerId} is repaired from a minority: {check.Summary}");
+                Violate($"{outvoted.ServerId} was repaired from a minority: {check.Summary}");
             }
             else if (!IsWrong(outvoted) && !HasWrongSource && !_haveAllAgreedOnWrong)
             {
-                Violate($"the right state of {outvoted.ServerId} was outvoted: {check.Summary}");
+                Violate($"the correct state of {outvoted.ServerId} was outvoted: {check.Summary}");
             }
         }
 

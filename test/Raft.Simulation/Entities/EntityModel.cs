@@ -26,7 +26,7 @@ internal sealed class EntityModel
         AppendEvents append => new EventsAppended([.. append.Writes.Select(Write)]),
         DeleteEvents delete => this[delete.Entity].Delete(delete.To),
         SnapshotChange change => this[change.Entity].Change(change),
-        _ => throw new ArgumentException($"The model does not know {command.GetType().Name}.", nameof(command)),
+        _ => throw new ArgumentException($"The model does not support {command.GetType().Name}.", nameof(command)),
     };
 
     private WriteResult Write(EntityWrite write)

@@ -8,7 +8,7 @@ namespace Raft.Simulation.Faults;
 /// <param name="Coordinator">The server to vote for.</param>
 internal sealed record Pledge(ServerId Server, ServerId Coordinator) : Fault
 {
-    protected override string What => $"{Coordinator} asks {Server} for its pledge";
+    protected override string What => $"{Coordinator} asks {Server} for its bootstrap vote";
 
     public override void Strike(Nemesis nemesis)
     {

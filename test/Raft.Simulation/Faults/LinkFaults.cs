@@ -23,8 +23,8 @@ internal sealed record Cut(string Name, ImmutableArray<(ServerId From, ServerId 
 internal sealed record LeaderCutOff(ImmutableArray<ServerId> StillHeardByLeader, TimeSpan For) : Fault
 {
     protected override string What =>
-        $"cut the leader off for {Text(For)}"
-            + (StillHeardByLeader.IsEmpty ? string.Empty : $", it still hears {string.Join(' ', StillHeardByLeader)}");
+        $"isolate the leader for {Text(For)}"
+            + (StillHeardByLeader.IsEmpty ? string.Empty : $", it still receives from {string.Join(' ', StillHeardByLeader)}");
 
     public override void Strike(Nemesis nemesis)
     {
@@ -50,7 +50,7 @@ internal sealed record NetworkNoise(
 {
     protected override string What => string.Create(
         CultureInfo.InvariantCulture,
-        $"network: {LossRate:P0} lost, {DuplicationRate:P0} doubled, {LongDelayRate:P0} up to {Text(LongDelay)} late, for "
+        $"network: {LossRate:P0} lost, {DuplicationRate:P0} duplicated, {LongDelayRate:P0} up to {Text(LongDelay)} late, for "
             + $"{Text(For)}");
 
     public override void Strike(Nemesis nemesis)

@@ -52,7 +52,7 @@ internal sealed record MembershipChange(MembershipAction Action, ServerId Server
 /// <param name="To">The target server, or none to let the leader choose.</param>
 internal sealed record Transfer(ServerId To) : Fault
 {
-    protected override string What => $"an operator hands leadership to {(To.IsNone ? "anyone" : To.Value)}";
+    protected override string What => $"an operator transfers leadership to {(To.IsNone ? "anyone" : To.Value)}";
 
     public override void Strike(Nemesis nemesis)
     {
@@ -71,7 +71,7 @@ internal sealed record Transfer(ServerId To) : Fault
 /// </summary>
 internal sealed record Move(ServerId Server, TimeSpan Down) : Fault
 {
-    protected override string What => $"crash {Server}, start it under another address after {Text(Down)}";
+    protected override string What => $"crash {Server}, start it at a new address after {Text(Down)}";
 
     public override void Strike(Nemesis nemesis)
     {

@@ -13,7 +13,7 @@ internal sealed record Poison : Fault
     /// </summary>
     public const int Most = 4;
 
-    protected override string What => "a command at which every state machine throws";
+    protected override string What => "a command that makes every state machine throw";
 
     public override void Strike(Nemesis nemesis)
     {

@@ -11,7 +11,7 @@ internal sealed record ServerCrash(ServerId Server, TimeSpan Down) : Fault
 /// <summary>Crashes a server in the middle of a handler, after it has sent only some of its messages.</summary>
 internal sealed record CrashWhileSending(ServerId Server, int Sends) : Fault
 {
-    protected override string What => $"crash {Server} at message {Sends} that it sends";
+    protected override string What => $"crash {Server} at its outgoing message {Sends}";
 
     public override void Strike(Nemesis nemesis)
     {

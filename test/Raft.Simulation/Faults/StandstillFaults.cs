@@ -38,8 +38,8 @@ internal sealed record Freeze(ServerId Server, TimeSpan For) : Fault
 internal sealed record LeaderFreeze(TimeSpan For, TimeSpan HearsLateBy, bool AtAnswer) : Fault
 {
     protected override string What =>
-        $"freeze the leader for {Text(For)}{(AtAnswer ? " when the next heartbeat is answered" : string.Empty)}, it hears the "
-            + $"others {Text(HearsLateBy)} later";
+        $"freeze the leader for {Text(For)}{(AtAnswer ? " when the next heartbeat is answered" : string.Empty)}, peer "
+            + $"messages arrive {Text(HearsLateBy)} later";
 
     public override void Strike(Nemesis nemesis)
     {

@@ -311,7 +311,7 @@ internal sealed class CheckedGroup
     private IStateMachine OnDiskIfWanted(SimulatedServer server, RegisterMachine machine) => _swarm.IsDurable
         ? new DurableRegisters(
             machine, server.Disk.State, () => _random.Chance(10 * StateMachineFaultRate),
-            broken => Rules.Report($"at the state on disk of {server.Id}, {broken}"))
+            broken => Rules.Report($"durable state machine contract violated on {server.Id}: {broken}"))
         : machine;
 
     private RegisterMachine NewStateMachine(SimulatedServer server, Life life, int version)
@@ -322,7 +322,7 @@ internal sealed class CheckedGroup
             {
                 if (_random.Chance(StateMachineFaultRate))
                 {
-                    throw new SimulatedFaultException("the state machine throws");
+                    throw new SimulatedFaultException("simulated state machine failure");
                 }
 
                 Rules.CheckApplied(server, life, in command);

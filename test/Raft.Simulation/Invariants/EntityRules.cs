@@ -33,7 +33,7 @@ internal sealed class EntityRules(Action<string> report)
 
         if (!answer.SequenceEqual(right))
         {
-            report($"entities: entry {index} is answered {TextOf(answer)} instead of {TextOf(right)}");
+            report($"entities: entry {index} returned {TextOf(answer)} instead of {TextOf(right)}");
         }
     }
 
@@ -49,11 +49,12 @@ internal sealed class EntityRules(Action<string> report)
         if (page.Highest < told.Highest || page.DeletedTo < told.DeletedTo
             || page.Highest > entity.Highest || page.DeletedTo > entity.DeletedTo)
         {
-            report($"entities: {read.Entity} recovers events {page.DeletedTo + 1} to {page.Highest} after a client heard {told}");
+            report($"entities: {read.Entity} recovered events {page.DeletedTo + 1} to {page.Highest} after {told} was "
+                + $"acknowledged to a client");
         }
         else if (!EntityModel.AreEqual(page.HasMore ? right.Take(Math.Max(1, page.Events.Length)) : right, page.Events))
         {
-            report($"entities: {read.Entity} recovers the positions {TextOf(page.Events)} instead of {TextOf(right)}");
+            report($"entities: {read.Entity} recovered positions {TextOf(page.Events)} instead of {TextOf(right)}");
         }
 
         Tell(read.Entity, page.Highest, page.DeletedTo);
@@ -67,7 +68,7 @@ internal sealed class EntityRules(Action<string> report)
     {
         if (page.Reached > _model.Events.Count || page.Reached < read.After)
         {
-            report($"entities: an offset goes from {read.After} to {page.Reached}, but a later event will get position "
+            report($"entities: an offset moved from {read.After} to {page.Reached}, but the next event will get position "
                 + $"{_model.Events.Count + 1}");
             return;
         }
@@ -77,7 +78,7 @@ internal sealed class EntityRules(Action<string> report)
             .Where(stored => !_model.IsDeleted(stored) || page.Events.Any(seen => seen.Position == stored.Position));
         if (!EntityModel.AreEqual(right, page.Events))
         {
-            report($"entities: a projection sees the positions {TextOf(page.Events)} instead of {TextOf(right)}");
+            report($"entities: a projection saw positions {TextOf(page.Events)} instead of {TextOf(right)}");
         }
     }
 

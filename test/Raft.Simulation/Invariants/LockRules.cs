@@ -40,7 +40,7 @@ internal sealed class LockRules(Action<string> report)
         {
             report(
                 $"too many hold '{held.Name}': {process} gets it with token {held.Token} while "
-                + string.Join(" and ", others.Select(static other => $"{other.Process} has it with token {other.Held.Token}")));
+                + string.Join(" and ", others.Select(static other => $"{other.Process} holds it with token {other.Held.Token}")));
         }
 
         _holdings[held.Name] = [.. others, new Holding(held, process, isRunning)];
@@ -70,21 +70,21 @@ internal sealed class LockRules(Action<string> report)
             CheckOrder(what, LockTable.Names[place], asked, before[place], after[place]);
             if (after[place].Waiting.Count > 0 && after[place].Holders.Count < LockTable.PermitsOf(LockTable.Names[place]))
             {
-                report($"{what} leaves {after[place].Waiting[0]} waiting for '{LockTable.Names[place]}', which is free");
+                report($"{what} left {after[place].Waiting[0]} waiting for '{LockTable.Names[place]}', which is free");
             }
 
             if (asked is Release { Ticket: 0, Token: 0, Owner: var owner } && IsAlive(owner, command.LogTime)
                 && _owners[owner].Grants > 1
                 && before[place].Holders.Except(after[place].Holders).Any(holder => holder.Claim.Owner == owner))
             {
-                report($"{what} ends a hold, but it may be a late release of an earlier one");
+                report($"{what} released a lock, but it may be a delayed release of an earlier grant");
             }
 
             foreach (var ended in ClaimsOf(before[place]).Except(ClaimsOf(after[place])))
             {
                 if (!MayEnd(ended, LockTable.Names[place], before[place], asked, command.LogTime))
                 {
-                    report($"{what} takes '{LockTable.Names[place]}' from {ended}, which lives and has not released it");
+                    report($"{what} revoked '{LockTable.Names[place]}' from {ended}, which has neither expired nor released it");
                 }
             }
         }
@@ -94,12 +94,12 @@ internal sealed class LockRules(Action<string> report)
         {
             if (granted.Token <= _lastToken)
             {
-                report($"{what} gives {granted.Claim} the token {granted.Token}, but there was {_lastToken} before");
+                report($"{what} granted {granted.Claim} token {granted.Token}, but token {_lastToken} was issued earlier");
             }
 
             if (_gone.Contains(granted.Claim.Owner))
             {
-                report($"{what} gives {granted.Claim} the token {granted.Token}, but that owner has left");
+                report($"{what} granted {granted.Claim} token {granted.Token}, but that owner has left");
             }
 
             _lastToken = granted.Token;
@@ -133,7 +133,7 @@ internal sealed class LockRules(Action<string> report)
         {
             if (before.Waiting.TakeWhile(claim => claim != granted.Claim).FirstOrDefault(after.Waiting.Contains) is { } passed)
             {
-                report($"{what} gives '{name}' to {granted.Claim}, but {passed} came first and still waits");
+                report($"{what} granted '{name}' to {granted.Claim}, but {passed} was queued first and is still waiting");
             }
         }
     }

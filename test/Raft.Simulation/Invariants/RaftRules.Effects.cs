@@ -25,21 +25,22 @@ internal sealed partial class RaftRules
         {
             if (hardState.Term < durable.Term)
             {
-                Report($"{server.Id} writes term {hardState.Term} behind term {durable.Term}");
+                Report($"{server.Id} wrote term {hardState.Term} after term {durable.Term}");
             }
 
             var vote = durable.VoteIn(hardState.Term);
             if (!vote.IsNone && vote != hardState.VotedFor)
             {
                 Report(
-                    $"{server.Id} writes a vote for {hardState.VotedFor} in term {hardState.Term}, in which it voted for {vote}");
+                    $"{server.Id} wrote a vote for {hardState.VotedFor} in term {hardState.Term}, in which it had voted for "
+                        + $"{vote}");
             }
         }
         else if (change is EntriesAppended appended)
         {
             if (appended.FirstIndex > durable.LastIndex + 1)
             {
-                Report($"{server.Id} writes entries from {appended.FirstIndex} on, but its log ends at {durable.LastIndex}");
+                Report($"{server.Id} wrote entries starting at {appended.FirstIndex}, but its log ends at {durable.LastIndex}");
             }
 
             CheckReplaced(server, appended, Math.Min(durable.LastIndex, _committed.LastIndex), durable);
@@ -70,8 +71,8 @@ internal sealed partial class RaftRules
                 && Holders(index, durable[index].Term, _committedBy, server) < _committedBy.QuorumSize)
             {
                 Report(
-                    $"{server.Id} replaces {index}/{durable[index].Term} on its disk from {appended.FirstIndex} on, but it is "
-                        + $"committed");
+                    $"{server.Id} overwrote committed entry {index}/{durable[index].Term} on its disk with a write starting "
+                        + $"at {appended.FirstIndex}");
                 return;
             }
         }
@@ -91,27 +92,28 @@ internal sealed partial class RaftRules
         {
             case RequestVote when durable.VoteIn(term) != server.Id:
                 Report(
-                    $"{server.Id} asks for votes in term {term}, but its journal holds its vote for {durable.VoteIn(term)} "
-                        + $"there");
+                    $"{server.Id} requested votes in term {term}, but its journal holds a vote for {durable.VoteIn(term)} in "
+                        + $"that term");
                 break;
             case VoteResponse { Granted: true } when durable.VoteIn(term) != message.Header.To:
                 Report(
-                    $"{server.Id} grants {message.Header.To} its vote in term {term}, but its journal holds its vote for "
-                        + $"{durable.VoteIn(term)} there");
+                    $"{server.Id} granted {message.Header.To} its vote in term {term}, but its journal holds a vote for "
+                        + $"{durable.VoteIn(term)} in that term");
                 break;
             case AppendEntriesResponse { Success: true } response:
                 if (durable.Term < term)
                 {
-                    Report($"{server.Id} confirms entries in term {term}, but its journal holds term {durable.Term}");
+                    Report($"{server.Id} acknowledged entries in term {term}, but its journal holds term {durable.Term}");
                 }
 
                 CheckConfirmed(server, response.Header.To, response.MatchIndex, term);
                 break;
             case AppendEntries or Heartbeat or Rest when _leaders.GetValueOrDefault(term).Server != server.Id:
-                Report($"{server.Id} speaks as the leader of term {term}, which {_leaders.GetValueOrDefault(term).Server} leads");
+                Report($"{server.Id} acted as the leader of term {term}, whose leader is "
+                    + $"{_leaders.GetValueOrDefault(term).Server}");
                 break;
             case HeartbeatResponse when durable.Term < term && asker?.EndsWith($"-{term}", StringComparison.Ordinal) == true:
-                Report($"{server.Id} follows in term {term}, but its journal holds term {durable.Term}");
+                Report($"{server.Id} acknowledged a heartbeat in term {term}, but its journal holds term {durable.Term}");
                 break;
         }
     }
@@ -129,7 +131,7 @@ internal sealed partial class RaftRules
         var onDisk = server.Disk.Durable.TermAt(matchIndex);
         if (onDisk is null)
         {
-            Report($"{server.Id} confirms entry {matchIndex}, but its journal ends at {server.Disk.Durable.LastIndex}");
+            Report($"{server.Id} acknowledged entry {matchIndex}, but its journal ends at {server.Disk.Durable.LastIndex}");
         }
         else if (_seen.TryGetValue(leader, out var seen)
             && seen.State is { Role: RaftRole.Leader } state
@@ -137,7 +139,7 @@ internal sealed partial class RaftRules
             && matchIndex >= state.Log.BaseIndex
             && state.Log.TermAt(matchIndex) != onDisk)
         {
-            Report($"{server.Id} confirms {matchIndex}/{onDisk} to {leader}, which holds {Place(state.Log, matchIndex)}");
+            Report($"{server.Id} acknowledged {matchIndex}/{onDisk} to {leader}, which holds {Place(state.Log, matchIndex)}");
         }
     }
 
@@ -152,7 +154,7 @@ internal sealed partial class RaftRules
     {
         if (command.Index <= _applied[life])
         {
-            Report($"{server.Id} applies entry {command.Index} after entry {_applied[life]}");
+            Report($"{server.Id} applied entry {command.Index} after entry {_applied[life]}");
         }
 
         CheckSameCommands(server, _applied[life], command.Index);
@@ -160,7 +162,7 @@ internal sealed partial class RaftRules
         if (command.Index > _committed.LastIndex)
         {
             Report(
-                $"{server.Id} applies entry {command.Index}/{command.Term}, but leaders have committed up to "
+                $"{server.Id} applied entry {command.Index}/{command.Term}, but leaders have committed only up to "
                     + $"{_committed.LastIndex}");
             return;
         }
@@ -168,7 +170,7 @@ internal sealed partial class RaftRules
         if (_committed[command.Index].Term != command.Term)
         {
             Report(
-                $"state machine safety: {server.Id} applies {command.Index}/{command.Term}, but "
+                $"state machine safety: {server.Id} applied {command.Index}/{command.Term}, but "
                     + $"{command.Index}/{_committed[command.Index].Term} is committed");
         }
 
@@ -176,14 +178,14 @@ internal sealed partial class RaftRules
         if (!_indexOfCommand.TryAdd(id, command.Index) && _indexOfCommand[id] != command.Index)
         {
             Report(
-                $"{server.Id} applies command {id} at entry {command.Index}, but it was applied at entry {_indexOfCommand[id]}");
+                $"{server.Id} applied command {id} at entry {command.Index}, but it was already applied at entry "
+                    + $"{_indexOfCommand[id]}");
         }
 
         if (_notDone.Contains(id))
         {
             Report(
-                $"{server.Id} applies command {id} at entry {command.Index}, but its client was told that it is certainly not "
-                    + $"done");
+                $"{server.Id} applied command {id} at entry {command.Index}, but it was reported to its client as not applied");
         }
     }
 
@@ -201,7 +203,7 @@ internal sealed partial class RaftRules
         else if (_appliedIndexes[place] != index)
         {
             Report(
-                $"{server.Id} applies entry {index} next behind entry {last}, but another server applied entry "
+                $"{server.Id} applied entry {index} directly after entry {last}, but another server applied entry "
                     + $"{_appliedIndexes[place]}");
         }
     }
@@ -214,7 +216,7 @@ internal sealed partial class RaftRules
         if (index > _committed.LastIndex || _committed[index].Term != term)
         {
             var committed = index > _committed.LastIndex
-                ? $"leaders have committed up to {_committed.LastIndex}"
+                ? $"leaders have committed only up to {_committed.LastIndex}"
                 : $"{index}/{_committed[index].Term} is committed";
             Report($"{operation} was acknowledged as entry {index}/{term}, but {committed}");
         }
@@ -233,7 +235,7 @@ internal sealed partial class RaftRules
         if (result.Staleness is not { } staleness || staleness > bound || staleness < TimeSpan.Zero)
         {
             Report(
-                $"a read that may be {bound.TotalMilliseconds} ms behind was answered with a staleness of "
+                $"a read with a staleness bound of {bound.TotalMilliseconds} ms reported a staleness of "
                     + $"{result.Staleness?.TotalMilliseconds} ms");
             return;
         }
@@ -242,9 +244,9 @@ internal sealed partial class RaftRules
         if (result.Index < shown)
         {
             Report(
-                $"staleness: a read that came at {new TimeSpan(arrival.Time).TotalSeconds:F6} s was answered from entry "
-                    + $"{result.Index} as at most {staleness.TotalMilliseconds:F3} ms behind, but entry {shown} was committed "
-                    + $"before that");
+                $"staleness: a read that arrived at {new TimeSpan(arrival.Time).TotalSeconds:F6} s was served at index "
+                    + $"{result.Index} with a reported staleness of {staleness.TotalMilliseconds:F3} ms, but entry {shown} "
+                    + $"was committed before that");
         }
     }
 
@@ -256,7 +258,7 @@ internal sealed partial class RaftRules
         _notDone.Add(operation.Id);
         if (_indexOfCommand.TryGetValue(operation.Id, out var index))
         {
-            Report($"{operation} was told to be certainly not done, but it was applied at entry {index}");
+            Report($"{operation} was reported as not applied, but it was applied at entry {index}");
         }
     }
 }

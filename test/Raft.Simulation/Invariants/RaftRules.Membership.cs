@@ -49,15 +49,16 @@ internal sealed partial class RaftRules
         if (holders < changed.Configuration.QuorumSize)
         {
             Report(
-                $"an operator was told that entry {changed.Index} is the configuration {changed.Configuration}, but it is on "
-                    + $"the disks of {holders} of its voters");
+                $"entry {changed.Index} was reported to an operator as configuration {changed.Configuration}, but it is "
+                    + $"durable on only {holders} of its voters");
         }
     }
 
     private void ReportNotCommitted(long index, Configuration told) =>
         Report(
-            $"an operator was told that entry {index} is the configuration {told}, but "
-                + $"{(ConfigurationCommittedAt(index) is { IsEmpty: false } other ? $"{other} is" : "none is")} committed there");
+            $"entry {index} was reported to an operator as configuration {told}, but "
+                + $"{(ConfigurationCommittedAt(index) is { IsEmpty: false } other ? $"{other} is" : "none is")} committed "
+                + $"there");
 
     private Configuration ConfigurationCommittedAt(long index) =>
         _configurations.Find(known => known.Index == index).Configuration ?? Configuration.Empty;
@@ -71,8 +72,8 @@ internal sealed partial class RaftRules
         {
             var vote = server.Disk.Durable.VoteIn(1);
             Report(
-                $"server {pledged.ServerId} says that it has pledged itself to {pledged.Coordinator}, but its disk says "
-                    + $"{(vote.IsNone ? "nobody" : vote)}");
+                $"server {pledged.ServerId} reported a bootstrap vote for {pledged.Coordinator}, but its disk holds a vote "
+                    + $"for {(vote.IsNone ? "nobody" : vote)}");
         }
     }
 
@@ -114,7 +115,7 @@ internal sealed partial class RaftRules
         if (!configuration.Equals(now.Configuration))
         {
             Report(
-                $"{server} goes by the configuration {now.Configuration}, but the latest one in its log is that of {latest}: "
+                $"{server} uses configuration {now.Configuration}, but the latest one in its log is in {latest}: "
                     + $"{configuration}");
         }
 
@@ -135,8 +136,8 @@ internal sealed partial class RaftRules
         if (now.Log.BaseIndex > 0 && !now.Configuration.Equals(ConfigurationAt(now.Log.BaseIndex)))
         {
             Report(
-                $"{server} goes by the configuration {now.Configuration}, but {ConfigurationAt(now.Log.BaseIndex)} is "
-                    + $"committed up to {now.Log.BaseIndex}, where its log begins");
+                $"{server} uses configuration {now.Configuration}, but {ConfigurationAt(now.Log.BaseIndex)} is committed as "
+                    + $"of {now.Log.BaseIndex}, where its log starts");
         }
     }
 
@@ -153,15 +154,15 @@ internal sealed partial class RaftRules
             if (previous.Index > now.CommitIndex)
             {
                 Report(
-                    $"{server} changes the configuration in {latest}, but the change of {previous} is not committed (it has "
-                        + $"committed {now.CommitIndex})");
+                    $"{server} changed the configuration in {latest}, but the change in {previous} is not committed (commit "
+                        + $"index {now.CommitIndex})");
             }
 
             var votes = ConfigurationCodec.Decode(previous.Data).Voters;
             if (votes.Except(configuration.Voters).Count() + configuration.Voters.Except(votes).Count() > 1)
             {
                 Report(
-                    $"{server} changes more than one vote in {latest}: {ConfigurationCodec.Decode(previous.Data)} becomes "
+                    $"{server} changed more than one voter in {latest}: from {ConfigurationCodec.Decode(previous.Data)} to "
                         + $"{configuration}");
             }
         }
@@ -169,8 +170,8 @@ internal sealed partial class RaftRules
         if (leader.CommitIndex >= log.BaseIndex && log.TermAt(leader.CommitIndex) != leader.Term)
         {
             Report(
-                $"{server} changes the configuration in {latest}, but has committed no entry of term {leader.Term} yet (only "
-                    + $"{Place(log, leader.CommitIndex)})");
+                $"{server} changed the configuration in {latest}, but has not committed an entry of term {leader.Term} yet "
+                    + $"(only {Place(log, leader.CommitIndex)})");
         }
     }
 

@@ -38,24 +38,24 @@ internal sealed partial class RaftRules
             // because only later entries can commit them.
             CheckBound(
                 server,
-                "bytes of its log",
+                "log bytes",
                 now.Queues.LogBytes,
                 (2 * settings.Snapshots.LogBound) + ((replication.MaxEntriesPerMessage + 50L) * MaxEntryBytes));
         }
 
         // The one skip that a stopped state machine needs is admitted even above the limit (seed 26122632565).
         CheckBound(server, "commands in flight", now.InFlight, intake.MaxCommandsInFlight + (now.StoppedAt > 0 ? 1 : 0));
-        CheckBound(server, "commands that wait", now.Queues.CommandsWaiting, intake.MaxCommandsWaiting);
-        CheckBound(server, "reads that wait", now.Queues.ReadsWaiting, intake.MaxReadsWaiting);
-        CheckBound(server, "entries for its journal", journal.Entries, Math.Max(entries, EntriesAheadOfDisk));
-        CheckBound(server, "answers that wait for its journal", journal.Actions, ActionsPerEvent * (journal.Others + 1L));
+        CheckBound(server, "waiting commands", now.Queues.CommandsWaiting, intake.MaxCommandsWaiting);
+        CheckBound(server, "waiting reads", now.Queues.ReadsWaiting, intake.MaxReadsWaiting);
+        CheckBound(server, "entries queued for its journal", journal.Entries, Math.Max(entries, EntriesAheadOfDisk));
+        CheckBound(server, "responses waiting for its journal", journal.Actions, ActionsPerEvent * (journal.Others + 1L));
     }
 
     private void CheckBound(ServerId server, string what, long count, long bound)
     {
         if (count > bound)
         {
-            Report($"unbounded memory: {server} holds {count} {what}, where its settings allow {bound}");
+            Report($"unbounded memory: {server} holds {count} {what}, but its settings allow {bound}");
         }
     }
 }

@@ -33,7 +33,7 @@ internal sealed partial class RaftRules
         var highest = server.Disk.Durable.SnapshotNumber;
         if (begun.Number <= highest)
         {
-            Report($"{server.Id} begins a snapshot with the number {begun.Number}, but has used {highest}");
+            Report($"{server.Id} started snapshot number {begun.Number}, but has already used {highest}");
         }
     }
 
@@ -48,13 +48,13 @@ internal sealed partial class RaftRules
         if (completed.Term < durable.Term || (completed.Term == durable.Term && !vote.IsNone && completed.VotedFor != vote))
         {
             Report(
-                $"{server.Id} writes a snapshot in term {completed.Term} with its vote for {completed.VotedFor}, but is in "
-                    + $"term {durable.Term} with its vote for {durable.VoteIn(completed.Term)}");
+                $"{server.Id} wrote a snapshot in term {completed.Term} with a vote for {completed.VotedFor}, but is in term "
+                    + $"{durable.Term} with a vote for {durable.VoteIn(completed.Term)}");
         }
 
         if (newest.Index > _committed.LastIndex || _committed[newest.Index].Term != newest.Content.Term)
         {
-            Report($"{server.Id} has a snapshot of {newest.Index}/{newest.Content.Term}, but that is not committed");
+            Report($"{server.Id} has a snapshot of {newest.Index}/{newest.Content.Term}, but that entry is not committed");
             return;
         }
 
@@ -75,7 +75,7 @@ internal sealed partial class RaftRules
         var synced = server.Disk.State.Synced is { } commit ? Bookmark.Read(commit.Bookmark, out _).Index : 0;
         if (Checkpoint.Is(newest.Content) && synced < newest.Index && !server.Disk.Snapshots.WasDamaged)
         {
-            Report($"{server.Id} may compact its log up to {newest.Index}, but its state is synced up to {synced}");
+            Report($"{server.Id} may compact its log up to {newest.Index}, but its state is synced only up to {synced}");
         }
 
         for (var chunk = 1; chunk <= newest.Chunks; chunk++)
@@ -84,8 +84,8 @@ internal sealed partial class RaftRules
             if (server.Disk.Snapshots.FindAtOrBelow(sequenceNr)?.SequenceNr != sequenceNr && !server.Disk.Snapshots.WasDamaged)
             {
                 Report(
-                    $"{server.Id} takes its snapshot {newest.Number} for complete, but chunk {chunk} of {newest.Chunks} is not "
-                        + $"in the store");
+                    $"{server.Id} marked snapshot {newest.Number} as complete, but chunk {chunk} of {newest.Chunks} is not in "
+                        + $"the store");
                 return;
             }
         }
@@ -99,7 +99,7 @@ internal sealed partial class RaftRules
     {
         if (!_states.TryAdd((index, restored), (digest, server.Id.Value)) && _states[(index, restored)].Digest != digest)
         {
-            Report($"{server.Id} has another state behind entry {index} than {_states[(index, restored)].Server}");
+            Report($"the state of {server.Id} after entry {index} differs from that of {_states[(index, restored)].Server}");
         }
     }
 
@@ -111,16 +111,16 @@ internal sealed partial class RaftRules
     {
         if (index < _applied[life])
         {
-            Report($"{server.Id} goes back from entry {_applied[life]} to a state of entry {index}");
+            Report($"{server.Id} went back from entry {_applied[life]} to the state at entry {index}");
         }
 
         if (!_states.TryGetValue((index, restored), out var state))
         {
-            Report($"{server.Id} restores a state of entry {index} and of restore {restored}, which nobody had");
+            Report($"{server.Id} restored a state at entry {index} and manual restore {restored}, which no server ever had");
         }
         else if (state.Digest != digest)
         {
-            Report($"{server.Id} restores another state of entry {index} than {state.Server} had");
+            Report($"{server.Id} restored a state at entry {index} that differs from that of {state.Server}");
         }
 
         _applied[life] = index;
@@ -136,15 +136,15 @@ internal sealed partial class RaftRules
         if (!_replacedBehind.TryAdd(restored, index) && _replacedBehind[restored] != index)
         {
             Report(
-                $"{server.Id} takes the state of restore {restored} behind entry {index}, but another server behind entry "
-                    + $"{_replacedBehind[restored]}");
+                $"{server.Id} applied manual restore {restored} after entry {index}, but another server applied it after "
+                    + $"entry {_replacedBehind[restored]}");
         }
 
         if (registers.Values.FirstOrDefault(_notDone.Contains) is > 0 and var operation)
         {
             Report(
-                $"{server.Id} takes the state of restore {restored}, but its client was told that it is certainly not done "
-                    + $"(operation {operation})");
+                $"{server.Id} applied manual restore {restored}, but it was reported to its client as not applied (operation "
+                    + $"{operation})");
         }
 
         CheckState(server, index, restored, digest);

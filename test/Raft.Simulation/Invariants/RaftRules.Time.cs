@@ -37,8 +37,8 @@ internal sealed partial class RaftRules
                 if (entry.Timestamp < stampBefore)
                 {
                     Report(
-                        $"log time: {server} stamps its first entry, {index}, with {entry.Timestamp}, "
-                        + $"and the one before has {stampBefore}");
+                        $"log time: {server} gave its first entry, {index}, timestamp {entry.Timestamp}, but the previous "
+                        + $"entry has {stampBefore}");
                 }
             }
 
@@ -46,8 +46,8 @@ internal sealed partial class RaftRules
             if ((counted - passed).Duration() > StampPrecision)
             {
                 Report(
-                    $"log time: between its first entry of term {now.Term} and entry {index} {server} counts {counted}, "
-                    + $"and {passed} have passed by its clock");
+                    $"log time: between its first entry of term {now.Term} and entry {index}, the timestamps of {server} "
+                    + $"advanced by {counted}, but its clock advanced by {passed}");
             }
         }
     }

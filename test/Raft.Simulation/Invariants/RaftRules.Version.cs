@@ -20,15 +20,15 @@ internal sealed partial class RaftRules
         if (command.Version > supported)
         {
             Report(
-                $"{server.Id} applies entry {command.Index} of version {command.Version}, and its state machine supports "
+                $"{server.Id} applied entry {command.Index} of version {command.Version}, but its state machine supports only "
                     + $"version {supported}");
         }
 
         if (!_versions.TryAdd(command.Index, command.Version) && _versions[command.Index] != command.Version)
         {
             Report(
-                $"{server.Id} applies entry {command.Index} as one of version {command.Version}; another server applied it as "
-                    + $"one of version {_versions[command.Index]}");
+                $"{server.Id} applied entry {command.Index} as version {command.Version}; another server applied it as "
+                    + $"version {_versions[command.Index]}");
         }
     }
 
@@ -42,8 +42,8 @@ internal sealed partial class RaftRules
             if (applied <= index && version > supported)
             {
                 Report(
-                    $"{server.Id} restores a state of entry {index}, and its state machine supports version {supported}, not "
-                        + $"{version} of entry {applied}");
+                    $"{server.Id} restored the state at entry {index}, but its state machine supports version {supported}, "
+                        + $"not version {version} of entry {applied}");
                 return;
             }
         }

@@ -72,7 +72,7 @@ internal sealed partial class RaftRules(SimulatedWorld world, List<SimulatedServ
 
         if (now.BrokenSafety is { } broken)
         {
-            Report($"{server.Id} finds the group's safety broken: {broken}");
+            Report($"{server.Id} detected a safety violation: {broken}");
             return;
         }
 
@@ -97,7 +97,7 @@ internal sealed partial class RaftRules(SimulatedWorld world, List<SimulatedServ
 
         if (now.Log.LastIndex > 0 && now.Configuration.IsEmpty)
         {
-            Report($"{server.Id} holds the log up to {now.Log.LastIndex} and knows no configuration");
+            Report($"{server.Id} has a log up to {now.Log.LastIndex} but no configuration");
         }
 
         CheckMonotone(server.Id, before, now);
@@ -147,7 +147,7 @@ internal sealed partial class RaftRules(SimulatedWorld world, List<SimulatedServ
 
         if (now.CommitIndex > 0 || !now.LeaderId.IsNone)
         {
-            Report($"{server.Id} has another group's data, follows {now.LeaderId} and takes {now.CommitIndex} for committed");
+            Report($"{server.Id} has another group's data, but follows {now.LeaderId} and has commit index {now.CommitIndex}");
         }
     }
 
@@ -157,13 +157,13 @@ internal sealed partial class RaftRules(SimulatedWorld world, List<SimulatedServ
         var durable = server.Disk.Durable;
         if (now.Term < durable.Term)
         {
-            Report($"{server.Id} came back in term {now.Term}, but its journal holds term {durable.Term}");
+            Report($"{server.Id} recovered in term {now.Term}, but its journal holds term {durable.Term}");
         }
 
         if (durable.LastIndex > 0 && now.Log.TermAt(durable.LastIndex) != durable.TermAt(durable.LastIndex))
         {
             Report(
-                $"{server.Id} came back with {Place(now.Log, durable.LastIndex)}, but its journal holds "
+                $"{server.Id} recovered with {Place(now.Log, durable.LastIndex)}, but its journal holds "
                     + $"{durable.LastIndex}/{durable.TermAt(durable.LastIndex)}");
         }
     }
@@ -181,7 +181,7 @@ internal sealed partial class RaftRules(SimulatedWorld world, List<SimulatedServ
 
         if (now.Term < old.Term)
         {
-            Report($"{server} was in term {old.Term} and is in term {now.Term}");
+            Report($"{server} went back from term {old.Term} to term {now.Term}");
         }
 
         if (now.Term == old.Term && !old.VotedFor.IsNone && now.VotedFor != old.VotedFor)
@@ -192,13 +192,14 @@ internal sealed partial class RaftRules(SimulatedWorld world, List<SimulatedServ
         if (now.CommitIndex < old.CommitIndex || now.LastApplied < old.LastApplied)
         {
             Report(
-                $"{server} had committed {old.CommitIndex} and applied {old.LastApplied}, and now {now.CommitIndex} and "
-                    + $"{now.LastApplied}");
+                $"{server} had commit index {old.CommitIndex} and applied index {old.LastApplied}, but now has "
+                    + $"{now.CommitIndex} and {now.LastApplied}");
         }
 
         if (now.LastApplied > now.CommitIndex || now.CommitIndex > now.Log.LastIndex)
         {
-            Report($"{server} has applied {now.LastApplied}, committed {now.CommitIndex} and holds {now.Log.LastIndex}");
+            Report($"{server} has applied index {now.LastApplied}, commit index {now.CommitIndex} and last log index "
+                + $"{now.Log.LastIndex}");
         }
     }
 
@@ -232,8 +233,8 @@ internal sealed partial class RaftRules(SimulatedWorld world, List<SimulatedServ
                 if (first.Entry != found.Item1 || first.PreviousTerm != found.Item2)
                 {
                     Report(
-                        $"log matching: {server} holds {entry} behind term {found.Item2}, but {first.Server} held another one, "
-                            + $"behind term {first.PreviousTerm}");
+                        $"log matching: {server} holds {entry} after term {found.Item2}, but {first.Server} held a different "
+                            + $"entry, after term {first.PreviousTerm}");
                 }
             }
         }
@@ -245,7 +246,7 @@ internal sealed partial class RaftRules(SimulatedWorld world, List<SimulatedServ
         var durable = server.Disk.Durable;
         if (now.DurableTerm > durable.Term)
         {
-            Report($"{server.Id} takes term {now.DurableTerm} for durable, but its journal holds term {durable.Term}");
+            Report($"{server.Id} considers term {now.DurableTerm} durable, but its journal holds term {durable.Term}");
         }
 
         // After a snapshot replaces the log, and until its event is in the journal, the durable index still refers to the
@@ -258,7 +259,7 @@ internal sealed partial class RaftRules(SimulatedWorld world, List<SimulatedServ
         if (durable.TermAt(now.DurableIndex) is not { } term || term != now.Log.TermAt(now.DurableIndex))
         {
             Report(
-                $"{server.Id} takes {Place(now.Log, now.DurableIndex)} for durable, but its journal holds term "
+                $"{server.Id} considers {Place(now.Log, now.DurableIndex)} durable, but its journal holds term "
                     + $"{durable.TermAt(now.DurableIndex)} there and ends at {durable.LastIndex}");
         }
     }
@@ -307,16 +308,16 @@ internal sealed partial class RaftRules(SimulatedWorld world, List<SimulatedServ
             if (now.Role != RaftRole.Leader && before?.Role != RaftRole.Leader)
             {
                 Report(
-                    $"{server}, {now.Role} of term {now.Term}, takes {now.CommitIndex} for committed, but leaders have "
-                        + $"committed up to {_committed.LastIndex}");
+                    $"{server}, {now.Role} of term {now.Term}, has commit index {now.CommitIndex}, but leaders have committed "
+                        + $"only up to {_committed.LastIndex}");
                 return;
             }
 
             if (now.Log.TermAt(now.CommitIndex) != now.Term)
             {
                 Report(
-                    $"{server} leads term {now.Term} and commits {Place(now.Log, now.CommitIndex)}, which is not of its term, "
-                        + $"by counting");
+                    $"{server} leads term {now.Term} and committed {Place(now.Log, now.CommitIndex)}, an entry of another "
+                        + $"term, by counting replicas");
             }
 
             // If a leader promotes a server in the same step in which it commits that server's addition, it has counted the
@@ -326,7 +327,7 @@ internal sealed partial class RaftRules(SimulatedWorld world, List<SimulatedServ
                     now.CommitIndex, now.Log[now.CommitIndex].Term, earlier.Configuration) >= earlier.Configuration.QuorumSize
                 ? earlier.Configuration
                 : now.Configuration;
-            CheckMajorityHolds(now.CommitIndex, now.Log[now.CommitIndex].Term, $"{server} commits it in term {now.Term}");
+            CheckMajorityHolds(now.CommitIndex, now.Log[now.CommitIndex].Term, $"{server} committed it in term {now.Term}");
         }
 
         if (now.Log.BaseIndex > 0
@@ -334,7 +335,7 @@ internal sealed partial class RaftRules(SimulatedWorld world, List<SimulatedServ
             && _committed[now.Log.BaseIndex].Term != now.Log.BaseTerm)
         {
             Report(
-                $"{server} has a log behind {now.Log.BaseIndex}/{now.Log.BaseTerm}, but "
+                $"{server} has a log that starts after {now.Log.BaseIndex}/{now.Log.BaseTerm}, but "
                     + $"{now.Log.BaseIndex}/{_committed[now.Log.BaseIndex].Term} is committed there");
             return;
         }
@@ -350,7 +351,7 @@ internal sealed partial class RaftRules(SimulatedWorld world, List<SimulatedServ
             else if (_committed[index] != entry)
             {
                 Report(
-                    $"state machine safety: {server} takes {now.Log[index]} for committed, but "
+                    $"state machine safety: {server} considers {now.Log[index]} committed, but "
                         + $"{index}/{_committed[index].Term} was committed there before");
                 return;
             }
@@ -362,7 +363,7 @@ internal sealed partial class RaftRules(SimulatedWorld world, List<SimulatedServ
     {
         if (_committed.LastIndex > 0)
         {
-            CheckMajorityHolds(_committed.LastIndex, _committed[_committed.LastIndex].Term, $"it was committed, before {after}");
+            CheckMajorityHolds(_committed.LastIndex, _committed[_committed.LastIndex].Term, $"it was committed before {after}");
         }
     }
 
@@ -372,7 +373,7 @@ internal sealed partial class RaftRules(SimulatedWorld world, List<SimulatedServ
         if (holders < _committedBy.QuorumSize)
         {
             Report(
-                $"entry {index}/{term} is on the disks of {holders} voters of {_committedBy.Voters.Length} ({_committedBy}), "
+                $"entry {index}/{term} is durable on only {holders} of {_committedBy.Voters.Length} voters ({_committedBy}), "
                     + $"but {why}");
         }
     }

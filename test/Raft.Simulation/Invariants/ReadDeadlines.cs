@@ -66,8 +66,8 @@ internal sealed class ReadDeadlines(SimulatedWorld world, RaftRules rules, RaftS
             else
             {
                 rules.Report(
-                    $"operation {id} ({MessageText.Of(request)}) came to {life} at "
-                        + $"{new TimeSpan(since).TotalSeconds:0.000} s and has no answer, where raft.reads.timeout is "
+                    $"operation {id} ({MessageText.Of(request)}) arrived at {life} at "
+                        + $"{new TimeSpan(since).TotalSeconds:0.000} s and got no response, although raft.reads.timeout is "
                         + $"{settings.Reads.Timeout.TotalSeconds} s");
             }
         });

@@ -124,7 +124,7 @@ internal static class LinearizabilityChecker
 
                 if (_taken.Count == 0)
                 {
-                    return $"with the register at {atDeepest} there is no moment for "
+                    return $"with the register at {atDeepest} there is no linearization point for "
                         + $"{(blockedAtDeepest < 0 ? "what is left" : _operations[blockedAtDeepest])}";
                 }
 

@@ -61,7 +61,7 @@ internal sealed class WatchingClient
         if (!delivered.SequenceEqual(written))
         {
             _world.Violate(
-                $"watcher {_number} got [{string.Join(", ", delivered)}] from index {_next} on, but the writes are "
+                $"watcher {_number} received [{string.Join(", ", delivered)}] starting at index {_next}, but the writes are "
                 + $"[{string.Join(", ", written)}]");
         }
 

@@ -80,7 +80,7 @@ internal sealed class CheckedPartitions
 
         if (entry is Error && (entry.Cause is not null || life is null || !State.IsNode(life)))
         {
-            Rules.Violate($"{life} logs an error: {entry.Message} {entry.Cause}");
+            Rules.Violate($"{life} logged an error: {entry.Message} {entry.Cause}");
         }
     }
 }

@@ -54,7 +54,7 @@ internal sealed class PartitionRules(SimulatedWorld world)
 
         if (map.Partitions.FirstOrDefault(one => _retired.Contains(one.Id)) is { } again)
         {
-            Violate($"the id {again.Id} is used twice");
+            Violate($"partition ID {again.Id} was reused");
         }
 
         if (map.Move is { } move && (move.Id, move.IsCommitted) != (before.Move?.Id, before.Move?.IsCommitted))
@@ -87,11 +87,11 @@ internal sealed class PartitionRules(SimulatedWorld world)
             var moving = Map.Move?.Slots.Count(slot => Map.Owners[slot] == partition.Id && Array.BinarySearch(served, slot) < 0);
             if (served.Any(slot => Map.Owners[slot] != partition.Id))
             {
-                Violate($"partition {partition.Id} serves a slot that the map gives to another");
+                Violate($"partition {partition.Id} serves a slot that the map assigns to another partition");
             }
             else if (served.Length + (moving ?? 0) != Map.Owners.AsSpan().Count(partition.Id))
             {
-                Violate($"partition {partition.Id} does not serve a slot that the map gives to it");
+                Violate($"partition {partition.Id} does not serve a slot that the map assigns to it");
             }
         }
     }

@@ -17,7 +17,7 @@ internal sealed class SlotRegister(SeededRandom random, Action<string> violate) 
     {
         if (command.Index <= _index || command.LogTime < _time)
         {
-            violate($"a slot goes back from index {_index} at {_time} ms to index {command.Index} at {command.LogTime} ms");
+            violate($"a slot went back from index {_index} at {_time} ms to index {command.Index} at {command.LogTime} ms");
         }
 
         (var before, _value, _index, _time) = (_value, (long)command.Value!, command.Index, command.LogTime);

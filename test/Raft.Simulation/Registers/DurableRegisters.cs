@@ -77,7 +77,7 @@ internal sealed class DurableRegisters(RegisterMachine machine, SimulatedState d
         var key = BitConverter.ToInt32(asked.Span);
         return () =>
         {
-            Require(_isOpen, "a query runs after the disposal");
+            Require(_isOpen, "a query ran after disposal");
             return _committed.Where(IsRegister).FirstOrDefault(block => KeyOf(block) == key)?[sizeof(int)..] ?? new byte[8];
         };
     }
@@ -93,7 +93,7 @@ internal sealed class DurableRegisters(RegisterMachine machine, SimulatedState d
 
     public void Sync()
     {
-        Require(_isOpen, "a sync runs after the disposal");
+        Require(_isOpen, "a sync ran after disposal");
         FailSometimes();
         disk.Sync();
     }
@@ -118,7 +118,7 @@ internal sealed class DurableRegisters(RegisterMachine machine, SimulatedState d
     public IStateMachineRestore BeginRestore()
     {
         RequireSound("a restore");
-        Require(!_isChanged, "a restore begins before the commit");
+        Require(!_isChanged, "a restore started with uncommitted changes");
         _isRestoring = true;
         return new Restore(this);
     }
@@ -134,7 +134,7 @@ internal sealed class DurableRegisters(RegisterMachine machine, SimulatedState d
     private View TakeView(byte[][] blocks, IStateMachineSnapshot entities)
     {
         RequireSound("a view");
-        Require(!_isChanged, "a view is taken before the commit");
+        Require(!_isChanged, "a view was taken with uncommitted changes");
         return new View(this, blocks, entities);
     }
 
@@ -159,7 +159,7 @@ internal sealed class DurableRegisters(RegisterMachine machine, SimulatedState d
     {
         if (fails())
         {
-            throw new SimulatedFaultException("the disk of the state fails");
+            throw new SimulatedFaultException("simulated failure of the state's disk");
         }
     }
 
@@ -167,7 +167,8 @@ internal sealed class DurableRegisters(RegisterMachine machine, SimulatedState d
     {
         if (!_isOpen || _isMidway || _isRestoring)
         {
-            report($"{call} comes {(!_isOpen ? "to a closed state" : _isMidway ? "after an exception" : "during a restore")}");
+            report($"{call} was issued "
+                + $"{(!_isOpen ? "to a closed state" : _isMidway ? "after an exception" : "during a restore")}");
         }
     }
 
@@ -193,7 +194,7 @@ internal sealed class DurableRegisters(RegisterMachine machine, SimulatedState d
 
         public void Dispose()
         {
-            owner.Require(owner._isOpen, "a view outlives its state machine");
+            owner.Require(owner._isOpen, "a view outlived its state machine");
             entities.Dispose();
         }
     }

@@ -110,7 +110,7 @@ internal sealed class RegisterMachine(
         {
             if (!TakesPoison())
             {
-                throw new SimulatedFaultException("the state machine cannot take this");
+                throw new SimulatedFaultException("the state machine cannot apply this poison command");
             }
 
             _registers[PoisonKey] = command.Index;

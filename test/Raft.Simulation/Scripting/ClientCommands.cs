@@ -21,7 +21,7 @@ internal static class ClientCommands
         new("skip INDEX TERM [as NAME]", static (world, words) =>
         {
             var skip = new SkipEntry(words.TakeNumber("an index"), words.TakeNumber("a term"));
-            var leader = world.Group.Leader ?? throw words.Line.Error("there is no leader to ask");
+            var leader = world.Group.Leader ?? throw words.Line.Error("there is no leader to send the request to");
             world.Client.Ask(leader, TakeName(words), skip);
         }),
         new("again NAME at SERVER [as NAME]", static (world, words) =>
@@ -41,7 +41,7 @@ internal static class ClientCommands
             var server = world.Server(words.TakeServer(), words.Line);
             words.Expect("to");
             var coordinator = world.Server(words.TakeServer(), words.Line);
-            var times = words.TakeIf("times") ? words.TakeNumber("how often") : 1;
+            var times = words.TakeIf("times") ? words.TakeNumber("a repeat count") : 1;
             world.Client.Ask(
                 server, TakeName(words), new PledgeBootstrap(coordinator.Id, world.Group.Configuration), times: times);
         }),
@@ -85,22 +85,22 @@ internal static class ClientCommands
 
     /// <summary>Returns the key of a register. Registers are named by the letters a to y.</summary>
     public static int KeyOf(string register, ScenarioLine line) =>
-        register is [>= 'a' and <= 'y'] ? register[0] - 'a' : throw line.Error($"'{register}' is no register: they are a to y");
+        register is [>= 'a' and <= 'y'] ? register[0] - 'a' : throw line.Error($"'{register}' is not a register: use a to y");
 
     private static void Propose(ScenarioWorld world, ScenarioWords words)
     {
         var server = world.Server(words.TakeServer(), words.Line);
-        var parts = words.Take("what to write").Split('=');
+        var parts = words.Take("an assignment").Split('=');
         if (parts.Length != 2)
         {
-            throw words.Line.Error("what to write looks like x=5");
+            throw words.Line.Error("an assignment must have the form x=5");
         }
 
         var value = words.ToNumber(parts[1], "the value");
         var session = words.TakeIf("in") ? TakeSession(world, words) : null;
         if (!world.Client.Write(server, TakeName(words), KeyOf(parts[0], words.Line), value, session))
         {
-            throw words.Line.Error("a value other than 0 may be written once: else nobody could tell whose it is");
+            throw words.Line.Error("a value other than 0 may be written once, so that each value identifies its write");
         }
     }
 
@@ -125,7 +125,7 @@ internal static class ClientCommands
             "add-nonvoter" => new AddNonvoter(server.Id, server.Address) { Force = force },
             "demote" => new DemoteVoter(server.Id) { Force = force },
             "remove" => new RemoveServer(server.Id) { Force = force },
-            _ => throw words.Line.Error($"'{change}' is no change: there are add, add-nonvoter, demote and remove"),
+            _ => throw words.Line.Error($"'{change}' is not a configuration change: use add, add-nonvoter, demote or remove"),
         });
     }
 
@@ -135,10 +135,10 @@ internal static class ClientCommands
     private static CommandSession TakeSession(ScenarioWorld world, ScenarioWords words)
     {
         var session = Named(world, words);
-        var number = words.TakeNumber("the command's number");
+        var number = words.TakeNumber("the command's sequence number");
         return session.Answer is SessionRegistered registered
             ? new CommandSession(
-                registered.SessionId, number, words.TakeIf("from") ? words.TakeNumber("a command's number") : number)
+                registered.SessionId, number, words.TakeIf("from") ? words.TakeNumber("the lowest pending sequence number") : number)
             : throw words.Line.Error($"there is no such session: {ScenarioFact.Text(session)}");
     }
 

@@ -60,7 +60,7 @@ internal sealed record ScenarioFact(string Usage, Func<ScenarioWorld, ScenarioWo
             words.Expect("equal");
             return () => world.Group.Servers.Select(
                 static server => CheckedGroup.Observe(server)?.Log is { } log ? (log.LastIndex, log.LastTerm) : (-1, -1))
-                .Distinct().Count() == 1 ? null : "they differ";
+                .Distinct().Count() == 1 ? null : "the logs differ";
         }),
         new("state SERVER REGISTER=VALUE ...", StateFact),
         new("answer [NAME] = none | VALUE | MESSAGE | done | not-done | unknown", AnswerFact),
@@ -111,7 +111,7 @@ internal sealed record ScenarioFact(string Usage, Func<ScenarioWorld, ScenarioWo
         var server = world.Server(words.TakeServer(), words.Line);
         var wanted = words.TakeRest().Select(word => word.Split('=')).Select(parts => parts.Length == 2
             ? (Register: parts[0], Key: ClientCommands.KeyOf(parts[0], words.Line), Value: words.ToNumber(parts[1], "the value"))
-            : throw words.Line.Error("a register's state looks like x=5")).ToArray();
+            : throw words.Line.Error("a register's state must have the form x=5")).ToArray();
         return () =>
         {
             if (server.StateMachine is not RegisterMachine machine || !server.IsUp)
@@ -145,7 +145,7 @@ internal sealed record ScenarioFact(string Usage, Func<ScenarioWorld, ScenarioWo
             words.Expect("=");
         }
 
-        var wanted = words.Take("an answer");
+        var wanted = words.Take("a response");
         var asked = (name is null ? world.Client.Last : world.Client.Named(name))
             ?? throw words.Line.Error("nothing of that name was asked");
         return () => wanted switch

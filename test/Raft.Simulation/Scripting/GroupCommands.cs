@@ -11,8 +11,8 @@ internal static class GroupCommands
     [
         new("servers N [nonvoters N]", static (world, words) =>
         {
-            var servers = (int)words.TakeNumber("how many servers");
-            world.Size = (servers, words.TakeIf("nonvoters") ? (int)words.TakeNumber("how many nonvoters") : 0);
+            var servers = (int)words.TakeNumber("the number of servers");
+            world.Size = (servers, words.TakeIf("nonvoters") ? (int)words.TakeNumber("the number of nonvoters") : 0);
         }) { IsBeginning = true },
         new("set SETTING VALUE", static (world, words) => world.Set(words.Take("a setting"), string.Join(' ', words.TakeRest())))
         {
@@ -49,7 +49,7 @@ internal static class GroupCommands
         if (!isElected && world.Group.Rules.Violations.Count == 0)
         {
             throw words.Line.Error(
-                $"{server.Id} does not come to lead within {LongestElection.TotalSeconds} s; {StateText.Of(world)}");
+                $"{server.Id} was not elected within {LongestElection.TotalSeconds} s; {StateText.Of(world)}");
         }
     }
 }

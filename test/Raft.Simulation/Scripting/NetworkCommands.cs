@@ -45,7 +45,7 @@ internal static class NetworkCommands
     private static void Drop(ScenarioWorld world, ScenarioWords words)
     {
         var links = TakeLinks(world, words);
-        var kind = words.IsAtEnd ? null : words.Take("a message's name");
+        var kind = words.IsAtEnd ? null : words.Take("a message type");
         if (kind is not null && !typeof(IPeerMessage).Assembly.GetTypes().Any(
             type => type.Name == kind && type.IsAssignableTo(typeof(IPeerMessage))))
         {

@@ -76,7 +76,7 @@ internal sealed class ScenarioClient(SimulatedWorld world, CheckedGroup group, H
         {
             if (asked.Answer is not null && times == 1)
             {
-                history.Report($"{asked.Text} was answered twice: {MessageText.Of(asked.Answer)} and {MessageText.Of(answer)}");
+                history.Report($"{asked.Text} received two responses: {MessageText.Of(asked.Answer)} and {MessageText.Of(answer)}");
             }
 
             asked.Answer = answer;
@@ -105,8 +105,8 @@ internal sealed class ScenarioClient(SimulatedWorld world, CheckedGroup group, H
                 break;
             case ReadResult result when result.Index < acknowledgedBefore:
                 history.Report(
-                    $"{operation} was answered from entry {result.Index}, but entry {acknowledgedBefore} was acknowledged "
-                        + $"before it was called");
+                    $"{operation} was served at index {result.Index}, but entry {acknowledgedBefore} was acknowledged before "
+                        + $"it was called");
                 break;
             case ReadResult:
                 history.Return(operation, ValueOf(answer)!.Value);

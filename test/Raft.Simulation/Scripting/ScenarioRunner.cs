@@ -53,7 +53,7 @@ internal static class ScenarioRunner
                     + $"{string.Join(", ", ScenarioCommand.All.Select(static command => command.Name))}");
         if (command.IsBeginning && world.IsBuilt)
         {
-            throw line.Error("the world has begun already: this goes above all that happens in it");
+            throw line.Error("the world has begun already: setup commands must precede all other commands");
         }
 
         var before = string.Empty;
@@ -86,19 +86,19 @@ internal static class ScenarioRunner
 
     private static void Finish(ScenarioWorld world, ScenarioLine last, Action<string> tell)
     {
-        tell($"{string.Empty,10}  (the end: everything is mended, and the group must come to one state)");
+        tell($"{string.Empty,10}  (end of scenario: all faults are healed, and the group must converge)");
         ServerCommands.MendAll(world);
         var rests = world.Advance(RecoveryTime, () => world.Group.Leader is not null && world.Group.IsAtRest);
         Check(world, last);
         if (!rests)
         {
             throw last.Error(
-                $"the end: the servers do not come to one state within {RecoveryTime.TotalSeconds} s; {StateText.Of(world)}");
+                $"end of scenario: the servers did not converge within {RecoveryTime.TotalSeconds} s; {StateText.Of(world)}");
         }
 
         if (LinearizabilityChecker.Check(world.Client.History.Operations) is { } flaw)
         {
-            throw last.Error($"the end: {flaw}");
+            throw last.Error($"end of scenario: {flaw}");
         }
     }
 
@@ -106,7 +106,7 @@ internal static class ScenarioRunner
     {
         if (world.Group.Rules.Violations is [var first, ..])
         {
-            throw line.Error($"a rule is broken: {first}; {StateText.Of(world)}");
+            throw line.Error($"invariant violated: {first}; {StateText.Of(world)}");
         }
     }
 }

@@ -15,7 +15,7 @@ internal static class ServerCommands
         new("software SERVER VERSION", static (world, words) =>
         {
             var server = world.Server(words.TakeServer(), words.Line);
-            server.SupportedVersion = (int)words.TakeNumber("the version of commands that it supports");
+            server.SupportedVersion = (int)words.TakeNumber("the supported state machine version");
         }),
         new("pause SERVER TIME", static (world, words) =>
         {
@@ -40,7 +40,7 @@ internal static class ServerCommands
             var number = words.TakeNumber("the chunk's number");
             if (number < 1 || number > snapshots.Chunks)
             {
-                throw words.Line.Error($"there are chunks 1 to {snapshots.Chunks}");
+                throw words.Line.Error($"the chunk number must be between 1 and {snapshots.Chunks}");
             }
 
             snapshots.Damage((number - 0.5) / snapshots.Chunks, isLost: true);
@@ -54,7 +54,7 @@ internal static class ServerCommands
             var server = world.Server(words.TakeServer(), words.Line);
             if (server.EarlierDisk is null)
             {
-                throw words.Line.Error($"{server.Id} had no other disk");
+                throw words.Line.Error($"{server.Id} has no previous disk");
             }
 
             world.Group.ReturnDisk(server, Forever);

@@ -93,10 +93,10 @@ internal sealed class CorruptionSimulation
         var before = _acknowledged;
         Await(bound, () => _acknowledged == before ? "no write is acknowledged" : null);
         _isWriting = false;
-        Await(bound, () => FindFault() ?? (_group.IsAtRest ? null : "a replica stays behind"));
+        Await(bound, () => FindFault() ?? (_group.IsAtRest ? null : "a replica has not caught up"));
         if (!IsBroken && !_rules.HasSpread && !_rules.HasWrongSource && Replicas.First().Machine!.State != _rules.Latest)
         {
-            _rules.Violate("an acknowledged write is lost: all replicas have the same wrong state");
+            _rules.Violate("an acknowledged write was lost: all replicas have the same corrupt state");
         }
     }
 
@@ -221,7 +221,7 @@ internal sealed class CorruptionSimulation
         {
             if (_world.Elapsed >= end)
             {
-                _rules.Violate($"liveness: after {bound.TotalSeconds} s without a fault {fault}; {_group.InWords()}");
+                _rules.Violate($"liveness: after {bound.TotalSeconds} s without faults, {fault}; {_group.InWords()}");
             }
 
             _world.RunUntil(_world.Elapsed + TimeSpan.FromMilliseconds(30), () => IsBroken);

@@ -155,7 +155,7 @@ internal sealed class LivenessSimulation
         {
             if (_clock.Elapsed >= end)
             {
-                _world.Violate($"liveness: after {bound.TotalSeconds} s without a fault {stall}; {Group.InWords()}");
+                _world.Violate($"liveness: after {bound.TotalSeconds} s without faults, {stall}; {Group.InWords()}");
             }
 
             _clock.RunUntil(_clock.Elapsed + TimeSpan.FromMilliseconds(100), () => IsBroken);

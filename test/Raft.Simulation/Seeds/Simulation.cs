@@ -208,7 +208,7 @@ internal static class Simulation
 
         if (Array.Find(clients, static client => !client.IsFinished) is { } waiting)
         {
-            rules.Report($"liveness: there was no fault for {bound.TotalSeconds} s, but {waiting.Waits}; {States(group)}");
+            rules.Report($"liveness: there were no faults for {bound.TotalSeconds} s, but {waiting.Waits}; {States(group)}");
             return;
         }
 
@@ -224,7 +224,7 @@ internal static class Simulation
 
         if (rules.Violations.Count == 0 && !group.IsAtRest)
         {
-            rules.Report($"liveness: a server has applied nothing for 15 s, and they are not of one state; {States(group)}");
+            rules.Report($"liveness: a server has applied nothing for 15 s, and the group has not converged; {States(group)}");
         }
     }
 

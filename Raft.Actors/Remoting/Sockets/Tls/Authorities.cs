@@ -75,7 +75,7 @@ internal sealed class Authorities : IDisposable
             {
                 _current = Parse(_setting, _files, text);
                 _text = text;
-                _log.Info("has read the new authorities in {0}; they count for the next connections", string.Join(", ", _files));
+                _log.Info("reloaded the CA certificates from {Files}; they apply to new connections", string.Join(", ", _files));
             }
 
             _unusable = null;
@@ -85,7 +85,7 @@ internal sealed class Authorities : IDisposable
             if (_unusable != unusable.Message)
             {
                 _unusable = unusable.Message;
-                _log.Warning("keeps the authorities that it has, because the new ones cannot be used: {0}", unusable.Message);
+                _log.Warning("failed to reload the CA certificates and kept the current ones: {Reason}", unusable.Message);
             }
         }
         finally
@@ -106,7 +106,7 @@ internal sealed class Authorities : IDisposable
         catch (Exception unreadable) when (unreadable is IOException or UnauthorizedAccessException)
         {
             throw new ConfigurationException(
-                $"{setting} = '{file}': it cannot be read: {unreadable.Message}", unreadable);
+                $"{setting} = '{file}': the file cannot be read: {unreadable.Message}", unreadable);
         }
     }));
 
@@ -120,7 +120,7 @@ internal sealed class Authorities : IDisposable
         catch (CryptographicException malformed)
         {
             throw new ConfigurationException(
-                $"{setting} = '{string.Join(", ", files)}': it holds something that is no certificate: "
+                $"{setting} = '{string.Join(", ", files)}': the file contains an invalid certificate: "
                 + malformed.Message,
                 malformed);
         }
@@ -128,6 +128,6 @@ internal sealed class Authorities : IDisposable
         return found.Count > 0
             ? found
             : throw new ConfigurationException(
-                $"{setting} = '{string.Join(", ", files)}': it holds no certificate in PEM");
+                $"{setting} = '{string.Join(", ", files)}': the file contains no PEM certificate");
     }
 }

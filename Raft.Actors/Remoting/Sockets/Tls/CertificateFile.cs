@@ -37,12 +37,12 @@ internal sealed record CertificateFile(string Path, string Password, X509KeyStor
         }
         catch (Exception unreadable) when (unreadable is FileNotFoundException or DirectoryNotFoundException)
         {
-            throw new ConfigurationException($"{Setting}.path = '{Path}': there is no such file", unreadable);
+            throw new ConfigurationException($"{Setting}.path = '{Path}': the file does not exist", unreadable);
         }
         catch (Exception unreadable) when (unreadable is IOException or UnauthorizedAccessException)
         {
             throw new ConfigurationException(
-                $"{Setting}.path = '{Path}': it cannot be read: {unreadable.Message}", unreadable);
+                $"{Setting}.path = '{Path}': the file cannot be read: {unreadable.Message}", unreadable);
         }
     }
 
@@ -56,15 +56,15 @@ internal sealed record CertificateFile(string Path, string Password, X509KeyStor
         {
             var all = X509CertificateLoader.LoadPkcs12Collection(bytes, Password, Flags);
             var own = all.FirstOrDefault(static certificate => certificate.HasPrivateKey)
-                ?? throw new ConfigurationException($"{Setting}.path = '{Path}': it holds no certificate with a private key");
+                ?? throw new ConfigurationException($"{Setting}.path = '{Path}': the file contains no certificate with a private key");
             all.Remove(own);
             return SslStreamCertificateContext.Create(own, all, offline: true);
         }
         catch (CryptographicException malformed)
         {
             throw new ConfigurationException(
-                $"{Setting}.path = '{Path}': .NET failed to load it ({malformed.Message}); "
-                    + $"it must be a .pfx file (PKCS #12) within .NET's limits, and {Setting}.password its password",
+                $"{Setting}.path = '{Path}': .NET failed to load it ({malformed.Message}); it must be a .pfx file (PKCS #12) "
+                    + $"within .NET's limits, and {Setting}.password must be its password",
                 malformed);
         }
     }

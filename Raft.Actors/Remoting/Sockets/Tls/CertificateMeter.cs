@@ -16,7 +16,8 @@ internal static class CertificateMeter
         "remoting.certificate.remaining",
         static () => DaysLeft is { } days ? [new Measurement<double>(days)] : Array.Empty<Measurement<double>>(),
         "d",
-        "Days until the certificate ends that this process shows; below 0: it has ended. Of several, the first to end.");
+        "Days until this process's TLS certificate expires; negative if it has expired. With several certificates, the "
+            + "earliest expiry.");
 
     /// <summary>The number of days until the first certificate expires; null if there are no certificates.</summary>
     public static double? DaysLeft => Shown.Keys.Select(static own => (double?)own.Left.TotalDays).Min();

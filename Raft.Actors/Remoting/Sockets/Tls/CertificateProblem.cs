@@ -31,7 +31,7 @@ internal static class CertificateProblem
 
         if (certificate is null || errors.HasFlag(SslPolicyErrors.RemoteCertificateNotAvailable))
         {
-            return "it shows no certificate";
+            return "it presented no certificate";
         }
 
         var problems = new List<string>();
@@ -42,7 +42,7 @@ internal static class CertificateProblem
 
         if (errors.HasFlag(SslPolicyErrors.RemoteCertificateNameMismatch))
         {
-            problems.Add($"has the wrong name: it is for {Names(certificate)}, and not for '{host}'");
+            problems.Add($"has the wrong host name: it is valid for {Names(certificate)}, not for '{host}'");
         }
 
         return $"its certificate ({certificate.Subject}) {string.Join("; and it ", problems)}";
@@ -74,7 +74,7 @@ internal static class CertificateProblem
             yield return certificate.Subject == certificate.Issuer
                 ? $"is self-signed, and {(pinnedBy is null ? "this machine does not trust it" : $"{pinnedBy} does not hold it")}"
                 : $"has an unknown issuer: {(pinnedBy is null ? "this machine does not trust" : $"{pinnedBy} does not hold")} "
-                    + $"'{certificate.Issuer}', or a certificate between the two is missing";
+                    + $"'{certificate.Issuer}', or an intermediate certificate is missing";
         }
 
         var rest = chain & ~(unknown | time);

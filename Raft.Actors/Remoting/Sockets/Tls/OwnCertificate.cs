@@ -113,7 +113,8 @@ internal sealed class OwnCertificate : IDisposable
                 if (!bytes.AsSpan().SequenceEqual(_notValid))
                 {
                     _log.Warning(
-                        "keeps the certificate that it has, valid until {0}, because the new one in {1} ({2}) {3}",
+                        "kept the current certificate, valid until {ExpiresAt}, because the new one in {Path} ({Subject}) "
+                            + "{Reason}",
                         CertificateProblem.Moment(_current.TargetCertificate.NotAfter), file.Path,
                         next.TargetCertificate.Subject, reason);
                 }
@@ -126,7 +127,7 @@ internal sealed class OwnCertificate : IDisposable
             (_bytes, _unreadable, _notValid, _nextWarning) = (bytes, [], [], DateTimeOffset.MinValue);
             var certificate = _current.TargetCertificate;
             _log.Info(
-                "has read the new certificate in {0} ({1}, valid until {2}); the next connections show it",
+                "reloaded the certificate from {Path} ({Subject}, valid until {ExpiresAt}); new connections will use it",
                 file.Path, certificate.Subject, CertificateProblem.Moment(certificate.NotAfter));
         }
         catch (ConfigurationException unusable)
@@ -137,7 +138,7 @@ internal sealed class OwnCertificate : IDisposable
             if (!seen.AsSpan().SequenceEqual(_unreadable))
             {
                 _log.Warning(
-                    "keeps the certificate that it has, valid until {0}, because the new one cannot be used: {1}",
+                    "kept the current certificate, valid until {ExpiresAt}, because the new one failed to load: {Reason}",
                     CertificateProblem.Moment(_current.TargetCertificate.NotAfter), unusable.Message);
             }
 
@@ -152,9 +153,9 @@ internal sealed class OwnCertificate : IDisposable
     private string? WhyInvalid(SslStreamCertificateContext context)
     {
         var (now, certificate) = (_time.GetUtcNow(), context.TargetCertificate);
-        return certificate.NotAfter < now ? $"expired at {CertificateProblem.Moment(certificate.NotAfter)}: put another one there"
+        return certificate.NotAfter < now ? $"expired at {CertificateProblem.Moment(certificate.NotAfter)}: replace it"
             : certificate.NotBefore > now
-                ? $"is not valid before {CertificateProblem.Moment(certificate.NotBefore)}; from then on it is shown"
+                ? $"is not valid before {CertificateProblem.Moment(certificate.NotBefore)}; it will be used from then on"
             : null;
     }
 
@@ -170,9 +171,9 @@ internal sealed class OwnCertificate : IDisposable
         _nextWarning = now + WarningInterval;
         _log.Warning(
             end < now
-                ? "this server's own certificate ({0}) expired at {1}: the others refuse it. "
-                    + "Put a new one in its place, and it is taken up"
-                : "this server's own certificate ({0}) expires at {1}. Put a new one in its place, and it is taken up",
+                ? "this server's certificate ({0}) expired at {1}, so peers reject it. Replace the file, and it is reloaded "
+                    + "automatically"
+                : "this server's certificate ({0}) expires at {1}. Replace the file, and it is reloaded automatically",
             _current.TargetCertificate.Subject, CertificateProblem.Moment(end));
     }
 }

@@ -41,12 +41,12 @@ internal sealed class PeerCheck(TlsSettings settings, IPeerPolicy? policy, Addre
         {
             Refusal = shown is not null && validator(shown, chain, peer, errors, log)
                 ? null
-                : $"its certificate ({shown?.Subject ?? "none"}) was refused by the application's own check";
+                : $"its certificate ({shown?.Subject ?? "none"}) was rejected by the application's custom validator";
         }
 
         if (Refusal is null && policy is { JudgesPeers: true })
         {
-            Verdict = shown is null ? new PeerVerdict(null, "it shows no certificate") : policy.Judge(shown, target);
+            Verdict = shown is null ? new PeerVerdict(null, "it presented no certificate") : policy.Judge(shown, target);
             Refusal = Verdict.Refusal;
         }
 

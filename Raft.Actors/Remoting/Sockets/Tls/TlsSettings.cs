@@ -41,13 +41,13 @@ internal sealed record TlsSettings
         if (suppressed && policy is { AuthorityFiles.IsEmpty: false })
         {
             throw new ConfigurationException(
-                $"{Tcp}.ssl.suppress-validation = on lets in every certificate, whatever {policy.AuthoritySetting} is");
+                $"{Tcp}.ssl.suppress-validation = on accepts every certificate, regardless of {policy.AuthoritySetting}");
         }
 
         if (!mutual && policy is { JudgesPeers: true })
         {
             throw new ConfigurationException(
-                $"peers are told apart by their certificates, which needs {Tcp}.ssl.require-mutual-authentication = on");
+                $"identifying peers by their certificates requires {Tcp}.ssl.require-mutual-authentication = on");
         }
 
         return new TlsSettings
@@ -85,8 +85,8 @@ internal sealed record TlsSettings
             flags |= Enum.TryParse<X509KeyStorageFlags>(plain, ignoreCase: true, out var flag)
                 ? flag
                 : throw new ConfigurationException(
-                    $"{Tcp}.ssl.certificate.flags: '{name}' is none of default-key-set, exportable, "
-                    + "machine-key-set, persist-key-set, user-key-set, user-protected");
+                    $"{Tcp}.ssl.certificate.flags: '{name}' is not one of default-key-set, exportable, machine-key-set, "
+                    + $"persist-key-set, user-key-set, user-protected");
         }
 
         return new CertificateFile(section.GetString("path", string.Empty), section.GetString("password", string.Empty), flags);

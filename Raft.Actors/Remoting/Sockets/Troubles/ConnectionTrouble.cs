@@ -17,15 +17,15 @@ internal static class ConnectionTrouble
     /// <param name="patience">The handshake timeout.</param>
     public static string OfHandshake(Exception failure, string? refusal, TimeSpan patience) => refusal ?? failure switch
     {
-        OperationCanceledException => $"it did not answer the TLS handshake within {patience.TotalSeconds:0.#} s",
-        AuthenticationException { InnerException: null } => $"what answers there does not speak TLS ({Innermost(failure)})",
+        OperationCanceledException => $"it did not respond to the TLS handshake within {patience.TotalSeconds:0.#} s",
+        AuthenticationException { InnerException: null } => $"the peer does not use TLS ({Innermost(failure)})",
         AuthenticationException when IsAlert(failure) =>
-            $"it refused the handshake ({Innermost(failure)}); it may not accept this server's certificate",
+            $"it rejected the handshake ({Innermost(failure)}); it may not accept this server's certificate",
         AuthenticationException => $"the TLS handshake failed ({Innermost(failure)})",
-        _ when IsReset(failure) => "it reset the connection in the midst of the TLS handshake",
+        _ when IsReset(failure) => "it reset the connection during the TLS handshake",
         _ when IsAlert(failure) =>
-            $"it refused the handshake ({Innermost(failure)}); it may not accept this server's certificate",
-        _ => $"it closed the connection in the midst of the TLS handshake ({Innermost(failure)})",
+            $"it rejected the handshake ({Innermost(failure)}); it may not accept this server's certificate",
+        _ => $"it closed the connection during the TLS handshake ({Innermost(failure)})",
     };
 
     /// <summary>

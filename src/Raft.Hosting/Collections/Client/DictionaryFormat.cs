@@ -26,7 +26,7 @@ internal sealed class DictionaryFormat<TKey, TValue>
     {
         if (string.IsNullOrEmpty(name) || name.Contains('/', StringComparison.Ordinal))
         {
-            throw new ArgumentException($"'{name}' is no name of a dictionary; use some characters, and no '/'.", nameof(name));
+            throw new ArgumentException($"'{name}' is not a valid dictionary name; it must not be empty or contain '/'.", nameof(name));
         }
 
         _name = name;
@@ -82,7 +82,7 @@ internal sealed class DictionaryFormat<TKey, TValue>
         try
         {
             return _json is not null
-                ? (TValue)(JsonSerializer.Deserialize(value.Span, _json) ?? throw new JsonException("It is null."))
+                ? (TValue)(JsonSerializer.Deserialize(value.Span, _json) ?? throw new JsonException("The value is null."))
                 : (TValue)(typeof(TValue) == typeof(string) ? Utf8.GetString(value.Span) : (object)value.ToArray());
         }
         catch (Exception cause) when (cause is JsonException or NotSupportedException or DecoderFallbackException)
@@ -92,7 +92,7 @@ internal sealed class DictionaryFormat<TKey, TValue>
     }
 
     private InvalidDataException Unreadable(string what, ReadOnlyMemory<byte> key, Type type, Exception cause) => new(
-        $"The {what} '{Encoding.UTF8.GetString(key.Span)}' is no '{type}'; open '{_name}' with the same types everywhere. "
-            + $"Cause: {cause.Message}",
+        $"The {what} '{Encoding.UTF8.GetString(key.Span)}' is not a valid '{type}'; open '{_name}' with the same types "
+            + $"everywhere. Cause: {cause.Message}",
         cause);
 }

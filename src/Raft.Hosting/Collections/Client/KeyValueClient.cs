@@ -48,7 +48,7 @@ internal sealed class KeyValueClient(RaftClient client)
         }
 
         throw new RaftRequestException(new DeadlinePassed(
-            Outcome.NotDone, CopyAttempts, "no server told what changed while the keys were read; raise raft.watch.max-bytes"));
+            Outcome.NotDone, CopyAttempts, "no server returned the changes that were made while the keys were being read; raise raft.watch.max-bytes"));
     }
 
     /// <summary>Yields one batch for each command after an index that changed keys with a prefix.</summary>
@@ -107,7 +107,7 @@ internal sealed class KeyValueClient(RaftClient client)
         result is ReadOnlyMemory<byte> bytes ? bytes : result as byte[];
 
     private static RaftRequestException Foreign(object? result, Outcome outcome) =>
-        new(new WrongResultType($"answer of a {nameof(KeyValueStateMachine)}", result?.GetType().ToString(), outcome));
+        new(new WrongResultType($"result of a {nameof(KeyValueStateMachine)}", result?.GetType().ToString(), outcome));
 
     private async Task<KeyValueCopy> CopyWithRetriesAsync(ReadOnlyMemory<byte> prefix, CancellationToken cancellation)
     {

@@ -67,13 +67,13 @@ internal sealed partial class DictionaryFollower(
         }
     }
 
-    [LoggerMessage(LogLevel.Warning, "The host waits for dictionary '{Name}'; start the other servers of its group")]
+    [LoggerMessage(LogLevel.Warning, "The host is waiting for dictionary '{Name}'; start the other servers of its group")]
     private static partial void LogWaiting(ILogger logger, string name);
 
-    [LoggerMessage(LogLevel.Error, "Dictionary '{Name}' cannot be read, and is tried again: {Reason}")]
+    [LoggerMessage(LogLevel.Error, "Failed to read dictionary '{Name}', retrying: {Reason}")]
     private static partial void LogUnread(ILogger logger, string name, string reason);
 
-    [LoggerMessage(LogLevel.Error, "The application refuses what dictionary '{Name}' holds now; correct it")]
+    [LoggerMessage(LogLevel.Error, "The application rejected the current contents of dictionary '{Name}'; correct them")]
     private static partial void LogRefused(ILogger logger, string name, Exception cause);
 
     private async Task ShowAsync(KeyValueCopy copy, CancellationToken stopping)

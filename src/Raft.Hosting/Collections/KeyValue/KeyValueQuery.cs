@@ -66,6 +66,6 @@ internal readonly record struct KeyValueQuery(
             && reader.TryReadInt32(out var limit) && limit >= 0
             && reader.AtEnd
                 ? new KeyValueQuery((KeyValueQueryKind)kind, key, after, limit)
-                : throw new FormatException($"the query ({bytes.Length} bytes) is not one of the key-value store's");
+                : throw new FormatException($"the query ({bytes.Length} bytes) is not a valid key-value store query");
     }
 }

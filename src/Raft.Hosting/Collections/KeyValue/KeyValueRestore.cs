@@ -33,8 +33,8 @@ internal sealed class KeyValueRestore(Action<ImmutableSortedSet<KeyValueEntry>.B
         if (_entries.Count != _expected)
         {
             throw new InvalidDataException(
-                $"the key-value store's snapshot has {_entries.Count} entries, "
-                + $"but its header says {_expected?.ToString() ?? "nothing, because it is missing"}");
+                $"the key-value store's snapshot has {_entries.Count} entries, but its header says "
+                + $"{_expected?.ToString() ?? "nothing, because it is missing"}");
         }
     }
 
@@ -84,8 +84,8 @@ internal sealed class KeyValueRestore(Action<ImmutableSortedSet<KeyValueEntry>.B
             || valueLength is < 0 or > KeyValueLimits.MaxValueBytes)
         {
             throw new InvalidDataException(
-                $"entry {_entries.Count} of the key-value store's snapshot has version {version}, "
-                + $"{keyLength} bytes of key and {valueLength} of value, which is impossible");
+                $"entry {_entries.Count} of the key-value store's snapshot is invalid: version {version}, key length "
+                + $"{keyLength}, value length {valueLength}");
         }
 
         var body = block[KeyValueSnapshot.EntryHeaderBytes..];
@@ -106,5 +106,5 @@ internal sealed class KeyValueRestore(Action<ImmutableSortedSet<KeyValueEntry>.B
         return KeyValueSnapshot.EntryHeaderBytes + keyLength + valueLength;
     }
 
-    private InvalidDataException CutOff() => new($"entry {_entries.Count} of the key-value store's snapshot is cut off");
+    private InvalidDataException CutOff() => new($"entry {_entries.Count} of the key-value store's snapshot is truncated");
 }

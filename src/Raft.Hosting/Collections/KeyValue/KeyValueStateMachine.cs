@@ -60,7 +60,7 @@ public sealed class KeyValueStateMachine : IStateMachine, IRestoreObserver
         {
             ReadOnlyMemory<byte> bytes => KeyValueQuery.Decode(bytes),
             byte[] bytes => KeyValueQuery.Decode(bytes),
-            _ => throw new FormatException($"a query of the key-value store is bytes, not {query.GetType().Name}"),
+            _ => throw new FormatException($"a key-value store query must be bytes, not {query.GetType().Name}"),
         };
         KeyValueAnswer answer = asked.Kind switch
         {

@@ -24,7 +24,7 @@ public sealed class CoordinationException : Exception
     internal static CoordinationException Of(CoordinationAnswer answer) => new(answer switch
     {
         Refused refused => refused.Reason,
-        Expired => "The group has ended this owner's life meanwhile",
-        _ => $"The coordinator answered with {answer}, which does not fit: are all servers of the same version?",
+        Expired => "The owner has expired in the group",
+        _ => $"The coordinator returned the unexpected result {answer}; check that all servers run the same version",
     });
 }

@@ -52,12 +52,12 @@ public sealed record CoordinationSettings
     /// <exception cref="RaftConfigurationException">A value is out of range.</exception>
     internal CoordinationSettings Validate()
     {
-        Check(TimeToLive >= TimeSpan.FromSeconds(1), nameof(TimeToLive), TimeToLive, "use a second or more");
+        Check(TimeToLive >= TimeSpan.FromSeconds(1), nameof(TimeToLive), TimeToLive, "use at least 1 second");
         Check(MaxClockDrift is >= 0 and < 0.5, nameof(MaxClockDrift), MaxClockDrift, "use 0 to 0.5");
         Check(RenewEvery > TimeSpan.Zero && RenewEvery <= TimeToLive / 2, nameof(RenewalInterval), RenewEvery,
             $"use more than 0, and at most half of {nameof(TimeToLive)} ({TimeToLive})");
-        Check(RequestTimeout > TimeSpan.Zero, nameof(RequestTimeout), RequestTimeout, "use more than 0");
-        Check(PollInterval > TimeSpan.Zero, nameof(PollInterval), PollInterval, "use more than 0");
+        Check(RequestTimeout > TimeSpan.Zero, nameof(RequestTimeout), RequestTimeout, "use a value greater than 0");
+        Check(PollInterval > TimeSpan.Zero, nameof(PollInterval), PollInterval, "use a value greater than 0");
         return this;
 
         static void Check(bool isRight, string name, object value, string advice)

@@ -42,6 +42,7 @@ internal sealed class CoordinationGroup(RaftClient client) : ICoordinationGroup
         byte[] bytes => bytes,
         ReadOnlyMemory<byte> bytes => bytes.Span,
         _ => throw new InvalidOperationException(
-            $"The group answered with {result?.GetType().ToString() ?? "nothing"}: is its state machine a Coordinator?"),
+            $"The group returned {result?.GetType().ToString() ?? "nothing"} instead of bytes; check that its state machine "
+                + $"is a Coordinator"),
     };
 }

@@ -50,7 +50,7 @@ internal sealed class RaftLock(CoordinationClient client, string name, int permi
 
     private async Task<IDistributedSynchronizationHandle> AcquireCoreAsync(TimeSpan timeout, CancellationToken cancellation) =>
         await TryAcquireCoreAsync(timeout, cancellation).ConfigureAwait(false)
-        ?? throw new TimeoutException($"'{name}' was not free within {timeout}");
+        ?? throw new TimeoutException($"Failed to acquire '{name}' within {timeout}");
 
     private async Task<IDistributedSynchronizationHandle?> TryAcquireCoreAsync(TimeSpan timeout, CancellationToken cancellation)
     {

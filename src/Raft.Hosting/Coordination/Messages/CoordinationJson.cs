@@ -48,15 +48,15 @@ internal sealed partial class CoordinationJson : JsonSerializerContext
     public static byte[] Answer(ReadOnlySpan<byte> query, Func<string, ResourceInfo> inspect) =>
         JsonSerializer.Deserialize(query, Default.CoordinationQuery) is Inspect asked
             ? JsonSerializer.SerializeToUtf8Bytes(inspect(asked.Name), Default.ResourceInfo)
-            : throw new ArgumentException("These bytes are no query of this version", nameof(query));
+            : throw new ArgumentException("The bytes are not a query that this version supports", nameof(query));
 
     /// <summary>Deserializes the result of a command.</summary>
     /// <exception cref="JsonException">The result was written by a later version.</exception>
     public static CoordinationAnswer ReadAnswer(ReadOnlySpan<byte> bytes) =>
-        JsonSerializer.Deserialize(bytes, Default.CoordinationAnswer) ?? throw new JsonException("the answer is null");
+        JsonSerializer.Deserialize(bytes, Default.CoordinationAnswer) ?? throw new JsonException("the result is null");
 
     /// <summary>Deserializes the result of a query.</summary>
     /// <exception cref="JsonException">The result was written by a later version.</exception>
     public static ResourceInfo ReadResource(ReadOnlySpan<byte> bytes) =>
-        JsonSerializer.Deserialize(bytes, Default.ResourceInfo) ?? throw new JsonException("the answer is null");
+        JsonSerializer.Deserialize(bytes, Default.ResourceInfo) ?? throw new JsonException("the result is null");
 }

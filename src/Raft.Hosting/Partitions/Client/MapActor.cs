@@ -64,7 +64,7 @@ internal abstract class MapActor(GroupAccess groups) : UntypedActor, IWithTimers
                 Complete(request, answered.Answer);
                 break;
             case DirectRequest late:
-                Complete(late, new DeadlinePassed(Outcome.Unknown, 1, $"{late.Address} has not answered"));
+                Complete(late, new DeadlinePassed(Outcome.Unknown, 1, $"{late.Address} did not respond"));
                 break;
             default:
                 Unhandled(message);
@@ -148,7 +148,7 @@ internal abstract class MapActor(GroupAccess groups) : UntypedActor, IWithTimers
         };
         if (result is null)
         {
-            var reason = (response as RaftFailure)?.Message ?? "it is no group of a partitioned state";
+            var reason = (response as RaftFailure)?.Message ?? "it is not part of a partitioned group";
             OnFailure(request.Step, $"group '{Partition.GroupOf(Name, request.Client.Partition)}': {reason}");
             return;
         }

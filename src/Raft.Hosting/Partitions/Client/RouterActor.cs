@@ -64,7 +64,7 @@ internal sealed class RouterActor(GroupAccess groups, PayloadCodec codec) : MapA
                 calls.ForEach(Send);
                 break;
             case Watch watch:
-                const string Reason = "a slot tells no actor of its changes; use WatchAsync";
+                const string Reason = "a slot does not support actor subscriptions; use WatchAsync";
                 watch.Subscriber.Tell(new WatchEnded(watch.From, WatchEnd.Refused, Reason), Self);
                 break;
             default:
@@ -117,7 +117,7 @@ internal sealed class RouterActor(GroupAccess groups, PayloadCodec codec) : MapA
                 ReadChanges watch => new Read(
                     PartitionJson.Write<PartitionQuery>(new ReadSlotChanges(slot, watch.From, watch.Prefix))),
                 var other => throw new PayloadException(
-                    $"a key takes Read, ReadChanges, and Apply without a session; this is {other}"),
+                    $"a key's client supports only Read, ReadChanges, and Apply without a session, but got {other}"),
             };
             _open++;
             var deadline = Now + (request.Timeout ?? Groups.Client.Timeout);
@@ -140,7 +140,7 @@ internal sealed class RouterActor(GroupAccess groups, PayloadCodec codec) : MapA
         var left = call.Deadline - Now;
         if (left <= TimeSpan.Zero)
         {
-            var reason = _mapFailure ?? (call.Refusals > 0 ? $"slot {call.Slot} is moving" : "its partition has not begun yet");
+            var reason = _mapFailure ?? (call.Refusals > 0 ? $"slot {call.Slot} is moving" : "its partition has not been bootstrapped yet");
             Finish(call, new DeadlinePassed(Outcome.NotDone, call.Refusals, reason));
         }
         else if (FoundedPartitionOf(call.Slot) is { } partition)

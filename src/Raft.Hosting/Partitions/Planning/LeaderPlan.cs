@@ -70,7 +70,7 @@ internal sealed class LeaderPlan
         {
             if (SuccessorsOf(leader).MinBy(server => _shares[server]) is { } to)
             {
-                Move(leader, to, IsEmptied(leader.Server) ? "its server is being emptied" : "its server is slow");
+                Move(leader, to, IsEmptied(leader.Server) ? "its server is being drained" : "its server is slow");
             }
         }
     }
@@ -80,7 +80,7 @@ internal sealed class LeaderPlan
         while (_shares.Keys.OrderByDescending(server => _shares[server]).Select(ChainFrom)
             .FirstOrDefault(static found => !found.IsEmpty) is { } chain)
         {
-            chain.ForEach(step => Move(step.Leader, step.To, "the counts of leaders are uneven"));
+            chain.ForEach(step => Move(step.Leader, step.To, "the leader counts are uneven"));
         }
     }
 

@@ -65,8 +65,8 @@ internal sealed class ReplicaPlan(PartitionMap map, Survey survey, PartitionSett
     private string? WhyLeave(string id) => map.FindServer(id) switch
     {
         null or { IsMember: false } => $"{id} was removed",
-        { Use: ServerUse.None } => $"{id} is being emptied",
-        _ => survey.SilenceOf(id) >= settings.ReplaceAfter ? $"{id} is silent" : null,
+        { Use: ServerUse.None } => $"{id} is being drained",
+        _ => survey.SilenceOf(id) >= settings.ReplaceAfter ? $"{id} is unreachable" : null,
     };
 
     private Placement? Repair(Partition partition)
@@ -86,7 +86,7 @@ internal sealed class ReplicaPlan(PartitionMap map, Survey survey, PartitionSett
         let zones = InZoneOf(leaving, staying) - InZoneOf(next, staying)
         let count = _counts[leaving] - _counts.GetValueOrDefault(next)
         where zones > 0 || (zones == 0 && count >= 2)
-        let reason = zones > 0 ? "its replicas share a zone" : "the counts of replicas are uneven"
+        let reason = zones > 0 ? "its replicas share a zone" : "the replica counts are uneven"
         select (new Placement(partition, staying.Add(next), reason), (zones, count));
 
     private string? BestBeside(ImmutableArray<string> others, Partition partition) => map.Servers

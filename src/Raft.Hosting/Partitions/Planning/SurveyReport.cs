@@ -27,18 +27,18 @@ internal static class SurveyReport
             }
             else if (partition.Replicas.RemoveRange(partition.Wanted) is [_, ..] spare)
             {
-                yield return (partition.Id, $"leave {string.Join(", ", spare)}");
+                yield return (partition.Id, $"remove replicas from {string.Join(", ", spare)}");
             }
         }
 
         if (map.Reshaping is { } rest)
         {
-            yield return (rest.From, $"give {rest.Slots.Length} slots to {rest.To}");
+            yield return (rest.From, $"move {rest.Slots.Length} slots to {rest.To}");
         }
 
         if (map.Move is { } move)
         {
-            yield return (move.To, $"take {move.Slots.Length} slots from {move.From} now");
+            yield return (move.To, $"receiving {move.Slots.Length} slots from {move.From}");
         }
 
         // A client knows neither the servers' settings nor how long a leader has been in office, so it also shows steps that
@@ -50,7 +50,7 @@ internal static class SurveyReport
 
         foreach (var step in LeaderPlan.Of(map, survey, minLeadership: TimeSpan.Zero))
         {
-            yield return (step.Partition, $"hand over to {step.To}: {step.Reason}");
+            yield return (step.Partition, $"transfer leadership to {step.To}: {step.Reason}");
         }
     }
 }

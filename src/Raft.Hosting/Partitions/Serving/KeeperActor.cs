@@ -48,7 +48,7 @@ internal sealed class KeeperActor(ServerEnvironment environment) : MapActor(envi
 
     protected override void OnFailure(object step, string reason)
     {
-        Log.Debug("{0} goes on with the map that it has: {1}", environment.Self, reason);
+        Log.Debug("{Server} failed to read or update the partition map, and kept its cached one: {Reason}", environment.Self, reason);
         Wait();
     }
 
@@ -99,7 +99,7 @@ internal sealed class KeeperActor(ServerEnvironment environment) : MapActor(envi
         {
             if (_errors.IsTold(Now, out _))
             {
-                Log.Error("{0} cannot {1} its replica of {2}: {3}",
+                Log.Error("{Server} failed to {Action} its replica of {Group}: {Reason}",
                     environment.Self, verb, Partition.GroupOf(Name, partition), failure.Message);
             }
 

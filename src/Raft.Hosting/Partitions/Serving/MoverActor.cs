@@ -70,7 +70,7 @@ internal sealed class MoverActor(ServerEnvironment environment) : MapActor(envir
                 _pause = TimeSpan.Zero;
                 break;
             case (Freezing freezing, StepAnswer { IsDone: false }):
-                OnFailure(step, $"partition {freezing.Move.From} refuses {nameof(FreezeSlots)}");
+                OnFailure(step, $"partition {freezing.Move.From} rejected {nameof(FreezeSlots)}");
                 break;
             case (Freezing freezing, _):
                 Copy(freezing.Move, 0);
@@ -82,7 +82,7 @@ internal sealed class MoverActor(ServerEnvironment environment) : MapActor(envir
                 OnTaken(writing.Move, writing.Piece, answer);
                 break;
             case (Concluding concluding, StepAnswer { IsDone: false }):
-                OnFailure(step, $"partition {concluding.Partition} refuses {nameof(ConcludeMove)}");
+                OnFailure(step, $"partition {concluding.Partition} rejected {nameof(ConcludeMove)}");
                 break;
             case (Concluding { Next: { } next } concluding, _):
                 Command(next, concluding.Command, concluding with { Partition = next, Next = null });
@@ -91,7 +91,7 @@ internal sealed class MoverActor(ServerEnvironment environment) : MapActor(envir
                 Change(new EndMove(concluding.Move.Id), Step.Pause);
                 break;
             default:
-                throw new InvalidOperationException($"The mover has no step {step} with the result {result}.");
+                throw new InvalidOperationException($"Unexpected result {result} for the mover's step {step}.");
         }
     }
 
@@ -103,7 +103,7 @@ internal sealed class MoverActor(ServerEnvironment environment) : MapActor(envir
         }
         else
         {
-            Log.Warning("A split or merge of {0} waits: {1}", Name, reason);
+            Log.Warning("Failed to advance a split or merge of {Group}; will retry: {Reason}", Name, reason);
             _isBusy = false;
         }
     }
@@ -149,13 +149,13 @@ internal sealed class MoverActor(ServerEnvironment environment) : MapActor(envir
         }
         else
         {
-            Abort(move, "the target refuses the copy: a leader has changed, or its state machine has an older version");
+            Abort(move, "the target rejected the copy, because a leader changed or its state machine has an older version");
         }
     }
 
     private void Abort(SlotMove move, string reason)
     {
-        Log.Warning("{0} cannot copy slots from partition {1} to {2}, and tries again: {3}", Name, move.From, move.To, reason);
+        Log.Warning("{Group} failed to copy slots from partition {Source} to {Target}; will retry: {Reason}", Name, move.From, move.To, reason);
         _pause += 5 * environment.Settings.Interval;
         Change(new DecideMove(move.Id, Commits: false), Step.Continue);
     }

@@ -161,7 +161,7 @@ internal sealed class PlannerActor(ServerEnvironment environment) : MapActor(env
 
     private void Fail(Job job, string reason)
     {
-        Log.Info("{0}: {1} has to wait: {2}", Name, job.Name, reason);
+        Log.Info("{Group}: postponed {Job}: {Reason}", Name, job.Name, reason);
         _busy.Remove(job);
     }
 
@@ -185,7 +185,7 @@ internal sealed class PlannerActor(ServerEnvironment environment) : MapActor(env
     private void Want(Placement placement, JobStep next)
     {
         var (partition, servers, reason) = placement;
-        Log.Info("{0} goes to {1}: {2}", Partition.GroupOf(Name, partition.Id), string.Join(", ", servers), reason);
+        Log.Info("Chose servers for {Partition}: {Servers}, because {Reason}", Partition.GroupOf(Name, partition.Id), string.Join(", ", servers), reason);
         Change(new WantReplicas(partition.Id, partition.Changed, servers), next);
     }
 
@@ -213,7 +213,7 @@ internal sealed class PlannerActor(ServerEnvironment environment) : MapActor(env
             }
             else if (Now - since >= RoundsToFound * Settings.Interval)
             {
-                Log.Warning("{0} does not begin; a new partition takes its place", Partition.GroupOf(Name, id));
+                Log.Warning("{Partition} failed to bootstrap; replacing it with a new partition", Partition.GroupOf(Name, id));
                 if (TryBegin("founding", id) is { } job)
                 {
                     Change(new RestartFounding(id, changed), new LastStep(job));
@@ -289,8 +289,8 @@ internal sealed class PlannerActor(ServerEnvironment environment) : MapActor(env
             // The next rounds may still show the old leaders.
             _noHandOversUntil = Now + (2.5 * Settings.Interval);
             survey.NoteHandOver(id);
-            Log.Info("{0}: {1} is asked to hand over to {2}: {3}", Partition.GroupOf(Name, id), from, to, reason);
-            if (TryBegin("a hand-over", id) is { } job)
+            Log.Info("{Partition}: asked {Leader} to transfer leadership to {Target}: {Reason}", Partition.GroupOf(Name, id), from, to, reason);
+            if (TryBegin("a leadership transfer", id) is { } job)
             {
                 Request(id, new TransferLeadership(new ServerId(to)), job);
             }

@@ -26,8 +26,8 @@ internal sealed class ReplicaDirectories(RaftSettings server, RaftStorageSetting
     public void ClaimMap()
     {
         RaftSettings.Check(
-            storage.Provider == StorageProvider.Files, "raft.storage.provider", storage.Provider, "partitions need files");
-        RaftSettings.Check(storage.Journal != JournalKind.Sql, "raft.storage.journal", "sql", "partitions need segments");
+            storage.Provider == StorageProvider.Files, "raft.storage.provider", storage.Provider, "partitions require the 'files' provider");
+        RaftSettings.Check(storage.Journal != JournalKind.Sql, "raft.storage.journal", "sql", "partitions require the 'segments' journal");
         using var opened = RaftStorage.Open(storage, server.ServerId, server.Group);
         KindMark.Require(storage.Directory, server);
         Mark(DirectoryOf(Partition.OfMap), KindMark.NameOf(server.Kind));
@@ -83,7 +83,8 @@ internal sealed class ReplicaDirectories(RaftSettings server, RaftStorageSetting
         if (!File.Exists(Path.Combine(directory, OfPartition + map.Identity)) && Directory.EnumerateFiles(directory).Any())
         {
             throw new InvalidOperationException(
-                $"{directory} does not belong to the map {map.Identity}; bring its own map back, or move it away");
+                $"{directory} does not belong to the map {map.Identity}; restore the map that it belongs to, or move the "
+                    + $"directory away");
         }
     }
 

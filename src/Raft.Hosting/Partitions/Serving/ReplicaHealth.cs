@@ -33,7 +33,7 @@ internal sealed class ReplicaHealth(ActorSystem system, RaftSettings settings)
 
         if (map.Owners.IsEmpty || map.Partitions.Any(one => !one.IsFounded && map.Owners.Contains(one.Id)))
         {
-            return "the partitions have not begun yet";
+            return "the partitions have not been bootstrapped yet";
         }
 
         var own = OwnPartitions(map).Where(id => before is null || before.Contains(id)).ToList();

@@ -7,7 +7,7 @@ internal sealed class BlockSnapshot(IEnumerable<ReadOnlyMemory<byte>> first, ISt
     : IStateMachineSnapshot
 {
     public static NotSupportedException NotByHand() => new(
-        "one group of a partitioned state cannot go back alone: a slot could have two partitions then, or none");
+        "one group of a partitioned state cannot be restored on its own: a slot could end up in two partitions, or in none");
 
     public IEnumerable<ReadOnlyMemory<byte>> Blocks() => first.Concat(rest?.Blocks() ?? []);
 

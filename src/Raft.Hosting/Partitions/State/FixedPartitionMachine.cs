@@ -35,7 +35,7 @@ internal sealed class FixedPartitionMachine(IDurableStateMachine state, PayloadC
         if (!bookmark.IsEmpty)
         {
             _head = HeadOf(ref bookmark)
-                ?? throw new InvalidDataException($"{directory} has the state of a group without partitions; move it away");
+                ?? throw new InvalidDataException($"{directory} holds the state of an unpartitioned group; move it away");
         }
 
         return bookmark;
@@ -151,7 +151,7 @@ internal sealed class FixedPartitionMachine(IDurableStateMachine state, PayloadC
 
         public void Complete()
         {
-            var head = _head ?? throw new InvalidDataException("the snapshot has no head");
+            var head = _head ?? throw new InvalidDataException("the snapshot has no header");
             state.Complete();
             machine._head = head;
         }

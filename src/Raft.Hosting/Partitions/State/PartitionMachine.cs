@@ -76,7 +76,7 @@ internal sealed partial class PartitionMachine
             ReadSlotChanges read when !Serves(read.Slot) => SlotEnvelope.Refusal,
             ReadSlotChanges read => SlotEnvelope.WrapResult(SlotChanges.Write(
                 Feeds?.Read(_slots[read.Slot]!.Machine ?? _blank, read)
-                    ?? new InvalidRequest("the state machine of this state tells no changes (ChangeFeed)"),
+                    ?? new InvalidRequest("the state machine of this group does not publish changes (ChangeFeed)"),
                 _codec)),
             _ => PartitionJson.Write(_members),
         };

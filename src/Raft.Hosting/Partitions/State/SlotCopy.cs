@@ -38,7 +38,7 @@ internal sealed class SlotCopy(CopyName name, ArrayBufferWriter<byte> bytes)
             if (bytes.WrittenCount > MaxBytes)
             {
                 throw new InvalidOperationException(
-                    $"the slots have over {MaxBytes} bytes; lower raft.partitions.slots-per-move");
+                    $"the slots exceed {MaxBytes} bytes; lower raft.partitions.slots-per-move");
             }
         }
 

@@ -116,7 +116,7 @@ internal sealed class SlotSnapshot : IStateMachineSnapshot
             }
             else
             {
-                _next = SlotEnvelope.SlotOf(block.Span) ?? throw new InvalidDataException("a block names no slot");
+                _next = SlotEnvelope.SlotOf(block.Span) ?? throw new InvalidDataException("a snapshot block has no slot number");
             }
         }
 

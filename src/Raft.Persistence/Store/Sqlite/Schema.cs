@@ -83,7 +83,7 @@ internal static class Schema
         using var mode = database["PRAGMA journal_mode = WAL"];
         if (!mode.Next() || mode.Text(0) != "wal" || mode.Next())
         {
-            throw new IOException($"{database.Path} cannot have a write-ahead log. Put it on a local file system.");
+            throw new IOException($"{database.Path} does not support a write-ahead log. Put it on a local file system.");
         }
     }
 
@@ -94,14 +94,15 @@ internal static class Schema
     {
         if (database["PRAGMA application_id"].Number() != ChecksumVfs.ApplicationId)
         {
-            throw new InvalidDataException($"{database.Path} is no database of Raft.Persistence. Check the path.");
+            throw new InvalidDataException($"{database.Path} is not a Raft.Persistence database. Check the path.");
         }
 
         var format = database["PRAGMA user_version"].Number() ?? 0;
         if (format is < 1 or > Format)
         {
             throw new InvalidDataException(
-                $"{database.Path} has format {format}, and this software reads 1 to {Format}. Run the version that wrote it.");
+                $"{database.Path} has format {format}, but this version reads only formats 1 to {Format}. Run the version "
+                    + $"that wrote it.");
         }
 
         return format == 1 || database.HasChecksums ? format : throw database.Damage($"it has format {format}, but no checksums");

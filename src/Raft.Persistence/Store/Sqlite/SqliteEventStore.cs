@@ -186,7 +186,7 @@ internal sealed class SqliteEventStore(StoreLimits limits) : IEventStore
     {
         _log.ThrowIfDamaged();
         return _isWriting
-            ? throw new InvalidOperationException("The entities have changed since their last commit. Commit before a view.")
+            ? throw new InvalidOperationException("The entity store has uncommitted changes. Commit before opening a view.")
             : _readers.TakeLong(_rows.Recent.Copy());
     }
 
@@ -226,7 +226,7 @@ internal sealed class SqliteEventStore(StoreLimits limits) : IEventStore
         }
         else if (!_rows.Database.IsInTransaction)
         {
-            throw new IOException($"{_rows.Database.Path}: SQLite has dropped the open transaction after an error.");
+            throw new IOException($"{_rows.Database.Path}: SQLite rolled back the open transaction after an error.");
         }
 
         return _rows.Database;

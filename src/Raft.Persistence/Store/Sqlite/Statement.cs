@@ -40,7 +40,7 @@ internal sealed class Statement(Database database, sqlite3_stmt handle) : IDispo
     {
         if (!Next())
         {
-            throw database.Damage($"it lacks {what}");
+            throw database.Damage($"it is missing {what}");
         }
     }
 

@@ -174,7 +174,7 @@ internal static unsafe class ChecksumVfs
 
         if (count != PageBytes)
         {
-            return Fail(DataError, $"its header names a page size of {count} instead of {PageBytes}");
+            return Fail(DataError, $"its header declares a page size of {count} instead of {PageBytes}");
         }
 
         var number = code == ShortRead ? 0 : VerifyAndClear(new Span<byte>(buffer, PageBytes));
@@ -215,7 +215,7 @@ internal static unsafe class ChecksumVfs
                 PageTrailer.Write(bytes, BinaryPrimitives.ReadUInt32BigEndian(new ReadOnlySpan<byte>(number, sizeof(uint))));
                 return code;
             default:
-                return Fail(WriteError, $"a write of {bytes.Length} bytes to its WAL cannot get a checksum");
+                return Fail(WriteError, $"a write of {bytes.Length} bytes to its WAL cannot be checksummed");
         }
     }
 
